@@ -36,44 +36,73 @@ export interface Recipients {
 }
 
 export function createDispatcher(core: Core, recipients: Recipients): (event: PeerEvent) => void {
-  const { timers, replication, catchUp, membership, api, agents, health, workers, runtime, host, callouts } = recipients;
+  const { timers, replication, catchUp, membership, api, agents, health, workers, runtime, host, callouts } =
+    recipients;
 
   function dispatch(event: PeerEvent): void {
     switch (event.type) {
-      case 'timer': return timers.fire(event.key);
+      case 'timer':
+        return timers.fire(event.key);
 
-      case 'fact-saved': return event.name === incarnationFact ? core.runs.saved() : undefined;
-      case 'disk-probed': return health?.disk.event(event);
-      case 'persisted': case 'snapshot-saved': case 'disk-failed':
+      case 'fact-saved':
+        return event.name === incarnationFact ? core.runs.saved() : undefined;
+      case 'disk-probed':
+        return health?.disk.event(event);
+      case 'persisted':
+      case 'snapshot-saved':
+      case 'disk-failed':
         health?.disk.event(event);
         replication.log.disk(event);
         membership.persisted();
         return catchUp.persisted();
 
-      case 'message': return memberFrame(event.from, event.frame);
-      case 'worker-message': return workers?.frame('worker', event.from, event.frame);
-      case 'feed': return feedFrame(event.frame);
-      case 'join-message': return joinFrame(event.from, event.frame);
-      case 'dialled': return membership.dialled(event.address, event.peer, event.error);
+      case 'message':
+        return memberFrame(event.from, event.frame);
+      case 'worker-message':
+        return workers?.frame('worker', event.from, event.frame);
+      case 'feed':
+        return feedFrame(event.frame);
+      case 'join-message':
+        return joinFrame(event.from, event.frame);
+      case 'dialled':
+        return membership.dialled(event.address, event.peer, event.error);
       case 'disconnected':
         membership.disconnected(event.peer);
         replication.disconnected(event.peer);
         workers?.disconnected(event.peer);
         return api.disconnected(event.peer);
 
-      case 'request': case 'request-closed': case 'request-drained':
-      case 'flow-opened': case 'flow-input': case 'flow-drained': case 'flow-closed':
+      case 'request':
+      case 'request-closed':
+      case 'request-drained':
+      case 'flow-opened':
+      case 'flow-input':
+      case 'flow-drained':
+      case 'flow-closed':
         return api.client(event);
-      case 'log-chunk': return api.logs.chunk(event.stream, event.data);
-      case 'log-end': return api.logs.ended(event.stream, event.error);
-      case 'flow-output': case 'flow-taken': case 'flow-end': return api.flows.container(event);
-      case 'outbound-head': case 'outbound-chunk': case 'outbound-end': return api.proxies.event(event);
-      case 'outbound-done': return callouts.completed(event);
+      case 'log-chunk':
+        return api.logs.chunk(event.stream, event.data);
+      case 'log-end':
+        return api.logs.ended(event.stream, event.error);
+      case 'flow-output':
+      case 'flow-taken':
+      case 'flow-end':
+        return api.flows.container(event);
+      case 'outbound-head':
+      case 'outbound-chunk':
+      case 'outbound-end':
+        return api.proxies.event(event);
+      case 'outbound-done':
+        return callouts.completed(event);
 
-      case 'runtime-done': case 'runtime-failed':
+      case 'runtime-done':
+      case 'runtime-failed':
         runtime.completed(event);
         return agents.reviewReadiness();
-      case 'container-changed': case 'container-gone': case 'sandbox-changed': case 'sandbox-gone':
+      case 'container-changed':
+      case 'container-gone':
+      case 'sandbox-changed':
+      case 'sandbox-gone':
       case 'runtime-health':
         agents.kubelet.fact(event);
         return agents.reviewReadiness();
@@ -81,7 +110,8 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
         if (event.op === undefined) agents.event(event);
         else host.completed(event.op, event.event);
         return agents.reviewReadiness();
-      default: return unreachable(event);
+      default:
+        return unreachable(event);
     }
   }
 
@@ -101,11 +131,23 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
 
   function route(from: PeerId, message: PeerMessage): void {
     switch (message.kind) {
-      case 'log': case 'gossip': case 'repair': case 'forward': case 'not-appended': case 'read': case 'read-reply':
+      case 'log':
+      case 'gossip':
+      case 'repair':
+      case 'forward':
+      case 'not-appended':
+      case 'read':
+      case 'read-reply':
         return replication.message(from, message);
-      case 'admit': case 'remove': case 'level-ask': case 'level-reply': return membership.message(from, message);
-      case 'join': return core.trace('wire', 'misplaced', { from });
-      default: return routeStream(api, from, message);
+      case 'admit':
+      case 'remove':
+      case 'level-ask':
+      case 'level-reply':
+        return membership.message(from, message);
+      case 'join':
+        return core.trace('wire', 'misplaced', { from });
+      default:
+        return routeStream(api, from, message);
     }
   }
 
@@ -127,13 +169,28 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
 
 export function routeStream(api: ApiServer, from: PeerId, message: StreamMessage): void {
   switch (message.kind) {
-    case 'logs-open': case 'logs-chunk': case 'logs-credit': case 'logs-end': case 'logs-close':
+    case 'logs-open':
+    case 'logs-chunk':
+    case 'logs-credit':
+    case 'logs-end':
+    case 'logs-close':
       return api.logs.message(from, message);
-    case 'flow-open': case 'flow-input': case 'flow-output': case 'flow-credit': case 'flow-close':
+    case 'flow-open':
+    case 'flow-input':
+    case 'flow-output':
+    case 'flow-credit':
+    case 'flow-close':
       return api.flows.message(from, message);
-    case 'actors-ask': case 'actors-reply': return api.actors.message(from, message);
-    case 'page-ask': case 'page-reply': return api.pages.message(from, message);
-    case 'usage-ask': case 'usage-reply': return api.usages.message(from, message);
-    default: return unreachable(message);
+    case 'actors-ask':
+    case 'actors-reply':
+      return api.actors.message(from, message);
+    case 'page-ask':
+    case 'page-reply':
+      return api.pages.message(from, message);
+    case 'usage-ask':
+    case 'usage-reply':
+      return api.usages.message(from, message);
+    default:
+      return unreachable(message);
   }
 }

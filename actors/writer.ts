@@ -41,34 +41,49 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
   /** Bounded by the commands that the caller has in flight. */
   const waiting: { readonly review: Review; readonly calls: readonly Callout[] }[] = [];
   const asking = new Set<RequestId>();
-  let reviews = 0, stopped = false;
+  let reviews = 0,
+    stopped = false;
 
   function submit(given: readonly Op[], done: (outcome: SubmitOutcome) => void, independent = false): void {
-    const state = services.state(), ops = owned(services, given, author);
-    if (author.user === undefined || ops.length === 0 || !hasAdmissionRules(state)) return services.submit(ops, term, done);
+    const state = services.state(),
+      ops = owned(services, given, author);
+    if (author.user === undefined || ops.length === 0 || !hasAdmissionRules(state))
+      return services.submit(ops, term, done);
     const results: (Op | Problem)[] = [];
     let open = ops.length;
-    ops.forEach((op, at) => evaluate({
-      op, old: get(state, op.key), thinking: newReviewThinking(),
-      done(result) {
-        results[at] = result;
-        open -= 1;
-        if (open === 0) conclude(results, done, independent);
-      },
-    }));
+    ops.forEach((op, at) =>
+      evaluate({
+        op,
+        old: get(state, op.key),
+        thinking: newReviewThinking(),
+        done(result) {
+          results[at] = result;
+          open -= 1;
+          if (open === 0) conclude(results, done, independent);
+        },
+      }),
+    );
   }
 
-  function conclude(results: readonly (Op | Problem)[], done: (outcome: SubmitOutcome) => void, independent: boolean): void {
-    const refusal = results.find(isProblem), allowed = results.filter((result): result is Op => !isProblem(result));
+  function conclude(
+    results: readonly (Op | Problem)[],
+    done: (outcome: SubmitOutcome) => void,
+    independent: boolean,
+  ): void {
+    const refusal = results.find(isProblem),
+      allowed = results.filter((result): result is Op => !isProblem(result));
     if (refusal === undefined) services.submit(allowed, term, done);
     else if (!independent || allowed.length === 0) done(refusalOf(refusal));
     else services.submit(allowed, term, (outcome) => done(outcome.ok ? refusalOf(refusal) : outcome));
   }
 
-  const newReviewThinking = (): Thinking => newThinking(requestId(`${name}/${term}/review-${reviews += 1}`), () => ({
-    nowWallMs: services.wallMs(), uid: () => services.newUid(), suffix: () => '',
-    peer: { ready: true, notReadyReason: '', serverAddress: '' },
-  }));
+  const newReviewThinking = (): Thinking =>
+    newThinking(requestId(`${name}/${term}/review-${(reviews += 1)}`), () => ({
+      nowWallMs: services.wallMs(),
+      uid: () => services.newUid(),
+      suffix: () => '',
+      peer: { ready: true, notReadyReason: '', serverAddress: '' },
+    }));
 
   function evaluate(review: Review): void {
     const result = admitOp(services.state(), review.op, review.old, author, review.thinking.context());
@@ -81,7 +96,8 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
     while (!stopped && asking.size < workloadLimits.reviewsInFlightMax) {
       const next = waiting.shift();
       if (next === undefined) return;
-      const { review, calls } = next, { id } = review.thinking;
+      const { review, calls } = next,
+        { id } = review.thinking;
       asking.add(id);
       callouts?.ask(review.thinking, calls, (result) => {
         asking.delete(id);
@@ -109,7 +125,8 @@ export const asKubelet = (services: PeerServices): PeerServices => ({
 });
 
 function owned(services: PeerServices, ops: readonly Op[], author: Author): readonly Op[] {
-  const state = services.state(), nowWallMs = services.wallMs();
+  const state = services.state(),
+    nowWallMs = services.wallMs();
   return ops.map((op) => withOwnership(state, op, author, nowWallMs));
 }
 

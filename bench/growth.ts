@@ -14,28 +14,46 @@ import { cpuMs, residentBytes } from './process.ts';
 type Figures = Map<string, number>;
 
 const path = '/api/v1/namespaces/default/pods';
-const roundCount = 3, podsPerNode = 50, applications = 50, clients = 128, pageSize = 500, bindTimeoutMs = 300_000;
+const roundCount = 3,
+  podsPerNode = 50,
+  applications = 50,
+  clients = 128,
+  pageSize = 500,
+  bindTimeoutMs = 300_000;
 
 export async function benchGrowth(): Promise<void> {
-  const most = sizeFrom('SHOAL_BENCH_PODS', 100_000), tenth = Math.ceil(most / 10);
+  const most = sizeFrom('SHOAL_BENCH_PODS', 100_000),
+    tenth = Math.ceil(most / 10);
   const rounds: (readonly [small: Figures, large: Figures])[] = [];
-  for (let round = 0; round < roundCount; round += 1) rounds.push([await inNewCluster(tenth), await inNewCluster(most)]);
-  const rows = [...rounds[0]?.[0].keys() ?? []].map((name) => {
+  for (let round = 0; round < roundCount; round += 1)
+    rounds.push([await inNewCluster(tenth), await inNewCluster(most)]);
+  const rows = [...(rounds[0]?.[0].keys() ?? [])].map((name) => {
     const pairs = rounds.map(([small, large]) => ({ before: small.get(name) ?? 0, after: large.get(name) ?? 0 }));
     return [
-      name, count(median(pairs.map(({ before }) => before))), count(median(pairs.map(({ after }) => after))),
-      spread(pairs.map(({ before, after }) => after / before), (growth) => growth.toFixed(1)),
+      name,
+      count(median(pairs.map(({ before }) => before))),
+      count(median(pairs.map(({ after }) => after))),
+      spread(
+        pairs.map(({ before, after }) => after / before),
+        (growth) => growth.toFixed(1),
+      ),
     ];
   });
-  printTable('Ten times the pods on ten times the nodes', ['pods', count(tenth), count(most), 'growth: median (min to max)'], rows);
+  printTable(
+    'Ten times the pods on ten times the nodes',
+    ['pods', count(tenth), count(most), 'growth: median (min to max)'],
+    rows,
+  );
 }
 
 async function inNewCluster(pods: number): Promise<Figures> {
-  const cluster = await startCluster({ peers: 1, runtime: 'process' }), peer = cluster.peer(1);
+  const cluster = await startCluster({ peers: 1, runtime: 'process' }),
+    peer = cluster.peer(1);
   try {
     const api = await openApi(peer.kubeconfig);
-    return await withFakeNodes(api, Math.ceil(pods / podsPerNode), () => measure(api, peer, pods), { keep: true })
-      .finally(api.close);
+    return await withFakeNodes(api, Math.ceil(pods / podsPerNode), () => measure(api, peer, pods), {
+      keep: true,
+    }).finally(api.close);
   } finally {
     await cluster.close();
   }
@@ -43,10 +61,15 @@ async function inNewCluster(pods: number): Promise<Figures> {
 
 async function measure(api: Api, peer: TestPeer, pods: number): Promise<Figures> {
   const figures: Figures = new Map();
-  const cpu = (): number => cpuMs(peer.pid()) ?? 0, megabytes = (): number => (residentBytes(peer.pid()) ?? 0) / 2 ** 20;
+  const cpu = (): number => cpuMs(peer.pid()) ?? 0,
+    megabytes = (): number => (residentBytes(peer.pid()) ?? 0) / 2 ** 20;
   const emptyMegabytes = megabytes();
-  for (const [name, work] of [['create and bind', createAndBind], ['list', listAll]] as const) {
-    const startMs = performance.now(), startCpuMs = cpu();
+  for (const [name, work] of [
+    ['create and bind', createAndBind],
+    ['list', listAll],
+  ] as const) {
+    const startMs = performance.now(),
+      startCpuMs = cpu();
     await work(api, pods);
     figures.set(`${name}, ms`, performance.now() - startMs).set(`${name}, CPU ms`, cpu() - startCpuMs);
   }
@@ -55,16 +78,23 @@ async function measure(api: Api, peer: TestPeer, pods: number): Promise<Figures>
 
 async function createAndBind(api: Api, pods: number): Promise<void> {
   await inParallel(pods, clients, (n) => api.call('POST', path, podOf(n)));
-  const unbound = async (): Promise<number> => (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length;
-  await until('all pods bound', async () => await unbound() === 0, bindTimeoutMs);
+  const unbound = async (): Promise<number> =>
+    (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length;
+  await until('all pods bound', async () => (await unbound()) === 0, bindTimeoutMs);
 }
 
 function podOf(n: number): object {
-  const labels = { app: `app-${n % applications}` }, requests = { cpu: '100m', memory: '128Mi' };
+  const labels = { app: `app-${n % applications}` },
+    requests = { cpu: '100m', memory: '128Mi' };
   const spec = {
     containers: [{ name: 'main', image: 'shoal.dev/none:1', resources: { requests } }],
     topologySpreadConstraints: [
-      { topologyKey: zoneLabel, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule', labelSelector: { matchLabels: labels } },
+      {
+        topologyKey: zoneLabel,
+        maxSkew: 1,
+        whenUnsatisfiable: 'DoNotSchedule',
+        labelSelector: { matchLabels: labels },
+      },
     ],
   };
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `pod-${n}`, labels }, spec };
@@ -72,7 +102,8 @@ function podOf(n: number): object {
 
 /** In pages, as kubectl does. */
 async function listAll(api: Api, pods: number): Promise<void> {
-  let listed = 0, token = '';
+  let listed = 0,
+    token = '';
   do {
     const page = await pageOf(api, `limit=${pageSize}&continue=${encodeURIComponent(token)}`);
     listed += page.items.length;
@@ -81,7 +112,10 @@ async function listAll(api: Api, pods: number): Promise<void> {
   if (listed !== pods) throw new Error(`listed ${listed} of ${pods} pods`);
 }
 
-interface Page { readonly items: readonly unknown[]; readonly metadata: { readonly continue?: string } }
+interface Page {
+  readonly items: readonly unknown[];
+  readonly metadata: { readonly continue?: string };
+}
 
 async function pageOf(api: Api, query: string): Promise<Page> {
   return JSON.parse((await api.call('GET', `${path}?${query}`)).toString()) as Page;

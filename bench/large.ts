@@ -12,32 +12,57 @@ import { fakeNodeLabels, withFakeNodes } from './kubernetes/fake-nodes.ts';
 import { inParallel } from './kubernetes/workload.ts';
 import { cpuMs, residentBytes } from './process.ts';
 
-const namespace = '/api/v1/namespaces/default', pods = `${namespace}/pods`, configMaps = `${namespace}/configmaps`;
-const podsPerNode = 30, podsPerApplication = 250, applicationsPerService = 10;
-const clients = 64, pageSize = 500, probeEveryMs = 50, restMs = 10_000, bindTimeoutMs = 300_000;
+const namespace = '/api/v1/namespaces/default',
+  pods = `${namespace}/pods`,
+  configMaps = `${namespace}/configmaps`;
+const podsPerNode = 30,
+  podsPerApplication = 250,
+  applicationsPerService = 10;
+const clients = 64,
+  pageSize = 500,
+  probeEveryMs = 50,
+  restMs = 10_000,
+  bindTimeoutMs = 300_000;
 
 export async function benchLarge(): Promise<void> {
-  const total = sizeFrom('SHOAL_BENCH_PODS', 150_000), nodes = Math.ceil(total / podsPerNode);
-  const cluster = await startCluster({ peers: 3, runtime: 'process' }), apis: Api[] = [];
+  const total = sizeFrom('SHOAL_BENCH_PODS', 150_000),
+    nodes = Math.ceil(total / podsPerNode);
+  const cluster = await startCluster({ peers: 3, runtime: 'process' }),
+    apis: Api[] = [];
   try {
-    const members = [...cluster.peers], worker = await cluster.joinWorker();
-    await until('three voters', async () => (await members[0]?.status())?.members.filter(({ voter }) => voter).length === 3, 60_000);
+    const members = [...cluster.peers],
+      worker = await cluster.joinWorker();
+    await until(
+      'three voters',
+      async () => (await members[0]?.status())?.members.filter(({ voter }) => voter).length === 3,
+      60_000,
+    );
     for (const { kubeconfig } of members) apis.push(await openApi(kubeconfig));
-    const api = apis[members.indexOf(await cluster.leader(members))] as Api, firstTerm = await termOf(cluster);
+    const api = apis[members.indexOf(await cluster.leader(members))] as Api,
+      firstTerm = await termOf(cluster);
     const meter = startMeter(apis, members, worker);
-    await withFakeNodes(api, nodes, async () => {
-      meter.endPhase(`register ${count(nodes)} nodes`);
-      await createAndBind(api, total);
-      meter.endPhase(`create and bind ${count(total)} pods`);
-      await inParallel(total, clients, (n) => api.call('PATCH', `${pods}/pod-${n}/status`, { status: runningStatus(n) }));
-      meter.endPhase('report them running');
-      await listAll(api, total);
-      meter.endPhase('list them');
-      await sleep(restMs);
-      meter.endPhase('rest');
-    }, { keep: true }).finally(meter.stop);
+    await withFakeNodes(
+      api,
+      nodes,
+      async () => {
+        meter.endPhase(`register ${count(nodes)} nodes`);
+        await createAndBind(api, total);
+        meter.endPhase(`create and bind ${count(total)} pods`);
+        await inParallel(total, clients, (n) =>
+          api.call('PATCH', `${pods}/pod-${n}/status`, { status: runningStatus(n) }),
+        );
+        meter.endPhase('report them running');
+        await listAll(api, total);
+        meter.endPhase('list them');
+        await sleep(restMs);
+        meter.endPhase('rest');
+      },
+      { keep: true },
+    ).finally(meter.stop);
     const ready = (await cluster.peer(1).api.nodes()).filter((node) => node.ready === 'True').length;
-    console.log(`  elections: ${await termOf(cluster) - firstTerm}; Ready nodes: ${count(ready)} of ${count(nodes + cluster.peers.length)}`);
+    console.log(
+      `  elections: ${(await termOf(cluster)) - firstTerm}; Ready nodes: ${count(ready)} of ${count(nodes + cluster.peers.length)}`,
+    );
   } finally {
     for (const api of apis) api.close();
     await cluster.close();
@@ -56,9 +81,16 @@ interface Meter {
 function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: TestPeer): Meter {
   const megabytes = (peer: TestPeer): number => (residentBytes(peer.pid()) ?? NaN) / 2 ** 20;
   const cpuSeconds = (): number => members.reduce((sum, peer) => sum + (cpuMs(peer.pid()) ?? NaN), 0) / 1_000;
-  const rows: string[][] = [], all: number[] = [], pending = new Set<Promise<void>>();
+  const rows: string[][] = [],
+    all: number[] = [],
+    pending = new Set<Promise<void>>();
   const failures: string[] = [];
-  let turn = 0, phaseFrom = 0, memberMost = 0, workerMost = 0, startMs = performance.now(), startCpu = cpuSeconds();
+  let turn = 0,
+    phaseFrom = 0,
+    memberMost = 0,
+    workerMost = 0,
+    startMs = performance.now(),
+    startCpu = cpuSeconds();
 
   async function probe(api: Api, name: string): Promise<void> {
     const calls = [
@@ -77,7 +109,9 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
 
   const timer = setInterval(() => {
     turn += 1;
-    const done: Promise<void> = probe(apis[turn % apis.length] as Api, `probe-${turn}`).finally(() => pending.delete(done));
+    const done: Promise<void> = probe(apis[turn % apis.length] as Api, `probe-${turn}`).finally(() =>
+      pending.delete(done),
+    );
     pending.add(done);
     memberMost = Math.max(memberMost, ...members.map(megabytes));
     workerMost = Math.max(workerMost, megabytes(worker));
@@ -90,16 +124,25 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
 
   return {
     endPhase(name) {
-      rows.push([name, count((performance.now() - startMs) / 1_000), count(cpuSeconds() - startCpu),
-        ...latencies(all.slice(phaseFrom)), count(memberMost), count(workerMost)]);
+      rows.push([
+        name,
+        count((performance.now() - startMs) / 1_000),
+        count(cpuSeconds() - startCpu),
+        ...latencies(all.slice(phaseFrom)),
+        count(memberMost),
+        count(workerMost),
+      ]);
       console.log(`  ${name} (${rows.at(-1)?.[1]} s, p99 ${rows.at(-1)?.[5]} ms)`);
       [phaseFrom, memberMost, workerMost, startMs, startCpu] = [all.length, 0, 0, performance.now(), cpuSeconds()];
     },
     async stop() {
       clearInterval(timer);
       await Promise.all(pending);
-      printTable('Three members and a worker', ['', 's', 'CPU s', 'calls', 'p50 ms', 'p99 ms', 'max ms', 'member MB', 'worker MB'],
-        [...rows, ['all', '', '', ...latencies(all), '', '']]);
+      printTable(
+        'Three members and a worker',
+        ['', 's', 'CPU s', 'calls', 'p50 ms', 'p99 ms', 'max ms', 'member MB', 'worker MB'],
+        [...rows, ['all', '', '', ...latencies(all), '', '']],
+      );
       console.log(`  failed calls: ${failures.length}${failures.length === 0 ? '' : `; the first: ${failures[0]}`}`);
     },
   };
@@ -108,32 +151,61 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
 async function createAndBind(api: Api, total: number): Promise<void> {
   for (let app = 0; app * podsPerApplication < total; app += applicationsPerService) {
     const spec = { selector: { app: `app-${app}` }, ports: [{ port: 80 }] };
-    await api.call('POST', `${namespace}/services`, { apiVersion: 'v1', kind: 'Service', metadata: { name: `app-${app}` }, spec });
+    await api.call('POST', `${namespace}/services`, {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: `app-${app}` },
+      spec,
+    });
   }
   await inParallel(total, clients, (n) => api.call('POST', pods, podOf(n)));
-  await until('all pods bound', async () => (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length === 0, bindTimeoutMs);
+  await until(
+    'all pods bound',
+    async () => (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length === 0,
+    bindTimeoutMs,
+  );
 }
 
 function podOf(n: number): object {
-  const labels = { app: `app-${Math.floor(n / podsPerApplication)}` }, requests = { cpu: '100m', memory: '128Mi' };
-  const spec = { nodeSelector: fakeNodeLabels, containers: [{ name: 'main', image: 'shoal.dev/none:1', resources: { requests } }] };
+  const labels = { app: `app-${Math.floor(n / podsPerApplication)}` },
+    requests = { cpu: '100m', memory: '128Mi' };
+  const spec = {
+    nodeSelector: fakeNodeLabels,
+    containers: [{ name: 'main', image: 'shoal.dev/none:1', resources: { requests } }],
+  };
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `pod-${n}`, labels }, spec };
 }
 
 /** What a kubelet would report. Nothing connects to these addresses. */
 function runningStatus(n: number): object {
-  const now = new Date().toISOString().replace(/\.\d+/, ''), podIP = formatAddress(100 * 2 ** 24 + 64 * 2 ** 16 + n);
-  const conditions = ['PodScheduled', 'Initialized', 'PodReadyToStartContainers', 'ContainersReady', 'Ready']
-    .map((type) => ({ type, status: 'True', lastTransitionTime: now }));
+  const now = new Date().toISOString().replace(/\.\d+/, ''),
+    podIP = formatAddress(100 * 2 ** 24 + 64 * 2 ** 16 + n);
+  const conditions = ['PodScheduled', 'Initialized', 'PodReadyToStartContainers', 'ContainersReady', 'Ready'].map(
+    (type) => ({ type, status: 'True', lastTransitionTime: now }),
+  );
   const container = {
-    name: 'main', image: 'shoal.dev/none:1', imageID: '', containerID: `fake://${String(n).padStart(64, '0')}`,
-    ready: true, started: true, restartCount: 0, state: { running: { startedAt: now } },
+    name: 'main',
+    image: 'shoal.dev/none:1',
+    imageID: '',
+    containerID: `fake://${String(n).padStart(64, '0')}`,
+    ready: true,
+    started: true,
+    restartCount: 0,
+    state: { running: { startedAt: now } },
   };
-  return { phase: 'Running', podIP, podIPs: [{ ip: podIP }], startTime: now, conditions, containerStatuses: [container] };
+  return {
+    phase: 'Running',
+    podIP,
+    podIPs: [{ ip: podIP }],
+    startTime: now,
+    conditions,
+    containerStatuses: [container],
+  };
 }
 
 async function listAll(api: Api, total: number): Promise<void> {
-  let listed = 0, token = '';
+  let listed = 0,
+    token = '';
   do {
     const page = await pageOf(api, `limit=${pageSize}&continue=${encodeURIComponent(token)}`);
     listed += page.items.length;
@@ -142,7 +214,10 @@ async function listAll(api: Api, total: number): Promise<void> {
   if (listed !== total) throw new Error(`listed ${listed} of ${total} pods`);
 }
 
-interface Page { readonly items: readonly unknown[]; readonly metadata: { readonly continue?: string } }
+interface Page {
+  readonly items: readonly unknown[];
+  readonly metadata: { readonly continue?: string };
+}
 
 async function pageOf(api: Api, query: string): Promise<Page> {
   return JSON.parse((await api.call('GET', `${pods}?${query}`)).toString()) as Page;

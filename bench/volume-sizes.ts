@@ -14,20 +14,40 @@ import { count, printTable } from './figures.ts';
 import { inScratch } from './scratch.ts';
 
 export async function benchVolumeSizes(gibibytesMax: number): Promise<void> {
-  const sizes = [...new Set([1, Math.ceil(gibibytesMax / 3), gibibytesMax])], columns: Map<string, string>[] = [];
+  const sizes = [...new Set([1, Math.ceil(gibibytesMax / 3), gibibytesMax])],
+    columns: Map<string, string>[] = [];
   for (const size of sizes) columns.push(await inScratch('volume', (dir) => measure(dir, size * 2 ** 30)));
-  printTable('volume: the engine at several sizes, each a tenth full', ['', ...sizes.map((size) => `${size} GiB`)],
-    [...columns[0]?.keys() ?? []].map((name) => [name, ...columns.map((column) => column.get(name) ?? '')]));
+  printTable(
+    'volume: the engine at several sizes, each a tenth full',
+    ['', ...sizes.map((size) => `${size} GiB`)],
+    [...(columns[0]?.keys() ?? [])].map((name) => [name, ...columns.map((column) => column.get(name) ?? '')]),
+  );
 }
 
 /** `Pss` counts a share of the libraries that the daemons have in common. */
-export const residentMegabytes = (pids: readonly number[], field: 'Rss' | 'Pss'): number => pids.reduce((sum, pid) =>
-  sum + Number(new RegExp(`^${field}:\\s*(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]) * 1024 / 1e6, 0);
+export const residentMegabytes = (pids: readonly number[], field: 'Rss' | 'Pss'): number =>
+  pids.reduce(
+    (sum, pid) =>
+      sum +
+      (Number(new RegExp(`^${field}:\\s*(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]) *
+        1024) /
+        1e6,
+    0,
+  );
 
-interface Node { readonly dir: string; run(command: VolumeCommand): Promise<StorageResult>; target(): Promise<StoreTarget> }
+interface Node {
+  readonly dir: string;
+  run(command: VolumeCommand): Promise<StorageResult>;
+  target(): Promise<StoreTarget>;
+}
 
 function nodeIn(root: string, node: string): Node {
-  const dir = join(root, node), engine = openEngine(dir, () => '127.0.0.1', () => undefined);
+  const dir = join(root, node),
+    engine = openEngine(
+      dir,
+      () => '127.0.0.1',
+      () => undefined,
+    );
   mkdirSync(join(dir, 'volumes'), { recursive: true });
   async function run(command: VolumeCommand): Promise<StorageResult> {
     const reply = await engine.call({ ...command, volume: 'bench' });
@@ -43,8 +63,10 @@ function nodeIn(root: string, node: string): Node {
 }
 
 async function measure(root: string, sizeBytes: number): Promise<Map<string, string>> {
-  const [a, b, c] = [nodeIn(root, 'a'), nodeIn(root, 'b'), nodeIn(root, 'c')], key = randomBytes(32).toString('hex');
-  const figures = new Map<string, string>(), delay = monitorEventLoopDelay();
+  const [a, b, c] = [nodeIn(root, 'a'), nodeIn(root, 'b'), nodeIn(root, 'c')],
+    key = randomBytes(32).toString('hex');
+  const figures = new Map<string, string>(),
+    delay = monitorEventLoopDelay();
   async function time(name: string, work: () => Promise<unknown>): Promise<void> {
     const startMs = performance.now();
     await work();
@@ -53,10 +75,12 @@ async function measure(root: string, sizeBytes: number): Promise<Map<string, str
   delay.enable();
   try {
     await time('create, format and mount', async () => {
-      await Promise.all([a, b, c].map(async ({ run }) => {
-        await run({ call: 'open-store', copy: 'copy', sizeBytes, create: true });
-        await run({ call: 'serve', export: 'e1', key, sizeBytes });
-      }));
+      await Promise.all(
+        [a, b, c].map(async ({ run }) => {
+          await run({ call: 'open-store', copy: 'copy', sizeBytes, create: true });
+          await run({ call: 'serve', export: 'e1', key, sizeBytes });
+        }),
+      );
       await a.run({ call: 'start-writer', epoch: 1, key, stores: [await a.target(), await b.target()] });
       await a.run({ call: 'start-front', attachment: 'first' });
       await a.run({ call: 'format' });
@@ -65,14 +89,30 @@ async function measure(root: string, sizeBytes: number): Promise<Map<string, str
     await a.run({ call: 'mark', mark: 'empty' });
     const path = (await a.run({ call: 'status' })).status?.front?.path;
     await time('write the data to two copies', () =>
-      promisify(execFile)('dd', ['if=/dev/urandom', `of=${path}/data`, 'bs=1M', `count=${Math.round(sizeBytes / 10 / 2 ** 20)}`, 'conv=fsync']));
-    const pids = globSync(join(runDirectory(a.dir), '*', '*.json')).map((record) => (JSON.parse(readFileSync(record, 'utf8')) as { pid: number }).pid);
+      promisify(execFile)('dd', [
+        'if=/dev/urandom',
+        `of=${path}/data`,
+        'bs=1M',
+        `count=${Math.round(sizeBytes / 10 / 2 ** 20)}`,
+        'conv=fsync',
+      ]),
+    );
+    const pids = globSync(join(runDirectory(a.dir), '*', '*.json')).map(
+      (record) => (JSON.parse(readFileSync(record, 'utf8')) as { pid: number }).pid,
+    );
     figures.set('memory of store, writer and front, MB', count(residentMegabytes(pids, 'Rss')));
     await a.run({ call: 'detach', force: false });
     await a.run({ call: 'mark', mark: 'full' });
     await time('rebuild a copy, at no limit', async () => {
       await c.run({ call: 'publish', since: null });
-      await a.run({ call: 'resync', target: await c.target(), key, ranges: { kind: 'hashes' }, bytesPerSecond: null, stallMs: 60_000 });
+      await a.run({
+        call: 'resync',
+        target: await c.target(),
+        key,
+        ranges: { kind: 'hashes' },
+        bytesPerSecond: null,
+        stallMs: 60_000,
+      });
     });
     await time('compare two copies', async () => {
       await c.run({ call: 'publish', since: null });

@@ -13,7 +13,11 @@ export async function benchVolume(): Promise<void> {
   await benchVolumeSizes(sizeFrom('GIB_MAX', 10));
 }
 
-const workloads = { 'TPC-B, 1 client': ['-c1'], 'TPC-B, 8 clients': ['-c8'], 'reads, 8 clients': ['-c8', '--select-only'] };
+const workloads = {
+  'TPC-B, 1 client': ['-c1'],
+  'TPC-B, 8 clients': ['-c8'],
+  'reads, 8 clients': ['-c8', '--select-only'],
+};
 
 async function benchPgbench(seconds: number, rounds: number): Promise<void> {
   const cluster = await startDatabaseCluster();
@@ -25,18 +29,28 @@ async function benchPgbench(seconds: number, rounds: number): Promise<void> {
       const rates: number[][] = [[], []];
       for (let round = 0; round < rounds; round += 1) {
         for (const [index, { client }] of databases.entries()) {
-          rates[index]?.push(Number(/tps = ([\d.]+)/.exec(await client('pgbench', '--no-vacuum', `--time=${seconds}`, ...flags))?.[1]));
+          rates[index]?.push(
+            Number(/tps = ([\d.]+)/.exec(await client('pgbench', '--no-vacuum', `--time=${seconds}`, ...flags))?.[1]),
+          );
         }
       }
       const [local = [], replicated = []] = rates;
       rows.push([name, spread(local), spread(replicated), ratio(median(replicated), median(local))]);
     }
-    printTable(`volume: pgbench, transactions a second in ${rounds} alternating rounds of ${seconds} s`, ['', 'local', 'three copies', 'ratio'], rows);
-    printTable('volume: memory after that load, MB', ['', 'daemons', 'resident', 'proportional'], cluster.peers.map(({ name, kubeconfig }) => {
-      const records = globSync(join(runDirectory(dirname(kubeconfig)), '*', '*.json'));
-      const pids = records.map((path) => (JSON.parse(readFileSync(path, 'utf8')) as { pid: number }).pid);
-      return [name, count(pids.length), count(residentMegabytes(pids, 'Rss')), count(residentMegabytes(pids, 'Pss'))];
-    }));
+    printTable(
+      `volume: pgbench, transactions a second in ${rounds} alternating rounds of ${seconds} s`,
+      ['', 'local', 'three copies', 'ratio'],
+      rows,
+    );
+    printTable(
+      'volume: memory after that load, MB',
+      ['', 'daemons', 'resident', 'proportional'],
+      cluster.peers.map(({ name, kubeconfig }) => {
+        const records = globSync(join(runDirectory(dirname(kubeconfig)), '*', '*.json'));
+        const pids = records.map((path) => (JSON.parse(readFileSync(path, 'utf8')) as { pid: number }).pid);
+        return [name, count(pids.length), count(residentMegabytes(pids, 'Rss')), count(residentMegabytes(pids, 'Pss'))];
+      }),
+    );
   } finally {
     await cluster.close();
   }

@@ -18,22 +18,29 @@ export async function benchWireguard(): Promise<void> {
   try {
     const pods = await Promise.all([podOn(cluster, cluster.peer(1)), podOn(cluster, cluster.peer(2))]);
     const ends = await plainTunnel(bare.all as [Host, Host]);
-    const [near, far] = ends, through = ({ host, ip }: End): Host => ({ ...host, ip });
+    const [near, far] = ends,
+      through = ({ host, ip }: End): Host => ({ ...host, ip });
     const veths = await Promise.all([vethOn(near.host, 1, through(far)), vethOn(far.host, 2, through(near))]);
     const ping = ['nsenter', '--net', `--target=${pods[0].pid}`, 'busybox', 'ping', '-c', '1', '-W', '1', pods[1].ip];
     await until('the tunnel between the pods', async () => (await pods[0].host.run(ping)).code === 0, patienceMs);
-    const shoal: number[] = [], plain: number[] = [], forwarded: number[] = [];
+    const shoal: number[] = [],
+      plain: number[] = [],
+      forwarded: number[] = [];
     for (let round = sizeFrom('ROUNDS', 9); round > 0; round -= 1) {
       shoal.push(await gigabits(...pods));
       plain.push(await gigabits(...ends));
       forwarded.push(await gigabits(...veths));
     }
     const show = (value: number): string => value.toFixed(3);
-    printTable('wireguard: one TCP stream', ['', 'Gbit/s', 'pods reach'], [
-      ['between pods', spread(shoal, show), ''],
-      ['between hosts, plain tunnel', spread(plain, show), ratio(median(shoal), median(plain))],
-      ['between namespaces, plain tunnel', spread(forwarded, show), ratio(median(shoal), median(forwarded))],
-    ]);
+    printTable(
+      'wireguard: one TCP stream',
+      ['', 'Gbit/s', 'pods reach'],
+      [
+        ['between pods', spread(shoal, show), ''],
+        ['between hosts, plain tunnel', spread(plain, show), ratio(median(shoal), median(plain))],
+        ['between namespaces, plain tunnel', spread(forwarded, show), ratio(median(shoal), median(forwarded))],
+      ],
+    );
   } finally {
     await Promise.all([cluster.close(), bare.close()]);
   }
@@ -43,11 +50,27 @@ export async function benchWireguard(): Promise<void> {
 async function plainTunnel(hosts: readonly [Host, Host]): Promise<[End, End]> {
   const privateKeys = await Promise.all(hosts.map((host) => host.ok(['wg', 'genkey'])));
   async function setUp(at: 0 | 1): Promise<End> {
-    const host = hosts[at], other = hosts[at === 0 ? 1 : 0], device = `plain${process.pid}-${at}`, keyFile = join(host.dir, 'key');
+    const host = hosts[at],
+      other = hosts[at === 0 ? 1 : 0],
+      device = `plain${process.pid}-${at}`,
+      keyFile = join(host.dir, 'key');
     writeFileSync(keyFile, privateKeys[at] ?? '', { mode: 0o600 });
     await host.ok(['sh', '-c', 'ip link add "$0" type wireguard || setsid wireguard-go "$0"', device]);
-    await host.ok(['wg', 'set', device, 'private-key', keyFile, 'listen-port', '51820',
-      'peer', await host.ok(['wg', 'pubkey'], privateKeys[1 - at]), 'endpoint', `${other.ip}:51820`, 'allowed-ips', '10.0.0.0/8']);
+    await host.ok([
+      'wg',
+      'set',
+      device,
+      'private-key',
+      keyFile,
+      'listen-port',
+      '51820',
+      'peer',
+      await host.ok(['wg', 'pubkey'], privateKeys[1 - at]),
+      'endpoint',
+      `${other.ip}:51820`,
+      'allowed-ips',
+      '10.0.0.0/8',
+    ]);
     const ip = `10.99.0.${at + 1}`;
     await host.ok(['ip', '-batch', '-'], `address add ${ip}/24 dev ${device}\nlink set ${device} mtu 1440 up\n`);
     // It marks the host's namespace, and ends with it.

@@ -10,8 +10,13 @@ export const featureLevels = {
   nodeHealth: 3,
 } as const;
 
-export interface LevelRange { readonly minLevel: number; readonly maxLevel: number }
-export interface Release extends LevelRange { readonly version: string }
+export interface LevelRange {
+  readonly minLevel: number;
+  readonly maxLevel: number;
+}
+export interface Release extends LevelRange {
+  readonly version: string;
+}
 
 export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
 /** A test keeps the version equal to that of package.json. */
@@ -22,12 +27,16 @@ export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade 
 /** Why a peer that supports `range` can't be in a cluster at `level`, or null if it can. */
 export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number): string | null {
   if (level > maxLevel) {
-    return `this release of Shoal is too old: the cluster is at feature level ${level}, and it supports up to `
-      + `${maxLevel}; install the release that the other members run`;
+    return (
+      `this release of Shoal is too old: the cluster is at feature level ${level}, and it supports up to ` +
+      `${maxLevel}; install the release that the other members run`
+    );
   }
   if (level < minLevel) {
-    return `this release of Shoal is too new: the cluster is at feature level ${level}, and it needs at least `
-      + `${minLevel}; upgrade one release at a time`;
+    return (
+      `this release of Shoal is too new: the cluster is at feature level ${level}, and it needs at least ` +
+      `${minLevel}; upgrade one release at a time`
+    );
   }
   return null;
 }

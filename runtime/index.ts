@@ -6,7 +6,13 @@ export { ApiError } from '../sdk/client.ts';
 export type { Client, Kind, ListOptions, ObjectInput, ObjectList } from '../sdk/client.ts';
 export { defineController } from '../sdk/controller.ts';
 export type {
-  Controller, ControllerContext, MachineController, MachineEvent, MachineInput, ReconcileController, ReconcileResult,
+  Controller,
+  ControllerContext,
+  MachineController,
+  MachineEvent,
+  MachineInput,
+  ReconcileController,
+  ReconcileResult,
 } from '../sdk/controller.ts';
 export { readInventory } from '../sdk/inventory.ts';
 export type { Inventory } from '../sdk/inventory.ts';

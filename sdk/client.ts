@@ -4,7 +4,10 @@ import type { KubeObject, ObjectMeta, Status } from '../cluster/objects/types.ts
 import type { HttpRequest, HttpResponse, Transport } from './environment.ts';
 import { sdkLimits } from './limits.ts';
 
-export interface Kind { readonly apiVersion: string; readonly kind: string }
+export interface Kind {
+  readonly apiVersion: string;
+  readonly kind: string;
+}
 
 /** An object to write, or just enough of one to name it. Without a namespace it is in `default`. */
 export interface ObjectInput extends Kind {
@@ -17,7 +20,10 @@ export interface ListOptions {
   readonly labelSelector?: string | undefined;
 }
 
-export interface ObjectList<T> { readonly items: T[]; readonly resourceVersion: string }
+export interface ObjectList<T> {
+  readonly items: T[];
+  readonly resourceVersion: string;
+}
 
 /** Calls reject with an `ApiError` if the server refuses them. Writes are never repeated. */
 export interface Client {
@@ -54,8 +60,15 @@ export class ApiError extends Error {
   }
 }
 
-interface Discovered { readonly name: string; readonly kind: string; readonly namespaced: boolean }
-interface Page<T> { readonly items: T[]; readonly metadata: { resourceVersion: string; continue?: string } }
+interface Discovered {
+  readonly name: string;
+  readonly kind: string;
+  readonly namespaced: boolean;
+}
+interface Page<T> {
+  readonly items: T[];
+  readonly metadata: { resourceVersion: string; continue?: string };
+}
 
 const mergePatch = 'application/merge-patch+json';
 
@@ -64,7 +77,10 @@ export function createClient(transport: Transport, fieldManager: string): Client
   const writeQuery = new URLSearchParams({ fieldManager, fieldValidation: 'Strict' });
 
   async function request<T>(
-    method: HttpRequest['method'], path: string, body?: object, contentType = 'application/json',
+    method: HttpRequest['method'],
+    path: string,
+    body?: object,
+    contentType = 'application/json',
   ): Promise<T> {
     const content = body === undefined ? {} : { body: JSON.stringify(body), contentType };
     return decode<T>(await transport.request({ method, path, ...content }));
@@ -108,7 +124,9 @@ export function createClient(transport: Transport, fieldManager: string): Client
   }
 
   return {
-    request, pathOf, list,
+    request,
+    pathOf,
+    list,
     get: async <T>(object: ObjectInput) => request<T>('GET', await urlOf(object)).catch(nullIfMissing),
     create: async (object) => request('POST', `${await collectionOf(object)}?${writeQuery}`, object),
     update: async (object) => request('PUT', `${await urlOf(object)}?${writeQuery}`, object),

@@ -36,8 +36,13 @@ export interface MachineController extends Watches {
   readonly machine: AnyStateMachine;
 }
 
-export interface MachineInput<T extends KubeObject = KubeObject> extends ControllerContext { readonly object: T }
-export interface MachineEvent<T extends KubeObject = KubeObject> { readonly type: 'changed'; readonly object: T }
+export interface MachineInput<T extends KubeObject = KubeObject> extends ControllerContext {
+  readonly object: T;
+}
+export interface MachineEvent<T extends KubeObject = KubeObject> {
+  readonly type: 'changed';
+  readonly object: T;
+}
 
 export type Controller<T extends KubeObject = KubeObject> = ReconcileController<T> | MachineController;
 

@@ -8,7 +8,10 @@ export interface HttpRequest {
   readonly contentType?: string;
 }
 
-export interface HttpResponse { readonly status: number; readonly body: string }
+export interface HttpResponse {
+  readonly status: number;
+  readonly body: string;
+}
 
 export type Cancel = () => void;
 

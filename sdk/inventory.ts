@@ -6,7 +6,11 @@ import { timingsConfigMap } from '../cluster/state/timings.ts';
 import { ApiError } from './client.ts';
 import type { Client } from './client.ts';
 
-export interface Member { readonly name: string; readonly voter: boolean; readonly leader: boolean }
+export interface Member {
+  readonly name: string;
+  readonly voter: boolean;
+  readonly leader: boolean;
+}
 
 export interface Inventory {
   readonly objects: readonly KubeObject[];
@@ -20,7 +24,7 @@ export interface Inventory {
 }
 
 const kindsByVersion = {
-  'v1': ['Node', 'Namespace', 'PersistentVolume', 'PersistentVolumeClaim', 'LimitRange', 'ResourceQuota', 'Pod'],
+  v1: ['Node', 'Namespace', 'PersistentVolume', 'PersistentVolumeClaim', 'LimitRange', 'ResourceQuota', 'Pod'],
   'apps/v1': ['ReplicaSet', 'Deployment', 'StatefulSet', 'DaemonSet'],
   'policy/v1': ['PodDisruptionBudget'],
   'scheduling.k8s.io/v1': ['PriorityClass'],
@@ -29,7 +33,7 @@ const kindsByVersion = {
 
 /** A rehearsal goes on without these, and says what it can't judge then. */
 const optionalKindsByVersion = {
-  'v1': ['Service', 'ConfigMap', 'ReplicationController'],
+  v1: ['Service', 'ConfigMap', 'ReplicationController'],
   'admissionregistration.k8s.io/v1': ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'],
   'node.k8s.io/v1': ['RuntimeClass'],
@@ -40,7 +44,8 @@ const listed = (table: Readonly<Record<string, readonly string[]>>): { apiVersio
   Object.entries(table).flatMap(([apiVersion, kinds]) => kinds.map((kind) => ({ apiVersion, kind })));
 
 export async function readInventory(client: Client): Promise<Inventory> {
-  const lists: KubeObject[][] = [], unread: string[] = [];
+  const lists: KubeObject[][] = [],
+    unread: string[] = [];
   for (const kind of listed(kindsByVersion)) lists.push((await client.list(kind)).items);
   for (const kind of listed(optionalKindsByVersion)) {
     const list = await client.list(kind).catch(nullIfDenied);
@@ -48,14 +53,19 @@ export async function readInventory(client: Client): Promise<Inventory> {
     else lists.push(list.items);
   }
   const members = await readMembers(client);
-  const timings = await client.get<ConfigMap>({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap })
+  const timings = await client
+    .get<ConfigMap>({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap })
     .catch(nullIfDenied);
-  const storage = members === null ? null : await client.request<{ volumes: VolumeHealth[] }>('GET', '/shoal/v1/volumes').catch(nullIfDenied);
+  const storage =
+    members === null
+      ? null
+      : await client.request<{ volumes: VolumeHealth[] }>('GET', '/shoal/v1/volumes').catch(nullIfDenied);
   return { objects: lists.flat(), members, timings: timings?.data ?? {}, volumes: storage?.volumes ?? [], unread };
 }
 
 function nullIfDenied(error: unknown): null {
-  if (error instanceof ApiError && (error.code === 403 || error.code === 404 || error.reason === 'NoKindMatch')) return null;
+  if (error instanceof ApiError && (error.code === 403 || error.code === 404 || error.reason === 'NoKindMatch'))
+    return null;
   throw error;
 }
 

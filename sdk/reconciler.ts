@@ -6,10 +6,17 @@ import { messageOf } from './environment.ts';
 import type { Cancel, Clock } from './environment.ts';
 import { retryDelayMs, sdkLimits } from './limits.ts';
 
-interface Item { object: KubeObject; failures: number; cancelRequeue?: Cancel }
+interface Item {
+  object: KubeObject;
+  failures: number;
+  cancelRequeue?: Cancel;
+}
 
 export function createReconciler(
-  controller: ReconcileController, context: ControllerContext, clock: Clock, observer?: ControllerObserver,
+  controller: ReconcileController,
+  context: ControllerContext,
+  clock: Clock,
+  observer?: ControllerObserver,
 ): Driver {
   const items = new Map<string, Item>();
   const queued = new Set<Item>();

@@ -1,9 +1,16 @@
 // What a rehearsal reports. This is also its JSON output.
 
-export interface Interval { readonly from: number; readonly to: number }
+export interface Interval {
+  readonly from: number;
+  readonly to: number;
+}
 
 /** Holds from `at` until the next sample. */
-export interface Sample { readonly at: number; readonly ready: number; readonly desired: number }
+export interface Sample {
+  readonly at: number;
+  readonly ready: number;
+  readonly desired: number;
+}
 
 export interface Rehearsal extends Findings {
   readonly platform?: Platform;
@@ -50,10 +57,16 @@ export interface RehearsedApplication {
 }
 
 /** `service` is `namespace/name`. */
-export interface Dependency { readonly service: string; readonly source: 'declared' | 'inferred' }
+export interface Dependency {
+  readonly service: string;
+  readonly source: 'declared' | 'inferred';
+}
 
 /** From being placed on a node until being ready. */
-export interface Startup { readonly seconds: number; readonly source: 'measured' | 'assumed' }
+export interface Startup {
+  readonly seconds: number;
+  readonly source: 'measured' | 'assumed';
+}
 
 export interface Failure {
   /** `node-2 fails`. */
@@ -72,8 +85,20 @@ export interface Trial {
 }
 
 /** What keeps an application from recovering by itself, or a drain from finishing. */
-export type Obstacle = 'quorum' | 'bare-pod' | 'claim' | 'room' | 'pinned' | 'identity' | 'budget' | 'other'
-  | 'admission' | 'attachment' | 'dependency' | 'operator' | 'webhook';
+export type Obstacle =
+  | 'quorum'
+  | 'bare-pod'
+  | 'claim'
+  | 'room'
+  | 'pinned'
+  | 'identity'
+  | 'budget'
+  | 'other'
+  | 'admission'
+  | 'attachment'
+  | 'dependency'
+  | 'operator'
+  | 'webhook';
 
 export interface Outcome {
   /** Time with no ready replica, fewer than its annotation asks for, or a dependency down. Null: until someone acts. */
@@ -97,7 +122,14 @@ export function severity(outcome: Outcome | undefined): number {
   return Math.max(knownSeverity(outcome), outcome.unknown ? weakFrom : 0);
 }
 
-function knownSeverity({ downSeconds, degradedSeconds, belowBudgetSeconds, losesData, blocksDrain, obstacle }: Outcome): number {
+function knownSeverity({
+  downSeconds,
+  degradedSeconds,
+  belowBudgetSeconds,
+  losesData,
+  blocksDrain,
+  obstacle,
+}: Outcome): number {
   if (losesData) return 7;
   if (downSeconds === null) return 6;
   if (downSeconds > 0 || belowBudgetSeconds === null) return 5;
@@ -109,12 +141,14 @@ function knownSeverity({ downSeconds, degradedSeconds, belowBudgetSeconds, loses
 export const weakFrom = 3;
 
 /** False for an outcome that is merely unknown. */
-export const isWeakness = (outcome: Outcome | undefined): boolean => outcome !== undefined && knownSeverity(outcome) >= weakFrom;
+export const isWeakness = (outcome: Outcome | undefined): boolean =>
+  outcome !== undefined && knownSeverity(outcome) >= weakFrom;
 
 export const isAlreadyDown = ({ ready, replicas, needs }: RehearsedApplication): boolean =>
   replicas > 0 && ready < (needs?.source === 'annotation' ? needs.replicas : 1);
 
-export const hasWeakness = ({ quorumLost, outcomes }: Trial): boolean => quorumLost || Object.values(outcomes).some(isWeakness);
+export const hasWeakness = ({ quorumLost, outcomes }: Trial): boolean =>
+  quorumLost || Object.values(outcomes).some(isWeakness);
 
 export const isSurvived = ({ quorumLost, outcomes }: Trial): boolean =>
   !quorumLost && Object.values(outcomes).every((outcome) => severity(outcome) < weakFrom);
@@ -133,7 +167,10 @@ export function verdict(outcome: Outcome | undefined): string {
   return blocksDrain || obstacle === 'budget' ? 'blocks the drain' : `degraded ${lasting(degradedSeconds)}`;
 }
 
-export interface Impact { readonly trial: Trial; readonly outcome: Outcome }
+export interface Impact {
+  readonly trial: Trial;
+  readonly outcome: Outcome;
+}
 
 /** The trials that affect an application, worst first. */
 export function impactsOn(id: string, trials: readonly Trial[]): Impact[] {
@@ -144,6 +181,10 @@ export function impactsOn(id: string, trials: readonly Trial[]): Impact[] {
       const outcome = trial.outcomes[id];
       return outcome === undefined ? [] : { trial, outcome };
     })
-    .sort((a, b) => severity(b.outcome) - severity(a.outcome) || knownSeverity(b.outcome) - knownSeverity(a.outcome)
-      || seconds(b.outcome) - seconds(a.outcome));
+    .sort(
+      (a, b) =>
+        severity(b.outcome) - severity(a.outcome) ||
+        knownSeverity(b.outcome) - knownSeverity(a.outcome) ||
+        seconds(b.outcome) - seconds(a.outcome),
+    );
 }

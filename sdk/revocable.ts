@@ -22,13 +22,16 @@ export function revocable(environment: Environment): Environment & { revoke(): v
     };
   }
 
-  const hangIfRevoked = (): Promise<never> | undefined => revoked ? new Promise(() => {}) : undefined;
+  const hangIfRevoked = (): Promise<never> | undefined => (revoked ? new Promise(() => {}) : undefined);
   const request = (call: HttpRequest): Promise<HttpResponse> =>
     hangIfRevoked() ?? transport.request(call).finally(hangIfRevoked);
 
   return {
     ...environment,
-    transport: { request, stream: (path, onText, onEnd) => track((done) => transport.stream(path, onText, done), onEnd) },
+    transport: {
+      request,
+      stream: (path, onText, onEnd) => track((done) => transport.stream(path, onText, done), onEnd),
+    },
     clock: {
       now: () => clock.now(),
       // At least 1 ms, so that a loop of timers can't stop simulated time.

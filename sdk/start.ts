@@ -16,15 +16,18 @@ export interface RunningController {
 }
 
 export function startController(
-  controller: Controller, surroundings: Environment, observer?: ControllerObserver,
+  controller: Controller,
+  surroundings: Environment,
+  observer?: ControllerObserver,
 ): RunningController {
   const environment = revocable(surroundings);
   const { clock, random, log } = environment;
   const client = createClient(environment.transport, controller.name);
   const context: ControllerContext = { client, random, log, now: () => clock.now(), sleep: (ms) => sleep(clock, ms) };
-  const driver = 'machine' in controller
-    ? createSupervisor(controller, context, clock, observer)
-    : createReconciler(controller, context, clock, observer);
+  const driver =
+    'machine' in controller
+      ? createSupervisor(controller, context, clock, observer)
+      : createReconciler(controller, context, clock, observer);
   const objects = new Map<string, KubeObject>();
 
   function track(object: KubeObject, deleted: boolean): void {

@@ -8,13 +8,22 @@ import { messageOf } from './environment.ts';
 import type { Cancel, Clock } from './environment.ts';
 import { retryDelayMs, sdkLimits } from './limits.ts';
 
-interface Child { object: KubeObject; failures: number; failedAfterMs?: number; actor?: AnyActorRef; cancelRestart?: Cancel }
+interface Child {
+  object: KubeObject;
+  failures: number;
+  failedAfterMs?: number;
+  actor?: AnyActorRef;
+  cancelRestart?: Cancel;
+}
 
 /** A machine that has run this long, and well past the point where it last failed, counts as a success. */
 const steadyMs = 2_000;
 
 export function createSupervisor(
-  { machine }: MachineController, context: ControllerContext, clock: Clock, observer?: ControllerObserver,
+  { machine }: MachineController,
+  context: ControllerContext,
+  clock: Clock,
+  observer?: ControllerObserver,
 ): Driver {
   const children = new Map<string, Child>();
   const actorClock = {

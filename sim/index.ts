@@ -4,7 +4,13 @@ export { BadInput } from './artefact.ts';
 export { scenarioCsv, scenarioPage, scenarioText } from './output/scenario.ts';
 export type { Check, ClusterView, ObjectQuery } from './runner/expectations.ts';
 export type {
-  ApplicationResult, ControllerResult, ExpectationResult, FaultResult, Interval, Sample, ScenarioResult,
+  ApplicationResult,
+  ControllerResult,
+  ExpectationResult,
+  FaultResult,
+  Interval,
+  Sample,
+  ScenarioResult,
 } from './runner/result.ts';
 export { runScenario } from './runner/run.ts';
 export type { RunOptions } from './runner/run.ts';

@@ -24,7 +24,8 @@ export interface TrafficMeter {
 type Tally = Map<string, { messages: number; bytes: number }>;
 
 export function createTrafficMeter(): TrafficMeter {
-  const receivedByName: Tally = new Map(), sentById: Tally = new Map();
+  const receivedByName: Tally = new Map(),
+    sentById: Tally = new Map();
 
   function add(tally: Tally, peer: string, bytes: number): void {
     const known = tally.get(peer);
@@ -35,7 +36,8 @@ export function createTrafficMeter(): TrafficMeter {
 
   function meanOf(machines: World['machines']): Traffic {
     const parts = machines.flatMap(({ name, id }) => [receivedByName.get(name), sentById.get(id)]);
-    const mean = (field: keyof Traffic): number => parts.reduce((sum, part) => sum + (part?.[field] ?? 0), 0) / Math.max(1, machines.length);
+    const mean = (field: keyof Traffic): number =>
+      parts.reduce((sum, part) => sum + (part?.[field] ?? 0), 0) / Math.max(1, machines.length);
     return { messages: mean('messages'), bytes: mean('bytes') };
   }
 

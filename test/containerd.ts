@@ -14,7 +14,9 @@ import { busybox, busyboxFiles } from './docker.ts';
 import { until } from './e2e/cluster.ts';
 import { hostsObstacle } from './e2e/hosts.ts';
 
-const loopbackPlugin = ['/usr/lib/cni', '/usr/libexec/cni', '/opt/cni/bin'].map((dir) => join(dir, 'loopback')).find(existsSync);
+const loopbackPlugin = ['/usr/lib/cni', '/usr/libexec/cni', '/opt/cni/bin']
+  .map((dir) => join(dir, 'loopback'))
+  .find(existsSync);
 
 type Register = (name: string, body: () => Promise<void>) => void;
 
@@ -45,11 +47,16 @@ export async function startContainerd(dir: string, run = runHere): Promise<Conta
   let child: ChildProcess | null = null;
   const daemon: Containerd = {
     socket,
-    ctr: (...args) => execFileSync('ctr', ['--address', socket, '--namespace', 'k8s.io', ...args], { encoding: 'utf8' }),
+    ctr: (...args) =>
+      execFileSync('ctr', ['--address', socket, '--namespace', 'k8s.io', ...args], { encoding: 'utf8' }),
     async start(edit = (config) => config) {
       writeFileSync(join(dir, 'config.toml'), edit(configFor(dir, socket)));
       child = run(['containerd', '--config', join(dir, 'config.toml')]);
-      await until('containerd', async () => !(await checkContainerd(socket)).problems[0]?.includes('does not answer'), 90_000);
+      await until(
+        'containerd',
+        async () => !(await checkContainerd(socket)).problems[0]?.includes('does not answer'),
+        90_000,
+      );
     },
     async stop() {
       if (child?.kill()) await once(child, 'exit');
@@ -60,7 +67,10 @@ export async function startContainerd(dir: string, run = runHere): Promise<Conta
   symlinkSync(loopbackPlugin ?? '', join(dir, 'cni-bin/loopback'));
   await daemon.start();
   const layer = await buffer(Readable.from(busyboxFiles()));
-  const { archive } = await layerArchive(busybox, layer, architecture() ?? '', { Env: ['PATH=/bin'], Cmd: ['/bin/sh'] });
+  const { archive } = await layerArchive(busybox, layer, architecture() ?? '', {
+    Env: ['PATH=/bin'],
+    Cmd: ['/bin/sh'],
+  });
   writeFileSync(join(dir, 'busybox.tar'), archive);
   daemon.ctr('images', 'import', join(dir, 'busybox.tar'));
   return daemon;

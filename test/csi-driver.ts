@@ -22,15 +22,18 @@ export interface StandIn {
 export async function startStandIn(kubeletRoot: string, dataDir: string, bindMounts: boolean): Promise<StandIn> {
   const socket = join(kubeletRoot, 'plugins_registry', 'stand-in.sock');
   const isMounted = (path) => bindMounts && readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${path} `);
-  const handler = (method, work = () => {}) => async (request) => {
-    driver.calls.push({ method, request });
-    await driver.intercept(method);
-    if (request.volumeId === 'unknown') throw new GrpcError('NOT_FOUND', 'no such volume');
-    work(request);
-    return {};
-  };
+  const handler =
+    (method, work = () => {}) =>
+    async (request) => {
+      driver.calls.push({ method, request });
+      await driver.intercept(method);
+      if (request.volumeId === 'unknown') throw new GrpcError('NOT_FOUND', 'no such volume');
+      work(request);
+      return {};
+    };
   const driver: StandIn = {
-    calls: [], intercept: () => {},
+    calls: [],
+    intercept: () => {},
     stop() {
       stop();
       rmSync(socket, { force: true });
@@ -43,8 +46,11 @@ export async function startStandIn(kubeletRoot: string, dataDir: string, bindMou
     }),
     serve(nodeService, {
       NodeGetInfo: () => ({ nodeId: 'node-id', volumesMax: 4, topology: { segments: { 'csi.test/rack': 'a' } } }),
-      NodeGetCapabilities: () =>
-        ({ capabilities: [capabilityNumbers.STAGE_UNSTAGE_VOLUME, capabilityNumbers.EXPAND_VOLUME].map((type) => ({ rpc: { type } })) }),
+      NodeGetCapabilities: () => ({
+        capabilities: [capabilityNumbers.STAGE_UNSTAGE_VOLUME, capabilityNumbers.EXPAND_VOLUME].map((type) => ({
+          rpc: { type },
+        })),
+      }),
       NodeStageVolume: handler('stage'),
       NodeUnstageVolume: handler('unstage'),
       NodeExpandVolume: handler('expand'),

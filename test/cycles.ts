@@ -10,7 +10,9 @@ export function folderCycles(imports) {
     const [source, target] = [a, b].map((parts) => parts.slice(0, depth).join('/'));
     edges.set(source, (edges.get(source) ?? new Map()).set(target, `${from} imports ${to}`));
   }
-  return [...edges.keys()].filter((unit) => !unit.endsWith('.ts')).flatMap((folder) => cycleThrough(folder, edges) ?? []);
+  return [...edges.keys()]
+    .filter((unit) => !unit.endsWith('.ts'))
+    .flatMap((folder) => cycleThrough(folder, edges) ?? []);
 }
 
 function cycleThrough(folder, edges) {

@@ -3,10 +3,14 @@
 
 import { readFileSync } from 'node:fs';
 
-export interface ReleasedFile { readonly released: string; readonly current: string }
+export interface ReleasedFile {
+  readonly released: string;
+  readonly current: string;
+}
 
 export function releasedFiles(): ReleasedFile[] {
-  return readFileSync(new URL('./released-files.txt', import.meta.url), 'utf8').split(/\r?\n/)
+  return readFileSync(new URL('./released-files.txt', import.meta.url), 'utf8')
+    .split(/\r?\n/)
     .filter((line) => line !== '' && !line.startsWith('#'))
     .map((line) => {
       const [released = '', current = released] = line.split(' ');

@@ -24,7 +24,8 @@ export function createRestartNotice(services: PeerServices): RestartNotice {
   const key = objectKey(resources.nodes, '', self.name);
   let phase: 'idle' | 'starting' | 'running' | 'stopping' = 'idle';
   let writing = false;
-  let retryTimer: unknown = null, stopTimer: unknown = null;
+  let retryTimer: unknown = null,
+    stopTimer: unknown = null;
   let announced: (() => void) | null = null;
 
   function wantedNotice(node: Node): string | undefined {
@@ -49,10 +50,13 @@ export function createRestartNotice(services: PeerServices): RestartNotice {
     const next = { ...node, metadata: { ...node.metadata, annotations } };
     writing = true;
     services.submit([updateOp(resources.nodes, node, next)], null, ({ ok }) => {
-      retryTimer = clock.setTimeout(() => {
-        writing = false;
-        sync();
-      }, ok ? 0 : failoverLimits.restartNoticeRetryMs);
+      retryTimer = clock.setTimeout(
+        () => {
+          writing = false;
+          sync();
+        },
+        ok ? 0 : failoverLimits.restartNoticeRetryMs,
+      );
     });
   }
 

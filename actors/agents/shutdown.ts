@@ -23,15 +23,24 @@ export interface ShutdownGrace {
 }
 
 const terminated: Verdict = {
-  reason: 'Terminated', message: 'Pod was terminated in response to imminent node shutdown.', disruption: true,
+  reason: 'Terminated',
+  message: 'Pod was terminated in response to imminent node shutdown.',
+  disruption: true,
 };
 
 /** Calls `done` once the pods have stopped and the cluster knows it, or the time for that has run out. */
 export function shutDownPods(
-  services: PeerServices, pods: readonly PodActor[], grace: ShutdownGrace, done: () => void,
+  services: PeerServices,
+  pods: readonly PodActor[],
+  grace: ShutdownGrace,
+  done: () => void,
 ): void {
-  const moving = new Set(pods.map((actor) => actor.pod()).filter((pod) => handsOver(services.state(), pod))
-    .map(({ metadata }) => metadata.uid));
+  const moving = new Set(
+    pods
+      .map((actor) => actor.pod())
+      .filter((pod) => handsOver(services.state(), pod))
+      .map(({ metadata }) => metadata.uid),
+  );
 
   function waitUntil(condition: () => boolean, leftMs: number, next: () => void): void {
     if (condition() || leftMs <= 0) return next();
@@ -47,14 +56,16 @@ export function shutDownPods(
       } else actor.shutDown(graceMs);
     }
     const isDone = (actor: PodActor): boolean =>
-      (moving.has(actor.pod().metadata.uid) ? actor.context().volumes === 'unmounted' : hasStopped(actor));
+      moving.has(actor.pod().metadata.uid) ? actor.context().volumes === 'unmounted' : hasStopped(actor);
     waitUntil(() => group.every(isDone), graceMs + shutdownLimits.killMs, next);
   }
 
   const ordinary = pods.filter((actor) => !isCritical(actor.pod()));
   const critical = pods.filter((actor) => isCritical(actor.pod()));
-  const isReported = (): boolean => podsOnNode(services.state(), services.self.name)
-    .every((pod) => (moving.has(pod.metadata.uid) ? isEnded(pod) : looksStopped(pod)));
+  const isReported = (): boolean =>
+    podsOnNode(services.state(), services.self.name).every((pod) =>
+      moving.has(pod.metadata.uid) ? isEnded(pod) : looksStopped(pod),
+    );
   const awaitReports = (): void => waitUntil(isReported, shutdownLimits.reportMs, done);
   stopGroup(ordinary, grace.ordinaryMs, () => stopGroup(critical, grace.criticalMs, awaitReports));
 }

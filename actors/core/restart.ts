@@ -39,5 +39,8 @@ export function recoveredState(recovery: DiskRecovery, once: Ports['once']): Sta
 /** Why this release can't use the data directory, or null. `state` is that of the disk's snapshot. */
 export function storedLevelMismatch(release: Release, { log }: DiskRecovery, state: State): string | null {
   if (state.revision === 0 && log.entries.length === 0) return null;
-  return levelMismatch(release, log.entries.reduce((level, entry) => Math.max(level, levelSetBy(entry)), levelOf(state)));
+  return levelMismatch(
+    release,
+    log.entries.reduce((level, entry) => Math.max(level, levelSetBy(entry)), levelOf(state)),
+  );
 }

@@ -15,8 +15,13 @@ export interface EngineCheck {
 const probeImage = 'shoal.dev/health-check:none';
 const downPrefix = describeFinding({ check: 'engine', detail: '' });
 
-export function createEngineCheck(runtime: Pick<RuntimeCalls, 'call' | 'answers'>, kubelet: Kubelet['ready']): EngineCheck {
-  let answers = 0, silentTicks = 0, healthyTicks = 0;
+export function createEngineCheck(
+  runtime: Pick<RuntimeCalls, 'call' | 'answers'>,
+  kubelet: Kubelet['ready'],
+): EngineCheck {
+  let answers = 0,
+    silentTicks = 0,
+    healthyTicks = 0;
   let problem: string | null = null;
 
   function currentProblem(): string | null {
@@ -35,7 +40,7 @@ export function createEngineCheck(runtime: Pick<RuntimeCalls, 'call' | 'answers'
       const current = currentProblem();
       healthyTicks = current === null ? healthyTicks + 1 : 0;
       // The first cause stays: a restarting engine fails in several ways, and each would be written to the Node.
-      problem = healthyTicks >= healthLimits.engineRecoveredTicks ? null : problem ?? current;
+      problem = healthyTicks >= healthLimits.engineRecoveredTicks ? null : (problem ?? current);
     },
     finding: () => (problem === null ? null : { check: 'engine', detail: problem }),
   };

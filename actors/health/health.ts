@@ -28,7 +28,9 @@ export interface Health {
 
 export interface HealthSources {
   /** A worker follows no log, so it has no `progress`. */
-  readonly replication: Partial<Pick<Replication, 'progress'>> & { readonly gossip: Pick<Replication['gossip'], 'liveness' | 'beatNow'> };
+  readonly replication: Partial<Pick<Replication, 'progress'>> & {
+    readonly gossip: Pick<Replication['gossip'], 'liveness' | 'beatNow'>;
+  };
   readonly agents: Pick<Agents, 'kubelet' | 'findings' | 'liveness'>;
   readonly runtime: Pick<RuntimeCalls, 'call' | 'answers'>;
 }
@@ -50,8 +52,9 @@ export function createHealth(core: Core, { replication, agents, runtime }: Healt
 
   function review(): void {
     const before = textOf(findings);
-    findings = [disk.finding(), engine.finding(), ...agents.findings(), replication.progress?.finding() ?? null]
-      .filter((finding) => finding !== null);
+    findings = [disk.finding(), engine.finding(), ...agents.findings(), replication.progress?.finding() ?? null].filter(
+      (finding) => finding !== null,
+    );
     if (textOf(findings) === before) return;
     logChanges();
     replication.gossip.beatNow();
@@ -71,7 +74,8 @@ export function createHealth(core: Core, { replication, agents, runtime }: Healt
   }
 
   return {
-    disk, review,
+    disk,
+    review,
     start: () => core.arm('health', healthLimits.tickMs, tick),
     findings: () => findings,
     readiness: () => (findings.length === 0 ? agents.kubelet.ready() : { ready: false, reason: textOf(findings) }),

@@ -37,9 +37,12 @@ export function createActivation(core: Core, send: (to: PeerId, message: LevelMe
   let poll: Poll | null = null;
 
   function isReady(members: readonly LogMember[]): boolean {
-    return levelOf(core.state) < maxLevel && upgradeModeOf(core.state) !== 'hold'
-      && members.every(({ name }) => supportsNextLevel(core.state, name))
-      && workersIn(core.state).every(({ metadata }) => supportsNextLevel(core.state, metadata.name));
+    return (
+      levelOf(core.state) < maxLevel &&
+      upgradeModeOf(core.state) !== 'hold' &&
+      members.every(({ name }) => supportsNextLevel(core.state, name)) &&
+      workersIn(core.state).every(({ metadata }) => supportsNextLevel(core.state, metadata.name))
+    );
   }
 
   function openPoll(): Poll | null {
@@ -57,7 +60,10 @@ export function createActivation(core: Core, send: (to: PeerId, message: LevelMe
       if (upgradeModeOf(core.state) === 'auto' && core.now() - readySinceMs < delayMs) return;
       poll = openPoll() ?? {
         id: core.random.u32(),
-        level: Math.min(maxLevel, nextLevel(core.state, [...members, ...workersIn(core.state).map(({ metadata }) => metadata)])),
+        level: Math.min(
+          maxLevel,
+          nextLevel(core.state, [...members, ...workersIn(core.state).map(({ metadata }) => metadata)]),
+        ),
         untilMs: core.now() + upgradeLimits.confirmationMs,
         confirmed: new Set([core.self]),
       };

@@ -39,7 +39,7 @@ export function createDirectory(initial: readonly LogMember[]): Directory {
       advertised.set(peer, addresses);
       return before?.join() !== addresses.join();
     },
-    addressesOf: ({ id, addresses }) => [...new Set([...advertised.get(id) ?? [], ...addresses])],
+    addressesOf: ({ id, addresses }) => [...new Set([...(advertised.get(id) ?? []), ...addresses])],
     heartbeat(peer, nowMs) {
       heartbeats.set(peer, nowMs);
     },

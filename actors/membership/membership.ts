@@ -51,7 +51,10 @@ export interface MembershipHooks {
 }
 
 export function createMembership(
-  core: Core, replication: Replication, initial: readonly LogMember[], hooks: MembershipHooks,
+  core: Core,
+  replication: Replication,
+  initial: readonly LogMember[],
+  hooks: MembershipHooks,
 ): Membership {
   const { log, gossip, reads } = replication;
   const sendJoin = joinSenderOf(core);
@@ -91,9 +94,10 @@ export function createMembership(
       if (!hooks.isMember()) hooks.admitted();
     },
     // A member that only wanted a current list can still find the others by itself.
-    failed: (reason) => core.defer(() => {
-      if (!hooks.isMember()) hooks.stop(refusedPrefix + reason);
-    }),
+    failed: (reason) =>
+      core.defer(() => {
+        if (!hooks.isMember()) hooks.stop(refusedPrefix + reason);
+      }),
   });
 
   function isIsolated(): boolean {
@@ -101,7 +105,9 @@ export function createMembership(
   }
 
   function others(): LogMember[] {
-    return directory.list().filter(({ id }) => id !== core.self)
+    return directory
+      .list()
+      .filter(({ id }) => id !== core.self)
       .map((member) => ({ ...member, addresses: directory.addressesOf(member) }));
   }
 
@@ -180,7 +186,8 @@ export function createMembership(
     joining,
     persisted: reportIfStored,
     list: directory.list,
-    reachable: () => reachable ??= directory.list().map((member) => ({ ...member, addresses: directory.addressesOf(member) })),
+    reachable: () =>
+      (reachable ??= directory.list().map((member) => ({ ...member, addresses: directory.addressesOf(member) }))),
     has: directory.has,
     heartbeatAtMs: (peer) => (peer === core.self ? core.now() : directory.heartbeatAtMs(peer)),
     message: members.message,

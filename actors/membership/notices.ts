@@ -18,7 +18,10 @@ export interface Notices {
   disconnected(peer: PeerId): void;
 }
 
-interface Absence { readonly sinceMs: number; reported: boolean }
+interface Absence {
+  readonly sinceMs: number;
+  reported: boolean;
+}
 
 const reviewMs = 1_000;
 /** Gossip suspects a member within a few probes of its connection closing. An older close is not the cause. */
@@ -33,7 +36,11 @@ export function createNotices(core: Core, { log, gossip }: Replication, director
 
   const isDead = (peer: PeerId): boolean => gossip.liveness(peer).status === 'dead';
   const secondsSince = (ms: number): number => Math.round((core.now() - ms) / 1_000);
-  const namesOf = (members: readonly LogMember[]): string => members.map(({ name }) => name).sort().join(', ');
+  const namesOf = (members: readonly LogMember[]): string =>
+    members
+      .map(({ name }) => name)
+      .sort()
+      .join(', ');
 
   function reviewQuorum(): void {
     const voters = log.describe().members.filter(({ voter }) => voter);

@@ -17,7 +17,10 @@ export interface Search {
 }
 
 export function createSearch(
-  core: Core, directory: Directory, gossip: Replication['gossip'], silent: (peer: PeerId, address: string) => void,
+  core: Core,
+  directory: Directory,
+  gossip: Replication['gossip'],
+  silent: (peer: PeerId, address: string) => void,
 ): Search {
   const dialling = new Set<string>();
   const askedRecently = new Set<PeerId>();
@@ -38,7 +41,7 @@ export function createSearch(
     const dead = directory.list().filter(({ id }) => isDead(id));
     if (dead.length === 0) return;
     schedule();
-    const addresses = [...core.config.peers ?? [], ...dead.flatMap(directory.addressesOf)];
+    const addresses = [...(core.config.peers ?? []), ...dead.flatMap(directory.addressesOf)];
     const address = addresses[turn % addresses.length];
     turn += 1;
     if (address === undefined || dialling.has(address)) return;
@@ -50,7 +53,9 @@ export function createSearch(
   function askIfSilent(peer: PeerId, address: string): void {
     if (!isDead(peer) || askedRecently.has(peer)) return;
     askedRecently.add(peer);
-    core.arm(`search/pause/${peer}`, limits.askIntervalMs, () => { askedRecently.delete(peer); });
+    core.arm(`search/pause/${peer}`, limits.askIntervalMs, () => {
+      askedRecently.delete(peer);
+    });
     silent(peer, address);
   }
 

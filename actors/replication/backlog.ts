@@ -20,7 +20,11 @@ export function createBacklog(apply: (entries: readonly Entry[]) => void, later:
   /** The backlog is bounded: beyond the bound, the peer slows its leader down instead. */
   function sliceLength(): number {
     let count = 0;
-    for (let bytes = 0; count < Math.min(waiting.length, limits.applySliceEntries) && bytes < limits.applySliceBytes; count += 1) {
+    for (
+      let bytes = 0;
+      count < Math.min(waiting.length, limits.applySliceEntries) && bytes < limits.applySliceBytes;
+      count += 1
+    ) {
       bytes += waiting[count]?.data.length ?? 0;
     }
     return Math.max(count, waiting.length - limits.unappliedEntriesMax);
@@ -40,6 +44,8 @@ export function createBacklog(apply: (entries: readonly Entry[]) => void, later:
       applyFirst(sliceLength());
     },
     drain: () => applyFirst(waiting.length),
-    clear() { waiting = []; },
+    clear() {
+      waiting = [];
+    },
   };
 }

@@ -56,7 +56,9 @@ export function createClockSkew(core: Core): ClockSkew {
     family() {
       const largestMs = Math.max(...[latestMs ?? 0, ...skewed.values()].map(Math.abs));
       return {
-        name: 'shoal_clock_skew_seconds', type: 'gauge', help: 'Largest known difference from another member\'s clock.',
+        name: 'shoal_clock_skew_seconds',
+        type: 'gauge',
+        help: "Largest known difference from another member's clock.",
         samples: latestMs === null ? [] : [{ labels: {}, value: largestMs / 1_000 }],
       };
     },

@@ -13,7 +13,11 @@ export interface FlapTracker {
   isFlapping(peer: PeerId): boolean;
 }
 
-interface Absence { readonly sinceMs: number; readonly isRepeat: boolean; untilMs: number | null }
+interface Absence {
+  readonly sinceMs: number;
+  readonly isRepeat: boolean;
+  untilMs: number | null;
+}
 
 export function createFlapTracker(): FlapTracker {
   const latest = new Map<PeerId, Absence>();
@@ -25,8 +29,10 @@ export function createFlapTracker(): FlapTracker {
         return;
       }
       if (last?.untilMs === null) return;
-      const isRepeat = last !== undefined && nowMs - last.untilMs <= failoverLimits.flapMemoryMs
-        && last.untilMs - last.sinceMs <= failoverLimits.briefOutageSeconds * 1000;
+      const isRepeat =
+        last !== undefined &&
+        nowMs - last.untilMs <= failoverLimits.flapMemoryMs &&
+        last.untilMs - last.sinceMs <= failoverLimits.briefOutageSeconds * 1000;
       latest.set(peer, { sinceMs: nowMs, isRepeat, untilMs: null });
     },
     retain(members) {

@@ -12,7 +12,8 @@ export function expireHistory(core: Pick<Core, 'arm' | 'state'>, quiet: () => vo
   const revisions: Revision[] = [];
 
   function review(): void {
-    const { revision } = core.state, last = revisions.at(-1);
+    const { revision } = core.state,
+      last = revisions.at(-1);
     if (last !== undefined && revision - last < memoryLimits.quietEntriesMax) quiet();
     if (revisions.length * memoryLimits.reviewMs >= memoryLimits.changesKeptMs) {
       forgetChanges(core.state, revisions.shift() as Revision, memoryLimits.changesKeptMin);

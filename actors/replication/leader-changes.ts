@@ -10,7 +10,8 @@ export function traceLeaderChanges(core: Core, log: Log): () => void {
   let known: { readonly leader: PeerId; readonly term: Term } | null = null;
   let leads = false;
 
-  const nameOf = (peer: PeerId): string | null => lastConfig(log.configs).members.find(({ id }) => id === peer)?.name ?? null;
+  const nameOf = (peer: PeerId): string | null =>
+    lastConfig(log.configs).members.find(({ id }) => id === peer)?.name ?? null;
 
   function cause(): Parameters<Core['trace']>[2] {
     const { loss } = log;

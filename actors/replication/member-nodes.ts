@@ -21,7 +21,11 @@ export function domainsOf(state: State, members: readonly LogMember[]): Domains 
   const domains = new Map<PeerId, readonly string[]>();
   for (const { id, name } of members) {
     const labels = nodeOf(state, name)?.metadata.labels ?? {};
-    if (domainLabels.some((label) => label in labels)) domains.set(id, domainLabels.map((label) => labels[label] ?? ''));
+    if (domainLabels.some((label) => label in labels))
+      domains.set(
+        id,
+        domainLabels.map((label) => labels[label] ?? ''),
+      );
   }
   return domains;
 }
@@ -29,7 +33,8 @@ export function domainsOf(state: State, members: readonly LogMember[]): Domains 
 export function natSitesOf(state: State, members: readonly Pick<LogMember, 'id' | 'name'>[]): NatSites {
   const sites = new Map<PeerId, string>();
   for (const { id, name } of members) {
-    const node = nodeOf(state, name), site = node && natAddress(node);
+    const node = nodeOf(state, name),
+      site = node && natAddress(node);
     if (site !== null) sites.set(id, site);
   }
   return sites;

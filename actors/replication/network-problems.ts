@@ -20,31 +20,55 @@ export function networkProblems(state: State): { readonly reason: 'PodNetwork'; 
 
 function withoutWireguard(state: State): readonly string[] {
   const stored = get<ConfigMap>(state, networkConfigKey)?.data?.['backend'];
-  if (usesWireguard(stored)) return [`Pod traffic is not encrypted yet. The backend ${stored} needs feature level 3; ${finishUpgradeHint}.`];
-  const names = list<Node>(state, resources.nodes).filter(isBehindNat).map(({ metadata }) => metadata.name);
-  return names.length === 0 ? [] : [`The backend ${backendOf(state)} can't reach pods behind NAT, on ${listed(names)}. `
-    + `Set \`backend: adaptive\` in ${networkSettingsName}.`];
+  if (usesWireguard(stored))
+    return [`Pod traffic is not encrypted yet. The backend ${stored} needs feature level 3; ${finishUpgradeHint}.`];
+  const names = list<Node>(state, resources.nodes)
+    .filter(isBehindNat)
+    .map(({ metadata }) => metadata.name);
+  return names.length === 0
+    ? []
+    : [
+        `The backend ${backendOf(state)} can't reach pods behind NAT, on ${listed(names)}. ` +
+          `Set \`backend: adaptive\` in ${networkSettingsName}.`,
+      ];
 }
 
 function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): readonly string[] {
   const partners = (end: PathEnd, test: (way: string) => boolean, among = ends): readonly string[] =>
     among.filter((other) => other !== end && test(paths.between(end, other).way)).map(({ name }) => name);
   // A host without the tools is fine for as long as all of its paths are direct.
-  const failing = Map.groupBy(ends.filter(({ wireguard }) => wireguard?.problem), ({ wireguard }) => wireguard?.problem ?? '');
+  const failing = Map.groupBy(
+    ends.filter(({ wireguard }) => wireguard?.problem),
+    ({ wireguard }) => wireguard?.problem ?? '',
+  );
   const ofHosts = [...failing].flatMap(([problem, all]) => {
     const others = ends.filter((end) => !all.includes(end)).slice(0, pathLimits.nodesPerRound);
-    const names = all.filter((end) => partners(end, (way) => way !== 'direct', [...all.slice(0, 2), ...others]).length > 0).map(({ name }) => name);
-    return names.length === 0 ? [] : [`Pod traffic that needs WireGuard is dropped on ${listed(names)}. There, ${problem}.`];
+    const names = all
+      .filter((end) => partners(end, (way) => way !== 'direct', [...all.slice(0, 2), ...others]).length > 0)
+      .map(({ name }) => name);
+    return names.length === 0
+      ? []
+      : [`Pod traffic that needs WireGuard is dropped on ${listed(names)}. There, ${problem}.`];
   });
   const keyed = ends.filter(({ nat, publicKey }) => nat !== null && publicKey !== null);
-  const [first] = keyed, apart = first === undefined ? [] : partners(first, (way) => way === 'none', keyed);
-  const onHosts = paths.backend === 'wireguard' ? ends.filter(({ node }) => runsProcesses(node)).map(({ name }) => name) : [];
+  const [first] = keyed,
+    apart = first === undefined ? [] : partners(first, (way) => way === 'none', keyed);
+  const onHosts =
+    paths.backend === 'wireguard' ? ends.filter(({ node }) => runsProcesses(node)).map(({ name }) => name) : [];
   return [
     ...ofHosts,
-    ...apart.length === 0 ? [] : [`No member can relay pod traffic from ${first?.name} to ${listed(apart)}, behind another NAT. `
-      + 'Add a member that both reach, with WireGuard\'s tools installed.'],
-    ...onHosts.length < 2 ? [] : [`Pods on ${listed(onHosts)} share their hosts' networks, so WireGuard doesn't encrypt the traffic `
-      + 'between them. Run them with Docker or containerd.'],
+    ...(apart.length === 0
+      ? []
+      : [
+          `No member can relay pod traffic from ${first?.name} to ${listed(apart)}, behind another NAT. ` +
+            "Add a member that both reach, with WireGuard's tools installed.",
+        ]),
+    ...(onHosts.length < 2
+      ? []
+      : [
+          `Pods on ${listed(onHosts)} share their hosts' networks, so WireGuard doesn't encrypt the traffic ` +
+            'between them. Run them with Docker or containerd.',
+        ]),
   ];
 }
 

@@ -17,21 +17,41 @@ import { volumeProblems } from './volume-problems.ts';
 import type { VolumeProblem } from './volume-problems.ts';
 
 export interface Problem {
-  readonly reason: VolumeProblem['reason']
-    | 'NoPodSubnet' | 'PodNetwork' | 'TooFewVoters' | 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'ImageShortOfCopies' | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
+  readonly reason:
+    | VolumeProblem['reason']
+    | 'NoPodSubnet'
+    | 'PodNetwork'
+    | 'TooFewVoters'
+    | 'TooFewMembers'
+    | 'Unreachable'
+    | 'Behind'
+    | 'NotReady'
+    | 'NodeDeleted'
+    | 'DuplicateMember'
+    | 'ImageShortOfCopies'
+    | 'QuorumInOneDomain'
+    | 'VolumeOverCapacity'
+    | 'ProcessRuntime'
+    | 'Pressure'
+    | 'BrokenPath'
+    | 'BadAddress'
+    | 'FloatingIP'
+    | 'ClockSkew';
   readonly message: string;
 }
 
 export function problemsOf(
-  state: State, members: readonly MemberStatus[], livenessOf: LivenessOf, duplicates: readonly DuplicateMember[],
+  state: State,
+  members: readonly MemberStatus[],
+  livenessOf: LivenessOf,
+  duplicates: readonly DuplicateMember[],
 ): Problem[] {
   const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return [
     ...sorted.flatMap((member) => ofMember(state, member, livenessOf) ?? []),
     ...addressProblems(state, sorted),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
-    ...members.length < 3 ? [tooFew(members.length)] : ofVoters(state, sorted) ?? ofDomains(state, sorted),
+    ...(members.length < 3 ? [tooFew(members.length)] : (ofVoters(state, sorted) ?? ofDomains(state, sorted))),
     ...networkProblems(state),
     ...subnetProblems(state),
     ...volumeProblems(state),
@@ -41,12 +61,17 @@ export function problemsOf(
   ];
 }
 
-export function ofMember(state: State, member: Pick<MemberStatus, 'id' | 'name' | 'liveness' | 'voter' | 'keepsUp'>, livenessOf: LivenessOf): Problem | null {
+export function ofMember(
+  state: State,
+  member: Pick<MemberStatus, 'id' | 'name' | 'liveness' | 'voter' | 'keepsUp'>,
+  livenessOf: LivenessOf,
+): Problem | null {
   const { name, liveness } = member;
   const { beat } = livenessOf(member.id);
   if (nodeOf(state, name) === null && (liveness === 'dead' || beat?.ready === true)) {
-    const message = `${name} has no Node object but is still a member. `
-      + `Remove it with \`shoal leave ${name}\`, or restart its peer to register it again.`;
+    const message =
+      `${name} has no Node object but is still a member. ` +
+      `Remove it with \`shoal leave ${name}\`, or restart its peer to register it again.`;
     return { reason: 'NodeDeleted', message };
   }
   if (liveness !== 'alive') {
@@ -61,13 +86,15 @@ export function ofMember(state: State, member: Pick<MemberStatus, 'id' | 'name' 
     return { reason: member.voter && !member.keepsUp ? 'Behind' : 'NotReady', message };
   }
   if (member.voter && !member.keepsUp) {
-    const message = `${name} is not known to be up to date, so it is not counted. `
-      + 'If this lasts, check its log, disk and network.';
+    const message =
+      `${name} is not known to be up to date, so it is not counted. ` +
+      'If this lasts, check its log, disk and network.';
     return { reason: 'Behind', message };
   }
   if (beat?.ready === false) return { reason: 'NotReady', message: `${name} is not ready: ${beat.reason}.` };
-  const pressure = nodeOf(state, name)?.status?.conditions
-    ?.find(({ type, status }) => type.endsWith('Pressure') && status === 'True');
+  const pressure = nodeOf(state, name)?.status?.conditions?.find(
+    ({ type, status }) => type.endsWith('Pressure') && status === 'True',
+  );
   if (pressure === undefined) return null;
   const message = `${name} reports ${pressure.type} and may evict pods. See \`kubectl describe node ${name}\`.`;
   return { reason: 'Pressure', message };
@@ -75,8 +102,9 @@ export function ofMember(state: State, member: Pick<MemberStatus, 'id' | 'name' 
 
 function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly MemberStatus[]): Problem {
   const name = members.find((member) => member.id === id)?.name ?? id;
-  const message = `${name} runs at ${kept}, and a copy of it at ${refused} was refused. `
-    + 'On the copy, run `shoal reset` and then `shoal join`.';
+  const message =
+    `${name} runs at ${kept}, and a copy of it at ${refused} was refused. ` +
+    'On the copy, run `shoal reset` and then `shoal join`.';
   return { reason: 'DuplicateMember', message };
 }
 
@@ -88,8 +116,9 @@ function tooFew(count: number): Problem {
 
 function ofVoters(state: State, members: readonly MemberStatus[]): Problem[] | null {
   if (wellConnected(members, natSitesOf(state, members)).length >= 3) return null;
-  const message = 'Only one member votes, because members behind different NATs reach each other only through it. '
-    + 'To survive its failure, add a member that all others can connect to.';
+  const message =
+    'Only one member votes, because members behind different NATs reach each other only through it. ' +
+    'To survive its failure, add a member that all others can connect to.';
   return [{ reason: 'TooFewVoters', message }];
 }
 
@@ -112,10 +141,12 @@ function ofDomains(state: State, members: readonly MemberStatus[]): Problem[] {
 }
 
 function ofRuntimes(state: State, members: readonly MemberStatus[]): Problem[] {
-  const names = members.map(({ name }) => name)
+  const names = members
+    .map(({ name }) => name)
     .filter((name) => nodeOf(state, name)?.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:'));
   if (names.length === 0) return [];
-  const message = `Pods on ${names.join(', ')} run as host processes, without isolation. `
-    + 'To run containers there, install Docker and restart with `--runtime docker`.';
+  const message =
+    `Pods on ${names.join(', ')} run as host processes, without isolation. ` +
+    'To run containers there, install Docker and restart with `--runtime docker`.';
   return [{ reason: 'ProcessRuntime', message }];
 }

@@ -60,11 +60,14 @@ export function createProgress(core: Core, reads: Pick<Reads, 'read'>, hooks: Pr
     if (probing || confirmedAtMs === null) return;
     probing = true;
     waitedTicks ??= 0;
-    read(() => { probing = false; });
+    read(() => {
+      probing = false;
+    });
   }
 
   return {
-    read, isLost,
+    read,
+    isLost,
     tick() {
       if (waitedTicks !== null) waitedTicks += 1;
       if (waitedTicks === healthLimits.logLostTicks) hooks.changed();

@@ -36,8 +36,10 @@ import type { PeerStatus } from './status.ts';
 import { createTimeline } from './timeline.ts';
 import type { Timeline } from './timeline.ts';
 
-export type ReplicationMessage = Extract<PeerMessage,
-  { kind: 'log' | 'gossip' | 'repair' | 'forward' | 'not-appended' | 'read' | 'read-reply' }>;
+export type ReplicationMessage = Extract<
+  PeerMessage,
+  { kind: 'log' | 'gossip' | 'repair' | 'forward' | 'not-appended' | 'read' | 'read-reply' }
+>;
 
 export interface Replication {
   readonly log: Pick<Consensus, 'feed' | 'disk' | 'describe' | 'durable' | 'isCaughtUp' | 'knownTo' | 'rolledBack'>;
@@ -141,7 +143,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     failed: (message) => core.defer(() => hooks.failed(message)),
   });
   const spread = createSpread(core, consensus, {
-    send: (to, sent) => send(to, sent.kind === 'gossip' ? { ...sent, message: roundTrips.sending(to, sent.message) } : sent),
+    send: (to, sent) =>
+      send(to, sent.kind === 'gossip' ? { ...sent, message: roundTrips.sending(to, sent.message) } : sent),
     liveness(peer, status) {
       timeline.liveness(peer, status);
       flaps.liveness(peer, status, core.now());
@@ -150,8 +153,11 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       hooks.liveness(peer);
     },
     beat(peer, first) {
-      lag.heartbeat(peer, peer === core.self ? Math.min(core.state.revision, consensus.durable()) : spread.heldBy(peer),
-        core.now());
+      lag.heartbeat(
+        peer,
+        peer === core.self ? Math.min(core.state.revision, consensus.durable()) : spread.heldBy(peer),
+        core.now(),
+      );
       hooks.membership().beat(peer, first);
       hooks.heartbeat(peer);
     },
@@ -174,7 +180,11 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       else send(leader, { kind: 'read', id });
     },
   });
-  const progress = createProgress(core, reads, { intervalMs: probeIntervalMs, cause, changed: () => hooks.progress?.() });
+  const progress = createProgress(core, reads, {
+    intervalMs: probeIntervalMs,
+    cause,
+    changed: () => hooks.progress?.(),
+  });
 
   function probeIntervalMs(): number {
     if (view.role !== 'learner') return healthLimits.logProbeMs;
@@ -251,26 +261,39 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   function receive(from: PeerId, message: ReplicationMessage): void {
     if (message.kind === 'gossip') roundTrips.received(from, message.message);
     switch (message.kind) {
-      case 'log': return consensus.feed({ type: 'message', from, message: message.message });
-      case 'gossip': case 'repair': return spread.message(from, message.message, message.kind);
+      case 'log':
+        return consensus.feed({ type: 'message', from, message: message.message });
+      case 'gossip':
+      case 'repair':
+        return spread.message(from, message.message, message.kind);
       case 'forward':
         if (view.leader !== core.self) return refuse(from, message.ids);
         consensus.propose({ from, ids: message.ids, data: message.data });
         // The sender answers its client only after applying, so tell it about the commit without delay.
         return consensus.feed({ type: 'hurry', peer: from });
       // These commands are sent again when the leader changes, or at the next retry.
-      case 'not-appended': return core.trace('commands', 'turned-away', { from, count: message.ids.length });
+      case 'not-appended':
+        return core.trace('commands', 'turned-away', { from, count: message.ids.length });
       case 'read':
         consensus.feed({ type: 'hurry', peer: from });
         return consensus.readIndex((at) =>
-          send(from, { kind: 'read-reply', id: message.id, index: at, leader: view.leader }));
-      case 'read-reply': return reads.answered(message.id, message.index);
-      default: return unreachable(message);
+          send(from, { kind: 'read-reply', id: message.id, index: at, leader: view.leader }),
+        );
+      case 'read-reply':
+        return reads.answered(message.id, message.index);
+      default:
+        return unreachable(message);
     }
   }
 
   return {
-    log: consensus, gossip: spread, commands, progress, timeline, heardFrom, confirmed,
+    log: consensus,
+    gossip: spread,
+    commands,
+    progress,
+    timeline,
+    heardFrom,
+    confirmed,
     reads: { ...reads, read: progress.read },
     ageMs: progress.ageMs,
     isFlapping: flaps.isFlapping,
@@ -308,8 +331,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     },
     retire: retiring.begin,
     term: () => view.term,
-    isCurrent: () => (view.ready ? consensus.describe().lease
-      : silenceMs() <= limits.leaderHeardMsMax && !progress.isInDoubt()),
+    isCurrent: () =>
+      view.ready ? consensus.describe().lease : silenceMs() <= limits.leaderHeardMsMax && !progress.isInDoubt(),
     unreachableVoters: unreachableNames,
     status(phase) {
       const failing = new Set([...consensus.rolledBack(), ...consensus.silent()]);

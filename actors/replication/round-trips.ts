@@ -34,7 +34,9 @@ export function createRoundTrips(core: Core): RoundTrips {
       const { type, sequence } = message;
       // A repeated ping keeps the first one's time, because the ack may answer either.
       if (type === 'ping' && pings.get(to)?.sequence !== sequence) pings.set(to, { sequence, sentMs: core.now() });
-      return type === 'ack' && levelOf(core.state) >= featureLevels.nodeHealth ? { ...message, wallMs: wallMs() } : message;
+      return type === 'ack' && levelOf(core.state) >= featureLevels.nodeHealth
+        ? { ...message, wallMs: wallMs() }
+        : message;
     },
     received(from, message) {
       const ping = pings.get(from);
@@ -50,9 +52,14 @@ export function createRoundTrips(core: Core): RoundTrips {
       for (const peer of pings.keys()) if (!ids.has(peer)) pings.delete(peer);
       skew.members(members);
     },
-    families: () => [{
-      name: 'shoal_peer_round_trip_seconds', type: 'histogram', help: 'Round-trip time of pings to other members.',
-      samples: [{ labels: {}, value: seconds }],
-    }, skew.family()],
+    families: () => [
+      {
+        name: 'shoal_peer_round_trip_seconds',
+        type: 'histogram',
+        help: 'Round-trip time of pings to other members.',
+        samples: [{ labels: {}, value: seconds }],
+      },
+      skew.family(),
+    ],
   };
 }

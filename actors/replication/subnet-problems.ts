@@ -11,9 +11,15 @@ import type { State } from '../../cluster/state/state.ts';
 const namesMax = 3;
 
 export function subnetProblems(state: State): { reason: 'NoPodSubnet'; message: string }[] {
-  const names = list<Node>(state, resources.nodes).filter(({ spec }) => spec?.taints?.some(({ key }) => key === lacksSubnetTaint))
+  const names = list<Node>(state, resources.nodes)
+    .filter(({ spec }) => spec?.taints?.some(({ key }) => key === lacksSubnetTaint))
     .map(({ metadata }) => metadata.name);
   if (names.length === 0) return [];
   const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
-  return [{ reason: 'NoPodSubnet', message: `No pod subnet is left for ${names.slice(0, namesMax).join(', ')}${more}. ${subnetShortage(state)}` }];
+  return [
+    {
+      reason: 'NoPodSubnet',
+      message: `No pod subnet is left for ${names.slice(0, namesMax).join(', ')}${more}. ${subnetShortage(state)}`,
+    },
+  ];
 }

@@ -39,7 +39,8 @@ export function createTimeline(core: Core): Timeline {
   let quorumLostMs: number | null = null;
 
   const nameOf = (peer: PeerId): string | undefined => members.find(({ id }) => id === peer)?.name;
-  const since = (startMs: number | null): { afterMs?: number } => (startMs === null ? {} : { afterMs: core.now() - startMs });
+  const since = (startMs: number | null): { afterMs?: number } =>
+    startMs === null ? {} : { afterMs: core.now() - startMs };
 
   function record(kind: TimelineEntry['kind'], node: string, details: Partial<TimelineEntry> = {}): void {
     if (entries.length === dashboardLimits.timelineEntriesMax) entries.shift();
@@ -93,7 +94,7 @@ export function createTimeline(core: Core): Timeline {
         return record('leader-lost', lastLeader.name);
       }
       if (lastLeader !== null && epochOf(term) > epochOf(lastLeader.term)) record('recovered', '');
-      lastLeader = { name: peer === core.self ? core.config.name : nameOf(peer) ?? peer, term };
+      lastLeader = { name: peer === core.self ? core.config.name : (nameOf(peer) ?? peer), term };
       record('elected', lastLeader.name, { term });
       hasLeader = true;
     },
@@ -120,7 +121,9 @@ export function createTimeline(core: Core): Timeline {
         if (splitKey(key).resource === resources.nodes) recordNode(type, object as Node, previous as Node | null);
       }
     },
-    caughtUp() { isCaughtUp = true; },
+    caughtUp() {
+      isCaughtUp = true;
+    },
     entries: () => entries,
   };
 }

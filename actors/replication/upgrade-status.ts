@@ -17,16 +17,21 @@ export interface UpgradeStatus {
 }
 
 export function upgradeStatus(
-  state: State, members: readonly { readonly name: string; readonly liveness: Liveness }[],
+  state: State,
+  members: readonly { readonly name: string; readonly liveness: Liveness }[],
 ): UpgradeStatus {
-  const level = levelOf(state), mode = upgradeModeOf(state);
-  if (!members.some(({ name }) => supportsNextLevel(state, name))) return { level, nextLevel: null, mode, waitingFor: [] };
-  const waitingFor = members.flatMap(({ name, liveness }) => {
-    const release = releaseOfNode(nodeOf(state, name));
-    if (release === null) return [{ name, reason: 'has not registered its Node' }];
-    if (release.maxLevel <= level) return [{ name, reason: `runs ${release.version}` }];
-    return liveness === 'alive' ? [] : [{ name, reason: 'is unreachable' }];
-  }).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const level = levelOf(state),
+    mode = upgradeModeOf(state);
+  if (!members.some(({ name }) => supportsNextLevel(state, name)))
+    return { level, nextLevel: null, mode, waitingFor: [] };
+  const waitingFor = members
+    .flatMap(({ name, liveness }) => {
+      const release = releaseOfNode(nodeOf(state, name));
+      if (release === null) return [{ name, reason: 'has not registered its Node' }];
+      if (release.maxLevel <= level) return [{ name, reason: `runs ${release.version}` }];
+      return liveness === 'alive' ? [] : [{ name, reason: 'is unreachable' }];
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
   return { level, nextLevel: nextLevel(state, members), mode, waitingFor };
 }
 

@@ -23,14 +23,17 @@ export function createWriteTimes(core: Core, durable: Pick<Durable, 'writes'>): 
       // One sync covers many writes. The oldest has waited longest.
       const [oldest] = durable.writes;
       if (oldest === undefined || oldest.token > token) return;
-      const nowMs = core.now(), tookMs = nowMs - oldest.sinceMs;
+      const nowMs = core.now(),
+        tookMs = nowMs - oldest.sinceMs;
       observe(seconds, tookMs / 1_000);
       if (tookMs < limits.slowWriteMs || nowMs - reportedMs < limits.slowWriteNoticeIntervalMs) return;
       reportedMs = nowMs;
       core.trace('disk', 'slow', { tookMs });
     },
     family: () => ({
-      name: 'shoal_log_fsync_duration_seconds', type: 'histogram', help: 'Time until a write to the log is on stable storage.',
+      name: 'shoal_log_fsync_duration_seconds',
+      type: 'histogram',
+      help: 'Time until a write to the log is on stable storage.',
       samples: [{ labels: {}, value: seconds }],
     }),
   };

@@ -77,27 +77,50 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const send = senderOf(core);
   const worker: WorkerLookup = (peer) => (membership.has(peer) ? undefined : dependencies.worker?.(peer));
   const lives = (peer: PeerId): boolean =>
-    (membership.has(peer) ? replication.gossip.liveness(peer).status !== 'dead' : (worker(peer)?.servedBy ?? null) !== null);
+    membership.has(peer)
+      ? replication.gossip.liveness(peer).status !== 'dead'
+      : (worker(peer)?.servedBy ?? null) !== null;
   const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
-  const observer = { state: () => core.state, liveness: dependencies.liveness ?? replication.gossip.liveness, isStale: () => phase() !== 'running' };
+  const observer = {
+    state: () => core.state,
+    liveness: dependencies.liveness ?? replication.gossip.liveness,
+    isStale: () => phase() !== 'running',
+  };
   const status = (): PeerStatus =>
-    withFloatingIps(withPathProblems(withWorkers(replication.status(phase()), core, worker, observer.liveness), core.state, dependencies.paths?.report()), observer);
+    withFloatingIps(
+      withPathProblems(
+        withWorkers(replication.status(phase()), core, worker, observer.liveness),
+        core.state,
+        dependencies.paths?.report(),
+      ),
+      observer,
+    );
 
   const streams = createLogStreams(core, {
-    send, lives, ended, container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),
+    send,
+    lives,
+    ended,
+    container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),
   });
   const flows = createFlows(core, { send, lives, ended, target: kubelet.target });
   const usages = createUsages(core, { send, lives, measure: kubelet.usage.measure });
-  const pages = createKubeletPages(core, (path, done) => {
-    if (path === '/metrics') done(200, kubeletMetricsPage(core, kubelet.figures(), dependencies.runtimeMetrics()));
-    else kubelet.page(path, done);
-  }, lives);
+  const pages = createKubeletPages(
+    core,
+    (path, done) => {
+      if (path === '/metrics') done(200, kubeletMetricsPage(core, kubelet.figures(), dependencies.runtimeMetrics()));
+      else kubelet.page(path, done);
+    },
+    lives,
+  );
   const proxies = createProxies(core, { ended, began: (id) => serving.began(id) });
   const watches = createWatches(core, { ended, callouts, think: (id) => serving.think(id) });
   const figures = createRequestFigures(core);
   const actors = createActorQueries(core);
   const dashboard = createDashboardRoutes(core, {
-    status, actors, timeline: replication.timeline.entries, usage: createUsageCache(core, pages),
+    status,
+    actors,
+    timeline: replication.timeline.entries,
+    usage: createUsageCache(core, pages),
     staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
   });
   const admin = createAdmin(core, {
@@ -111,14 +134,25 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     submit: (ops, done) => commands.submit(ops, null, done),
   });
   const serving: Serving = createServing(core, {
-    figures, callouts, proxies, commands, reads, watches, streams, flows, usages, pages, readiness,
+    figures,
+    callouts,
+    proxies,
+    commands,
+    reads,
+    watches,
+    streams,
+    flows,
+    usages,
+    pages,
+    readiness,
     own: (request, respond) => dashboard(request, respond) || admin(request, respond),
-    metrics: () => metricsPage(core, {
-      status,
-      requests: () => [...figures.families(), ...replication.families()],
-      runtime: () => [...dependencies.runtimeMetrics(), ...dependencies.paths?.families() ?? []],
-      workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
-    }),
+    metrics: () =>
+      metricsPage(core, {
+        status,
+        requests: () => [...figures.families(), ...replication.families()],
+        runtime: () => [...dependencies.runtimeMetrics(), ...(dependencies.paths?.families() ?? [])],
+        workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
+      }),
     hasLostLog: replication.progress.isLost,
     findings: () => dependencies.findings?.() ?? [],
     beatAtMs: (peer) => (worker(peer)?.servedBy ? core.now() : membership.heartbeatAtMs(peer)),
@@ -140,7 +174,13 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   }
 
   return {
-    logs: streams, actors, flows, usages, pages, proxies, status,
+    logs: streams,
+    actors,
+    flows,
+    usages,
+    pages,
+    proxies,
+    status,
     client: serving.event,
     applied(applied) {
       if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));

@@ -15,7 +15,11 @@ const privateKeys = [authorityKey, tokenKeysKey, trustSecretKey];
 
 export function backupResponse(state: State, isFresh: boolean): ApiResponse {
   if (!isFresh) {
-    return failure(503, 'ServiceUnavailable', 'this peer has no quorum, so a backup could miss writes; see `shoal status`');
+    return failure(
+      503,
+      'ServiceUnavailable',
+      'this peer has no quorum, so a backup could miss writes; see `shoal status`',
+    );
   }
   const objects = privateKeys.reduce((left, key) => (left.get(key) ? left.with(key, null) : left), state.objects);
   const rest = encodeChunks({ ...contentsOf(state), objects });

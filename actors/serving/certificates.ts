@@ -42,14 +42,14 @@ const badKey = failure(400, 'BadRequest', '"publicKey" must be the SubjectPublic
 export function describeCertificates(core: Core, publicKey: Uint8Array | null = null): ApiResponse {
   const trust = trustIn(core.state);
   if (trust === null) return noKeys;
-  const certificate = publicKey && issueLeaf(trust.authority, adminLeaf, {
-    publicKey, nowWallMs: core.ports.clock.wallMs(), seed: uuid(core.random),
-  });
+  const certificate =
+    publicKey &&
+    issueLeaf(trust.authority, adminLeaf, { publicKey, nowWallMs: core.ports.clock.wallMs(), seed: uuid(core.random) });
   const answer: CertificatesAnswer = {
     caBundle: caBundle(core.state),
     caExpiresAt: rfc3339(trust.expiresAtMs),
     rotationEndsAt: rotationIn(core.state)?.endsAt ?? null,
-    ...certificate === null ? {} : { certificate },
+    ...(certificate === null ? {} : { certificate }),
   };
   return { status: 200, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(answer)}\n` };
 }
@@ -58,13 +58,20 @@ export function describeCertificates(core: Core, publicKey: Uint8Array | null = 
 export function renewCertificate(core: Core, log: Log, body: Body, respond: (response: ApiResponse) => void): void {
   const publicKey = publicKeyIn(body);
   if (publicKey === null) return respond(badKey);
-  log.fresh((fresh) => respond(fresh ? describeCertificates(core, publicKey)
-    : failure(503, 'ServiceUnavailable', 'this peer has no quorum; see `shoal status`')));
+  log.fresh((fresh) =>
+    respond(
+      fresh
+        ? describeCertificates(core, publicKey)
+        : failure(503, 'ServiceUnavailable', 'this peer has no quorum; see `shoal status`'),
+    ),
+  );
 }
 
 /** The answer carries the caller's new certificate, because the old one may not be good for another request. */
 export function rotateCertificates(core: Core, log: Log, body: Body, respond: (response: ApiResponse) => void): void {
-  const publicKey = publicKeyIn(body), grace = body?.['graceSeconds'], graceMax = certificateLimits.certificateSecondsMax;
+  const publicKey = publicKeyIn(body),
+    grace = body?.['graceSeconds'],
+    graceMax = certificateLimits.certificateSecondsMax;
   if (publicKey === null && body?.['publicKey'] !== undefined) return respond(badKey);
   if (typeof grace !== 'number' || grace < 0 || grace > graceMax) {
     return respond(failure(400, 'BadRequest', `"graceSeconds" must be a number from 0 to ${graceMax} (a year)`));
@@ -74,11 +81,17 @@ export function rotateCertificates(core: Core, log: Log, body: Body, respond: (r
     const message = `release 0.1.0 on ${outdated} would keep trusting the old CA; ${finishUpgradeHint}`;
     return respond(failure(409, 'Conflict', message));
   }
-  const draw = (): string => uuid(core.random), graceMs = grace * 1000;
+  const draw = (): string => uuid(core.random),
+    graceMs = grace * 1000;
 
   function submit(ops: readonly Op[], next: () => void): void {
-    log.submit(ops, (outcome) => outcome.ok ? next()
-      : respond(failure(503, 'ServiceUnavailable', `the rotation was not confirmed: ${outcome.refusal.message}; try again`)));
+    log.submit(ops, (outcome) =>
+      outcome.ok
+        ? next()
+        : respond(
+            failure(503, 'ServiceUnavailable', `the rotation was not confirmed: ${outcome.refusal.message}; try again`),
+          ),
+    );
   }
 
   function begin(announced?: Authority): void {
@@ -96,10 +109,13 @@ export function rotateCertificates(core: Core, log: Log, body: Body, respond: (r
 
 /** Waits until the live members have reported this peer's revision. One that is stuck must not block a revocation. */
 function whenAppliedEverywhere(core: Core, log: Log, done: () => void): void {
-  const { revision } = core.state, deadlineMs = core.now() + certificateLimits.announcementWaitMsMax;
+  const { revision } = core.state,
+    deadlineMs = core.now() + certificateLimits.announcementWaitMsMax;
   const timer = `certificates/${uuid(core.random)}`;
   function look(): void {
-    const isBehind = log.status?.().members.some(({ liveness, applied }) => liveness !== 'dead' && (applied ?? 0) < revision);
+    const isBehind = log
+      .status?.()
+      .members.some(({ liveness, applied }) => liveness !== 'dead' && (applied ?? 0) < revision);
     if (isBehind === true && core.now() < deadlineMs) core.arm(timer, certificateLimits.announcementPollMs, look);
     else done();
   }
@@ -110,7 +126,8 @@ function whenAppliedEverywhere(core: Core, log: Log, done: () => void): void {
 const pointBytes = 65;
 
 function publicKeyIn(body: Body): Uint8Array | null {
-  const text = body?.['publicKey'], bytes = typeof text === 'string' ? decodeBase64(text) : null;
+  const text = body?.['publicKey'],
+    bytes = typeof text === 'string' ? decodeBase64(text) : null;
   if (bytes === null) return null;
   const expected = publicKeyInfo(bytes.subarray(-pointBytes));
   return bytes.length === expected.length && bytes.every((byte, at) => byte === expected[at]) ? bytes : null;

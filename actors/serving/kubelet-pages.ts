@@ -18,7 +18,8 @@ export interface KubeletPages {
 
 /** `local` renders this node's pages. */
 export function createKubeletPages(core: Core, local: StatsPages, lives: (peer: PeerId) => boolean): KubeletPages {
-  const send = senderOf(core), pending = new Map<string, PageDone>();
+  const send = senderOf(core),
+    pending = new Map<string, PageDone>();
   let asked = 0;
 
   function ask(node: string, path: string, done: PageDone): void {
@@ -27,14 +28,16 @@ export function createKubeletPages(core: Core, local: StatsPages, lives: (peer: 
     if (peer === null || !lives(peer)) return done(503, `node ${node} has no running peer`);
     if (pending.size >= kubeletPageLimits.waitersMax) return done(429, 'too many requests; try again later');
     asked += 1;
-    const id = `${core.incarnation}/${asked}`, key = `page/${peer}/${id}`;
+    const id = `${core.incarnation}/${asked}`,
+      key = `page/${peer}/${id}`;
     pending.set(key, (status, text) => {
       pending.delete(key);
       core.disarm(key);
       done(status, text);
     });
     core.arm(key, kubeletPageLimits.answerMs, () =>
-      pending.get(key)?.(503, `node ${node} did not answer; check that it is reachable and runs this release`));
+      pending.get(key)?.(503, `node ${node} did not answer; check that it is reachable and runs this release`),
+    );
     send(peer, { kind: 'page-ask', id, path });
   }
 
@@ -42,7 +45,7 @@ export function createKubeletPages(core: Core, local: StatsPages, lives: (peer: 
     local(path, (status, text) => {
       const fits = utf8Length(text) <= kubeletPageLimits.pageBytesMax;
       const tooLarge = { status: 502, text: "the page is too large to relay; get it from the node's own peer" };
-      send(to, { kind: 'page-reply', id, ...fits ? { status, text } : tooLarge });
+      send(to, { kind: 'page-reply', id, ...(fits ? { status, text } : tooLarge) });
     });
   }
 

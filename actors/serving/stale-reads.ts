@@ -24,15 +24,20 @@ export function mayReadStale(core: Core, request: ApiRequest): boolean {
 
 /** The Warning header of a stale answer. */
 export function staleWarning({ sinceMs, unreachable, hasLeader }: Isolation, uptimeMs: number): string {
-  const cause = hasLeader === true && unreachable.length === 0 ? 'this peer is not keeping up with the leader'
-    : `this peer has no quorum (unreachable voters: ${unreachable.join(', ') || 'none known'})`;
+  const cause =
+    hasLeader === true && unreachable.length === 0
+      ? 'this peer is not keeping up with the leader'
+      : `this peer has no quorum (unreachable voters: ${unreachable.join(', ') || 'none known'})`;
   const age = sinceMs === null ? `older than this peer's start, ${seconds(uptimeMs)} ago` : `${seconds(sinceMs)} old`;
   return `299 - "${cause}; the answer is ${age}"`;
 }
 
 export function withWarning(response: ApiResponse, first: string): ApiResponse {
   const { warning } = response.headers;
-  return { ...response, headers: { ...response.headers, warning: warning === undefined ? first : `${first}, ${warning}` } };
+  return {
+    ...response,
+    headers: { ...response.headers, warning: warning === undefined ? first : `${first}, ${warning}` },
+  };
 }
 
 const seconds = (ms: number): string => `${Math.round(ms / 1000)} s`;

@@ -11,11 +11,14 @@ import type { UpgradeStatus } from '../replication/upgrade-status.ts';
 import type { AdminHooks } from './admin.ts';
 
 export function setUpgradeMode(
-  core: Core, hooks: Pick<AdminHooks, 'fresh' | 'submit' | 'status'>, given: unknown,
+  core: Core,
+  hooks: Pick<AdminHooks, 'fresh' | 'submit' | 'status'>,
+  given: unknown,
   respond: (response: ApiResponse) => void,
 ): void {
   const mode = upgradeModes.find((each) => each === given);
-  if (mode === undefined) return respond(failure(400, 'BadRequest', `"mode" must be one of ${upgradeModes.join(', ')}`));
+  if (mode === undefined)
+    return respond(failure(400, 'BadRequest', `"mode" must be one of ${upgradeModes.join(', ')}`));
   const status = (): UpgradeStatus => upgradeStatus(core.state, hooks.status().members);
 
   function succeed(): void {
@@ -42,8 +45,14 @@ export function setUpgradeMode(
     const before = status();
     if (mode === 'now' && before.nextLevel === null) return succeed();
     if (mode === 'now' && before.waitingFor.length > 0) {
-      return respond(failure(409, 'Conflict', `feature level ${before.nextLevel} can't turn on: `
-        + `${describeWaiting(before)}; every member must be upgraded and running, or removed with \`shoal leave\``));
+      return respond(
+        failure(
+          409,
+          'Conflict',
+          `feature level ${before.nextLevel} can't turn on: ` +
+            `${describeWaiting(before)}; every member must be upgraded and running, or removed with \`shoal leave\``,
+        ),
+      );
     }
     const op = upgradeModeOp(core.state, mode, { uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() });
     write([op], mode === 'hold' ? () => confirmHold(before.level) : succeed);

@@ -7,12 +7,24 @@ import { volumeSummaries } from '../../cluster/state/volume-summaries.ts';
 
 export function volumeMetrics(state: State): readonly Family[] {
   const volumes = volumeSummaries(state).filter(({ type }) => type === 'replicated');
-  const gauge = (name: string, help: string, valueOf: (volume: VolumeSummary) => number): Family =>
-    ({ name, type: 'gauge', help, samples: volumes.map((volume): Sample => ({ labels: labelsOf(volume), value: valueOf(volume) })) });
+  const gauge = (name: string, help: string, valueOf: (volume: VolumeSummary) => number): Family => ({
+    name,
+    type: 'gauge',
+    help,
+    samples: volumes.map((volume): Sample => ({ labels: labelsOf(volume), value: valueOf(volume) })),
+  });
   return [
-    gauge('shoal_volume_good_copies', 'Copies of a replicated volume that are in sync and within reach.', (each) => each.goodCopies),
+    gauge(
+      'shoal_volume_good_copies',
+      'Copies of a replicated volume that are in sync and within reach.',
+      (each) => each.goodCopies,
+    ),
     gauge('shoal_volume_wanted_copies', 'Copies that a replicated volume should have.', (each) => each.wantedCopies),
-    gauge('shoal_volume_required_copies', 'Writes wait while a replicated volume has fewer good copies.', (each) => each.requiredCopies),
+    gauge(
+      'shoal_volume_required_copies',
+      'Writes wait while a replicated volume has fewer good copies.',
+      (each) => each.requiredCopies,
+    ),
   ];
 }
 

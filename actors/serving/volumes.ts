@@ -36,7 +36,11 @@ interface Decision {
 const conflictsMax = 10;
 
 export function serveVolumes(
-  core: Core, hooks: Hooks, request: ApiRequest, body: unknown, respond: (response: ApiResponse) => void,
+  core: Core,
+  hooks: Hooks,
+  request: ApiRequest,
+  body: unknown,
+  respond: (response: ApiResponse) => void,
 ): void {
   function attempt(conflicts: number): void {
     const { ops = [], response, isPreliminary = false } = decide(core, request, body);
@@ -55,9 +59,12 @@ export function serveVolumes(
 }
 
 function decide(core: Core, { method, path }: ApiRequest, body: unknown): Decision {
-  const { state } = core, route = `${method} ${path.slice(volumesPath.length)}`;
+  const { state } = core,
+    route = `${method} ${path.slice(volumesPath.length)}`;
   if (route === 'GET ') {
-    return { response: json({ volumes: volumeSummaries(state), tasks: allTasks(state).map(summaryOf) } satisfies VolumeList) };
+    return {
+      response: json({ volumes: volumeSummaries(state), tasks: allTasks(state).map(summaryOf) } satisfies VolumeList),
+    };
   }
   if (route === 'POST /tasks') return startTask(core, body);
   if (route === 'POST /compare') return compare(core, textAt(body, 'volume'));
@@ -75,7 +82,9 @@ function startTask(core: Core, body: unknown): Decision {
   if (at(body, 'dryRun') === true) return { response: json(summaryOf(task)) };
   if (earlier === null) return { ops: [createOp(volumeTasks, task)], response: json(summaryOf(task)) };
   if (earlier.action === 'move' && moveTargetClaim(core.state, earlier) !== null) {
-    return { response: failure(409, 'Conflict', 'an earlier move of this claim is being cleaned up; try again in a moment') };
+    return {
+      response: failure(409, 'Conflict', 'an earlier move of this claim is being cleaned up; try again in a moment'),
+    };
   }
   return { ops: [deleteOp(volumeTasks, earlier)], response: json(summaryOf(task)), isPreliminary: true };
 }
@@ -84,16 +93,21 @@ function startTask(core: Core, body: unknown): Decision {
 function cancel(core: Core, task: VolumeTask): Decision {
   const response = json(summaryOf(task));
   if (task.action === 'backup') return { ops: [deleteOp(volumeTasks, task)], response };
-  if (task.action === 'restore') return { response: failure(409, 'Conflict', 'to give up a restore, delete its claim') };
+  if (task.action === 'restore')
+    return { response: failure(409, 'Conflict', 'to give up a restore, delete its claim') };
   if (isFinished(task)) return { response };
-  return { ops: [updateOp(volumeTasks, task, finished(task, 'it was cancelled', core.ports.clock.wallMs()))], response };
+  return {
+    ops: [updateOp(volumeTasks, task, finished(task, 'it was cancelled', core.ports.clock.wallMs()))],
+    response,
+  };
 }
 
 function compare(core: Core, name: string): Decision {
   const record = recordOf(core.state, name);
   if (record === null) return { response: failure(404, 'NotFound', `there is no replicated volume "${name}"`) };
   const { comparison } = record;
-  if (comparison?.state === 'requested' || comparison?.state === 'running') return { response: json({ id: comparison.id }) };
+  if (comparison?.state === 'requested' || comparison?.state === 'running')
+    return { response: json({ id: comparison.id }) };
   const id = uuid(core.random);
   return { ops: [updateOp(volumeRecords, record, withComparison(record, id))], response: json({ id }) };
 }
@@ -104,5 +118,8 @@ function summaryOf(task: VolumeTask): TaskSummary {
   return summary;
 }
 
-const json = (value: unknown): ApiResponse =>
-  ({ status: 200, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(value)}\n` });
+const json = (value: unknown): ApiResponse => ({
+  status: 200,
+  headers: { 'content-type': 'application/json' },
+  body: `${JSON.stringify(value)}\n`,
+});

@@ -24,4 +24,5 @@ export interface Cluster {
 
 /** The members that workers are told of. */
 export const knownMembers = memoize((members: readonly LogMember[]): readonly LogMember[] =>
-  members.toSorted((a, b) => Number(b.voter) - Number(a.voter)).slice(0, workerLimits.membersKnownMax));
+  members.toSorted((a, b) => Number(b.voter) - Number(a.voter)).slice(0, workerLimits.membersKnownMax),
+);

@@ -32,8 +32,13 @@ export interface DoorHooks {
   attach(worker: PeerId, request: Attach): void;
 }
 
-export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks): (from: PeerId, message: DoorMessage) => void {
-  const secretOf = (id: string): Secret | null => get<Secret>(core.state, objectKey(resources.secrets, 'kube-system', `bootstrap-token-${id}`));
+export function createWorkerDoor(
+  core: Core,
+  cluster: Cluster,
+  hooks: DoorHooks,
+): (from: PeerId, message: DoorMessage) => void {
+  const secretOf = (id: string): Secret | null =>
+    get<Secret>(core.state, objectKey(resources.secrets, 'kube-system', `bootstrap-token-${id}`));
   const door = createDoor({
     self: core.self,
     findToken(id) {
@@ -41,14 +46,17 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
       return secret && workerTokenIn(secret);
     },
   });
-  const send = (to: PeerId, message: DoorMessage): void => core.ports.network.sendJoin(to, encodeWorkerMessage(message));
-  const answer = (to: PeerId, message: JoinMessage): void => send(to, { type: 'handshake', frame: encodeMessage({ kind: 'join', message }) });
+  const send = (to: PeerId, message: DoorMessage): void =>
+    core.ports.network.sendJoin(to, encodeWorkerMessage(message));
+  const answer = (to: PeerId, message: JoinMessage): void =>
+    send(to, { type: 'handshake', frame: encodeMessage({ kind: 'join', message }) });
   /** One place each, so that a stranger can't crowd the workers out. */
   const waiting = new Set<PeerId>();
 
   /** Calls `proceed` once this peer knows all that was committed when the worker spoke. */
   function whenFresh(peer: PeerId, proceed: () => void, decline: (reason: string) => void): void {
-    if (waiting.has(peer) || waiting.size >= workerLimits.attachingMax) return decline('too many workers are connecting to this member');
+    if (waiting.has(peer) || waiting.size >= workerLimits.attachingMax)
+      return decline('too many workers are connecting to this member');
     waiting.add(peer);
     cluster.fresh((fresh) => {
       waiting.delete(peer);
@@ -60,8 +68,18 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
   function step(event: DoorEvent): void {
     for (const effect of stepDoor(door, event, core.now(), core.ports.clock.wallMs(), core.random)) {
       if (effect.type === 'send') answer(effect.to, effect.message);
-      else if (effect.type === 'admit') whenFresh(effect.peer, () => admit(effect), (reason) => refuse(effect.peer, reason, true));
-      else whenFresh(effect.from, () => greet(effect.from, effect.message), (reason) => answer(effect.from, { type: 'refused', reason, retry: true }));
+      else if (effect.type === 'admit')
+        whenFresh(
+          effect.peer,
+          () => admit(effect),
+          (reason) => refuse(effect.peer, reason, true),
+        );
+      else
+        whenFresh(
+          effect.from,
+          () => greet(effect.from, effect.message),
+          (reason) => answer(effect.from, { type: 'refused', reason, retry: true }),
+        );
     }
   }
 
@@ -69,8 +87,13 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
 
   function greet(from: PeerId, message: JoinMessage): void {
     const secret = message.type === 'hello' ? secretOf(message.tokenId) : null;
-    if (secret === null || workerTokenIn(secret) !== null || tokenFromSecret(secret) === null) return step({ type: 'message', from, message, sure: true });
-    answer(from, { type: 'refused', retry: false, reason: 'that token admits members; `shoal token create --worker` makes one for workers' });
+    if (secret === null || workerTokenIn(secret) !== null || tokenFromSecret(secret) === null)
+      return step({ type: 'message', from, message, sure: true });
+    answer(from, {
+      type: 'refused',
+      retry: false,
+      reason: 'that token admits members; `shoal token create --worker` makes one for workers',
+    });
   }
 
   function admit({ peer, name }: Extract<DoorEffect, { type: 'admit' }>): void {
@@ -81,16 +104,26 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
     if (workerNamed(core.state, name) !== null) return admitted(peer);
     const node = get<Node>(core.state, objectKey(resources.nodes, '', name));
     // The newcomer would inherit that Node's pods, and their Secrets.
-    if (node !== null) return refuse(peer, `a Node named "${name}" exists; delete it, or choose another name with --name`, owningPeer(node) !== null);
+    if (node !== null)
+      return refuse(
+        peer,
+        `a Node named "${name}" exists; delete it, or choose another name with --name`,
+        owningPeer(node) !== null,
+      );
     const birth = { uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() };
     const record = newborn({ apiVersion: 'shoal.dev/v1', kind: 'Worker', metadata: { name }, peer }, birth);
-    cluster.submit([createOp(workerRecords, record)], (outcome) => (outcome.ok ? admitted(peer) : refuse(peer, outcome.refusal.message, true)));
+    cluster.submit([createOp(workerRecords, record)], (outcome) =>
+      outcome.ok ? admitted(peer) : refuse(peer, outcome.refusal.message, true),
+    );
   }
 
   function obstacleTo(peer: PeerId, name: string): string | null {
-    const holder = workerNamed(core.state, name)?.peer ?? cluster.members().find((member) => member.name === name)?.id, known = hooks.nameOf(peer);
-    if (levelOf(core.state) < featureLevels.nodeHealth) return `workers need feature level ${featureLevels.nodeHealth}: ${finishUpgradeHint}`;
-    if (cluster.isMember(peer)) return 'this peer is a member; remove it with `shoal leave` before it joins as a worker';
+    const holder = workerNamed(core.state, name)?.peer ?? cluster.members().find((member) => member.name === name)?.id,
+      known = hooks.nameOf(peer);
+    if (levelOf(core.state) < featureLevels.nodeHealth)
+      return `workers need feature level ${featureLevels.nodeHealth}: ${finishUpgradeHint}`;
+    if (cluster.isMember(peer))
+      return 'this peer is a member; remove it with `shoal leave` before it joins as a worker';
     if (known !== undefined && known !== name) return `this peer is already the worker ${known}`;
     if (holder !== undefined && holder !== peer) {
       return `the node name "${name}" is taken; choose one with --name, or remove that node first: shoal leave ${name}`;
@@ -104,14 +137,23 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
   }
 
   function attach(from: PeerId, request: Attach): void {
-    const { session, name, cursor, levels } = request, epoch = epochOf(core.state.term);
+    const { session, name, cursor, levels } = request,
+      epoch = epochOf(core.state.term);
     const isAhead = cursor.epoch > epoch || (cursor.epoch === epoch && cursor.revision > core.state.revision);
-    const reason = isAhead ? "the member's state is older than the worker's"
-      : cluster.isMember(from) ? 'this peer is a member now' : levelMismatch(levels, levelOf(core.state));
+    const reason = isAhead
+      ? "the member's state is older than the worker's"
+      : cluster.isMember(from)
+        ? 'this peer is a member now'
+        : levelMismatch(levels, levelOf(core.state));
     if (reason !== null) return send(from, { type: 'declined', session, reason });
     if (workerNamed(core.state, name)?.peer !== from) {
       const known = hooks.nameOf(from);
-      return send(from, known === undefined ? { type: 'removed', session, epoch } : { type: 'declined', session, reason: `this worker joined as ${known}` });
+      return send(
+        from,
+        known === undefined
+          ? { type: 'removed', session, epoch }
+          : { type: 'declined', session, reason: `this worker joined as ${known}` },
+      );
     }
     hooks.attach(from, request);
     send(from, { type: 'attached', session });
@@ -120,10 +162,15 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
   return (from, message) => {
     if (message.type === 'attach') {
       if (waiting.has(from)) return;
-      return whenFresh(from, () => attach(from, message), (reason) => send(from, { type: 'declined', session: message.session, reason }));
+      return whenFresh(
+        from,
+        () => attach(from, message),
+        (reason) => send(from, { type: 'declined', session: message.session, reason }),
+      );
     }
     const inner = message.type === 'handshake' ? decodeMessage(message.frame) : null;
-    if (inner === null || isRefusal(inner) || inner.kind !== 'join') return core.trace('wire', 'refused', { from, why: 'not a join' });
+    if (inner === null || isRefusal(inner) || inner.kind !== 'join')
+      return core.trace('wire', 'refused', { from, why: 'not a join' });
     step({ type: 'message', from, message: inner.message, sure: false });
   };
 }

@@ -16,13 +16,19 @@ const isWell = ({ status, ready, reason }: PeerHealth): boolean => status === 'a
 
 export function createHealthFeed(): HealthFeed {
   const unwell = new Map<PeerId, PeerHealth>();
-  let log: { readonly version: number; readonly health: PeerHealth }[] = [], version = 0, knownAfter = 0;
+  let log: { readonly version: number; readonly health: PeerHealth }[] = [],
+    version = 0,
+    knownAfter = 0;
 
   return {
     version: () => version,
     set(given) {
-      const health = { ...given, reason: given.reason.slice(0, workerLimits.reasonLengthMax) }, known = unwell.get(health.peer);
-      const isSame = known === undefined ? isWell(health) : known.status === health.status && known.ready === health.ready && known.reason === health.reason;
+      const health = { ...given, reason: given.reason.slice(0, workerLimits.reasonLengthMax) },
+        known = unwell.get(health.peer);
+      const isSame =
+        known === undefined
+          ? isWell(health)
+          : known.status === health.status && known.ready === health.ready && known.reason === health.reason;
       if (isSame) return;
       if (isWell(health)) unwell.delete(health.peer);
       else unwell.set(health.peer, health);

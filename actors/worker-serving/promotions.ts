@@ -14,11 +14,14 @@ export function createPromotions(core: Core, cluster: Cluster): { tick(): void }
     tick() {
       if (isWriting || !cluster.leads()) return;
       for (const { id, name } of cluster.members()) {
-        const record = workerNamed(core.state, name), node = record && get(core.state, objectKey(resources.nodes, '', name));
+        const record = workerNamed(core.state, name),
+          node = record && get(core.state, objectKey(resources.nodes, '', name));
         // Until the new member has registered, it may restart and need the record's token again.
         if (record === null || (record.peer === id && node !== null && isWorkerNode(node))) continue;
         isWriting = true;
-        return cluster.submit([deleteOp(workerRecords, record)], () => { isWriting = false; });
+        return cluster.submit([deleteOp(workerRecords, record)], () => {
+          isWriting = false;
+        });
       }
     },
   };

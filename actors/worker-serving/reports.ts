@@ -25,14 +25,23 @@ export interface ReportHooks {
   audience(): readonly PeerId[];
 }
 
-interface Heard { readonly run: number; version: number; silentMs: number; readonly claims: Map<PeerId, Claim> }
+interface Heard {
+  readonly run: number;
+  version: number;
+  silentMs: number;
+  readonly claims: Map<PeerId, Claim>;
+}
 
 export function createReports(core: Core, roster: Roster, hooks: ReportHooks): Reports {
-  const own = new Map<PeerId, Claim>(), unsent = new Map<PeerId, Claim>(), heard = new Map<PeerId, Heard>();
-  let version = 1, quietMs = 0;
+  const own = new Map<PeerId, Claim>(),
+    unsent = new Map<PeerId, Claim>(),
+    heard = new Map<PeerId, Heard>();
+  let version = 1,
+    quietMs = 0;
 
   function publish(): void {
-    const from = version, claims = [...unsent.values()];
+    const from = version,
+      claims = [...unsent.values()];
     if (claims.length > 0) version += 1;
     unsent.clear();
     quietMs = 0;
@@ -46,7 +55,7 @@ export function createReports(core: Core, roster: Roster, hooks: ReportHooks): R
     if (from === 0) {
       const listed = new Set(claims.map(({ worker }) => worker));
       release(member, (worker) => !listed.has(worker));
-      heard.set(member, known = { run, version: 0, silentMs: 0, claims: new Map() });
+      heard.set(member, (known = { run, version: 0, silentMs: 0, claims: new Map() }));
     }
     if (known?.run !== run || known.version !== from) return hooks.send(member, { type: 'report-ask' });
     known.version = to;
@@ -59,7 +68,8 @@ export function createReports(core: Core, roster: Roster, hooks: ReportHooks): R
   }
 
   function release(member: PeerId, which: (worker: PeerId) => boolean): void {
-    for (const claim of heard.get(member)?.claims.values() ?? []) if (which(claim.worker)) roster.claim(member, { ...claim, state: 'released' });
+    for (const claim of heard.get(member)?.claims.values() ?? [])
+      if (which(claim.worker)) roster.claim(member, { ...claim, state: 'released' });
   }
 
   return {
@@ -72,7 +82,8 @@ export function createReports(core: Core, roster: Roster, hooks: ReportHooks): R
       roster.claim(core.self, claim);
     },
     // Claims that are not yet published follow in the next report, where they do no harm.
-    asked: (from) => hooks.send(from, { type: 'report', run: core.incarnation, from: 0, to: version, claims: [...own.values()] }),
+    asked: (from) =>
+      hooks.send(from, { type: 'report', run: core.incarnation, from: 0, to: version, claims: [...own.values()] }),
     admitted(worker) {
       for (const [member, { claims }] of heard) {
         const claim = claims.get(worker);

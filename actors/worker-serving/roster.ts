@@ -45,7 +45,11 @@ type Entry = { -readonly [Field in keyof RosterEntry]: RosterEntry[Field] } & {
   readonly claims: Map<PeerId, Readiness>;
 };
 
-interface Absence { elapsedMs: number; graceMs: number; crowdMs: number }
+interface Absence {
+  elapsedMs: number;
+  graceMs: number;
+  crowdMs: number;
+}
 
 export function createRoster(core: Core, hooks: RosterHooks): Roster {
   const entries = new Map<PeerId, Entry>();
@@ -57,17 +61,26 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
     if (entry === undefined) return;
     if (state === 'attached') entry.claims.set(member, { ready, reason });
     else if (!entry.claims.delete(member)) return;
-    const [servedBy = null, readiness] = [...entry.claims].at(-1) ?? [], before = { ...entry };
+    const [servedBy = null, readiness] = [...entry.claims].at(-1) ?? [],
+      before = { ...entry };
     entry.servedBy = servedBy;
     if (readiness === undefined) {
-      absences.set(worker, { elapsedMs: 0, crowdMs: 0, graceMs: state === 'lost' ? workerLimits.lostGraceMs : workerLimits.moveGraceMs });
+      absences.set(worker, {
+        elapsedMs: 0,
+        crowdMs: 0,
+        graceMs: state === 'lost' ? workerLimits.lostGraceMs : workerLimits.moveGraceMs,
+      });
     } else {
       absences.delete(worker);
       entry.status = 'alive';
       entry.readiness = readiness;
     }
     if (before.servedBy !== null && before.servedBy !== servedBy) hooks.moved(worker);
-    if (before.status !== entry.status || before.readiness?.ready !== entry.readiness?.ready || before.readiness?.reason !== entry.readiness?.reason) {
+    if (
+      before.status !== entry.status ||
+      before.readiness?.ready !== entry.readiness?.ready ||
+      before.readiness?.reason !== entry.readiness?.reason
+    ) {
       hooks.changed(worker);
     }
   }
@@ -81,7 +94,8 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
       if (isCurrent) absence.elapsedMs += workerLimits.tickMs;
       else Object.assign(absence, { elapsedMs: 0, graceMs: workerLimits.moveGraceMs });
       const overdueMs = absence.elapsedMs - absence.graceMs - absence.crowdMs;
-      const isDead = overdueMs >= workerLimits.suspectMs || (isCurrent && entry.readiness === null && isKnownDead(entry.name));
+      const isDead =
+        overdueMs >= workerLimits.suspectMs || (isCurrent && entry.readiness === null && isKnownDead(entry.name));
       const status = isDead ? 'dead' : overdueMs >= 0 ? 'suspect' : entry.status;
       if (isDead) absences.delete(worker);
       if (status === entry.status) continue;
@@ -97,7 +111,8 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
   }
 
   return {
-    claim, tick,
+    claim,
+    tick,
     get: (worker) => entries.get(worker),
     add({ peer, metadata: { name } }) {
       if (entries.has(peer)) return;

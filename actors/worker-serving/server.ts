@@ -54,8 +54,10 @@ export interface WorkerServerHooks {
 const recordPrefix = workerKey('');
 
 export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerServerHooks): WorkerServer {
-  const sendToMember = (to: PeerId, message: AmongMembers): void => core.ports.network.send(to, encodeWorkerMessage(message));
-  const health = createHealthFeed(), promotions = createPromotions(core, cluster);
+  const sendToMember = (to: PeerId, message: AmongMembers): void =>
+    core.ports.network.send(to, encodeWorkerMessage(message));
+  const health = createHealthFeed(),
+    promotions = createPromotions(core, cluster);
   const roster = createRoster(core, {
     changed(worker) {
       share(worker);
@@ -65,7 +67,11 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
   });
   const reports = createReports(core, roster, {
     send: sendToMember,
-    audience: () => cluster.members().map(({ id }) => id).filter((id) => id !== core.self && cluster.liveness(id).status !== 'dead'),
+    audience: () =>
+      cluster
+        .members()
+        .map(({ id }) => id)
+        .filter((id) => id !== core.self && cluster.liveness(id).status !== 'dead'),
   });
   const door = createWorkerDoor(core, cluster, {
     nameOf: (peer) => roster.get(peer)?.name,
@@ -122,7 +128,15 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
   function liveness(peer: PeerId): ReturnType<WorkerServer['liveness']> {
     const entry = roster.get(peer);
     if (entry === undefined || cluster.isMember(peer)) return null;
-    const figures = { incarnation: 0, sequence: 0, applied: index(0), freeCpuMilli: 0, freeMemoryBytes: 0, pressure: 0, addresses: [] };
+    const figures = {
+      incarnation: 0,
+      sequence: 0,
+      applied: index(0),
+      freeCpuMilli: 0,
+      freeMemoryBytes: 0,
+      pressure: 0,
+      addresses: [],
+    };
     return { status: entry.status, beat: entry.readiness && { peer, ...figures, ...entry.readiness } };
   }
 
@@ -134,10 +148,17 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
 
   function fromWorker(worker: PeerId, message: WorkerMessage): boolean {
     if (sessions?.has(worker) !== true) return false;
-    if (message.type === 'heartbeat' || message.type === 'ack' || message.type === 'request') sessions.message(worker, message);
-    else if (message.type !== 'relayed' || !sessions.mayAnswer(worker, message.peer) || answerIn(message.frame) === null) return false;
+    if (message.type === 'heartbeat' || message.type === 'ack' || message.type === 'request')
+      sessions.message(worker, message);
+    else if (
+      message.type !== 'relayed' ||
+      !sessions.mayAnswer(worker, message.peer) ||
+      answerIn(message.frame) === null
+    )
+      return false;
     else if (message.peer === core.self) deliver(worker, message.frame);
-    else if (cluster.isMember(message.peer)) sendToMember(message.peer, { type: 'from-worker', worker, frame: message.frame });
+    else if (cluster.isMember(message.peer))
+      sendToMember(message.peer, { type: 'from-worker', worker, frame: message.frame });
     return true;
   }
 
@@ -172,13 +193,15 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
   }
 
   return {
-    get: roster.get, liveness,
+    get: roster.get,
+    liveness,
     start() {
       core.ports.network.workers?.expect((peer) => roster.get(peer) !== undefined);
       workersIn(core.state).forEach(add);
     },
     frame(channel, from, frame) {
-      const message = decodeWorkerMessage(frame), take = channel === 'door' ? atDoor : channel === 'worker' ? fromWorker : fromMember;
+      const message = decodeWorkerMessage(frame),
+        take = channel === 'door' ? atDoor : channel === 'worker' ? fromWorker : fromMember;
       if (isRefusal(message)) core.trace('wire', 'refused', { from, why: message.refused });
       else if (!take(from, message)) core.trace('wire', 'refused', { from, why: `unexpected ${message.type}` });
     },

@@ -61,15 +61,28 @@ interface Session extends Outbox {
   readonly callers: Set<PeerId>;
 }
 
-export function createSessions(core: Core, cluster: Cluster, health: HealthFeed, claim: (claim: Claim) => void): Sessions {
+export function createSessions(
+  core: Core,
+  cluster: Cluster,
+  health: HealthFeed,
+  claim: (claim: Claim) => void,
+): Sessions {
   const links = core.ports.network.workers;
   const sources: Sources = {
-    health, shared: createSharedFeed(core.state), interests: createInterests(core.state), members: () => knownMembers(cluster.members()),
+    health,
+    shared: createSharedFeed(core.state),
+    interests: createInterests(core.state),
+    members: () => knownMembers(cluster.members()),
   };
-  const sessions = new Map<PeerId, Session>(), byName = new Map<string, Session>();
+  const sessions = new Map<PeerId, Session>(),
+    byName = new Map<string, Session>();
   /** Sessions that may have an update due; that wait for their first; and whose first is under way. */
-  const due = new Set<Session>(), queued = new Set<Session>(), syncing = new Set<Session>();
-  let writes = 0, isPacing = false, pacedVersion = 0;
+  const due = new Set<Session>(),
+    queued = new Set<Session>(),
+    syncing = new Set<Session>();
+  let writes = 0,
+    isPacing = false,
+    pacedVersion = 0;
 
   function send(worker: PeerId, message: ToWorker): void {
     const frame = encodeWorkerMessage(message);
@@ -95,7 +108,12 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
   }
 
   function wake(session: Session): void {
-    if (sessions.get(session.worker) !== session || session.transfer !== null || (session.sent === null && !syncing.has(session))) return;
+    if (
+      sessions.get(session.worker) !== session ||
+      session.transfer !== null ||
+      (session.sent === null && !syncing.has(session))
+    )
+      return;
     if (due.size === 0) core.arm('workers/flush', 0, flush);
     due.add(session);
   }
@@ -106,7 +124,9 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
       const update = nextUpdate(session, session.name, core, sources);
       if (update === null) continue;
       session.sequence += 1;
-      session.transfer = startTransfer(framesOf(session.id, session.sequence, update), (frame) => send(session.worker, frame));
+      session.transfer = startTransfer(framesOf(session.id, session.sequence, update), (frame) =>
+        send(session.worker, frame),
+      );
     }
     if (due.size > 0) core.arm('workers/flush', 0, flush);
   }
@@ -127,10 +147,14 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
     pacedVersion = version;
     for (const session of sessions.values()) if (lagsBehind(session, core, sources)) wake(session);
     isPacing = true;
-    core.arm('workers/pace', workerLimits.sharedIntervalMs + sessions.size * workerLimits.sharedIntervalMsPerWorker, () => {
-      isPacing = false;
-      sharedChanged();
-    });
+    core.arm(
+      'workers/pace',
+      workerLimits.sharedIntervalMs + sessions.size * workerLimits.sharedIntervalMsPerWorker,
+      () => {
+        isPacing = false;
+        sharedChanged();
+      },
+    );
   }
 
   function heartbeat(session: Session, { ready, reason }: Readiness): void {
@@ -138,7 +162,8 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
     session.readiness = { ready, reason };
     session.crowd = Math.max(session.crowd, sessions.size);
     send(session.worker, { type: 'alive', session: session.id, workers: sessions.size, ready, reason });
-    if (before?.ready !== ready || before.reason !== reason) claim({ worker: session.worker, state: 'attached', ready, reason });
+    if (before?.ready !== ready || before.reason !== reason)
+      claim({ worker: session.worker, state: 'attached', ready, reason });
     if (before !== null) return;
     queued.add(session);
     startSyncs();
@@ -148,17 +173,21 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
     if (sequence !== session.sequence || session.transfer?.acknowledged(frames) !== true) return;
     session.transfer = null;
     if (syncing.delete(session)) startSyncs();
-    if (session.ownChanged || session.replies.length > 0 || (!isPacing && lagsBehind(session, core, sources))) wake(session);
+    if (session.ownChanged || session.replies.length > 0 || (!isPacing && lagsBehind(session, core, sources)))
+      wake(session);
   }
 
   /** A request that is not taken now is repeated by its worker. */
   function request(session: Session, { id, oldest, request: asked }: Extract<FromWorker, { type: 'request' }>): void {
-    const record = workerNamed(core.state, session.name), { taken } = session;
+    const record = workerNamed(core.state, session.name),
+      { taken } = session;
     session.oldest = Math.max(session.oldest, oldest);
     for (const known of taken) if (known < session.oldest) taken.delete(known);
-    const isBusy = id >= session.oldest + workerLimits.requestsPerWorkerMax || session.replies.length + session.writes >= workerLimits.requestsPerWorkerMax
-      || writes >= workerLimits.requestsPerMemberMax
-      || (asked.what === 'certificate' && core.now() - session.certifiedMs < workerLimits.certificateIntervalMs);
+    const isBusy =
+      id >= session.oldest + workerLimits.requestsPerWorkerMax ||
+      session.replies.length + session.writes >= workerLimits.requestsPerWorkerMax ||
+      writes >= workerLimits.requestsPerMemberMax ||
+      (asked.what === 'certificate' && core.now() - session.certifiedMs < workerLimits.certificateIntervalMs);
     if (record?.peer !== session.worker || id < session.oldest || taken.has(id) || isBusy) return;
     taken.add(id);
     const reply = (result: Reply['result']): void => {
@@ -184,7 +213,8 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
   }
 
   return {
-    end, sharedChanged,
+    end,
+    sharedChanged,
     relay(from, worker, frame) {
       if (sessions.get(worker)?.callers.add(from) !== undefined) send(worker, { type: 'relayed', peer: from, frame });
     },
@@ -195,8 +225,23 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
       if (former?.id === id) return;
       if (former !== undefined) forget(former);
       const session: Session = {
-        worker, id, name, readiness: null, silentMs: 0, crowd: sessions.size, sequence: 0, transfer: null, taken: new Set(), oldest: 0,
-        certifiedMs: -Infinity, writes: 0, callers: new Set(), sent: null, ownChanged: false, replies: [], tokens: [],
+        worker,
+        id,
+        name,
+        readiness: null,
+        silentMs: 0,
+        crowd: sessions.size,
+        sequence: 0,
+        transfer: null,
+        taken: new Set(),
+        oldest: 0,
+        certifiedMs: -Infinity,
+        writes: 0,
+        callers: new Set(),
+        sent: null,
+        ownChanged: false,
+        replies: [],
+        tokens: [],
         resumesAt: resumes && cursor.epoch === epochOf(core.state.term) ? cursor.revision : null,
       };
       sessions.set(worker, session);
@@ -214,7 +259,9 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
     advance(changes) {
       sources.shared.advance(core.state, changes);
       const nodes = sources.interests.advance(changes);
-      for (const session of nodes.has(everyNode) ? sessions.values() : nodes.values().flatMap((name) => [byName.get(name)])) {
+      for (const session of nodes.has(everyNode)
+        ? sessions.values()
+        : nodes.values().flatMap((name) => [byName.get(name)])) {
         if (session === undefined) continue;
         session.ownChanged = true;
         wake(session);

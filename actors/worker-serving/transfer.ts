@@ -11,7 +11,9 @@ export interface Transfer {
 }
 
 export function startTransfer(source: Iterator<UpdateFrame, void>, send: (frame: UpdateFrame) => void): Transfer {
-  let window: UpdateFrame[] = [], waitedMs = 0, resendAtMs: number = workerLimits.resendMs;
+  let window: UpdateFrame[] = [],
+    waitedMs = 0,
+    resendAtMs: number = workerLimits.resendMs;
 
   function fill(): void {
     while (window.length < workerLimits.windowFrames) {

@@ -43,13 +43,19 @@ interface Sent {
 
 /** Whether something that all workers get alike has changed since the last update. */
 export function lagsBehind({ sent }: Outbox, core: Core, sources: Sources): boolean {
-  return sent !== null && (sent.revision < sources.shared.revision() || sent.health < sources.health.version()
-    || sent.members !== sources.members() || sent.level !== contentsOf(core.state).level);
+  return (
+    sent !== null &&
+    (sent.revision < sources.shared.revision() ||
+      sent.health < sources.health.version() ||
+      sent.members !== sources.members() ||
+      sent.level !== contentsOf(core.state).level)
+  );
 }
 
 /** Null if there is nothing to tell. */
 export function nextUpdate(outbox: Outbox, node: string, core: Core, sources: Sources): Update | null {
-  const { sent, resumesAt } = outbox, { revision, term, level, serviceCidr } = contentsOf(core.state);
+  const { sent, resumesAt } = outbox,
+    { revision, term, level, serviceCidr } = contentsOf(core.state);
   const own = sent === null || outbox.ownChanged ? sources.interests.follow(core.state, node) : sent.own;
   const lines = sent === null ? allLines(own, resumesAt) : changedLines(sent.own, own);
   outbox.ownChanged = false;
@@ -60,13 +66,21 @@ export function nextUpdate(outbox: Outbox, node: string, core: Core, sources: So
 
   const from = sent?.revision ?? (resumesAt !== null && sources.shared.canResume(resumesAt) ? resumesAt : null);
   const changes = from === null ? null : sources.shared.since(from);
-  const { health, complete } = sources.health.since(sent?.health ?? -1), members = sources.members();
+  const { health, complete } = sources.health.since(sent?.health ?? -1),
+    members = sources.members();
   outbox.sent = { revision, level, own, health: sources.health.version(), members };
   return {
     head: {
-      epoch: epochOf(term), revision, level, serviceCidr, sharedRevision: sources.shared.revision(),
-      complete: { own: sent === null, shared: changes === null, health: complete }, health,
-      members: members === sent?.members ? null : members, tokens: outbox.tokens.splice(0), replies: outbox.replies.splice(0),
+      epoch: epochOf(term),
+      revision,
+      level,
+      serviceCidr,
+      sharedRevision: sources.shared.revision(),
+      complete: { own: sent === null, shared: changes === null, health: complete },
+      health,
+      members: members === sent?.members ? null : members,
+      tokens: outbox.tokens.splice(0),
+      replies: outbox.replies.splice(0),
     },
     own: chunksOf(lines),
     shared: changes ?? sources.shared.complete(core.now()),

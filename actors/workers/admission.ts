@@ -22,7 +22,10 @@ export interface AdmissionHooks {
 export function createAdmission(core: Core, hooks: AdmissionHooks): Admission {
   const joining = createJoining(core, {
     sendJoin: (to, message) =>
-      core.ports.network.sendJoin(to, encodeWorkerMessage({ type: 'handshake', frame: encodeMessage({ kind: 'join', message }) })),
+      core.ports.network.sendJoin(
+        to,
+        encodeWorkerMessage({ type: 'handshake', frame: encodeMessage({ kind: 'join', message }) }),
+      ),
     admitted: (members) => hooks.admitted(members.filter(({ id }) => id !== core.self)),
     failed: hooks.refused,
     // Thousands may be turned away at once.

@@ -22,16 +22,22 @@ const onlyTerm = term(1);
 export function createJournal(disk: DiskPort, recovery: DiskRecovery, complete: () => Iterable<UpdateFrame>): Journal {
   const unstored: { readonly token: number; readonly bytes: number }[] = [];
   let last: number = recovery.log.entries.at(-1)?.index ?? recovery.log.snapshot.index;
-  let journalBytes = bytesIn(recovery.log.entries), snapshotBytes = recovery.snapshot?.length ?? 0;
-  let hasGap = false, isCompacting = false;
+  let journalBytes = bytesIn(recovery.log.entries),
+    snapshotBytes = recovery.snapshot?.length ?? 0;
+  let hasGap = false,
+    isCompacting = false;
 
   function write(frames: Iterable<UpdateFrame>): void {
     const isFirst = last === 0;
-    const entries = Array.from(frames, (frame): Entry =>
-      ({ index: index(last += 1), term: onlyTerm, kind: 'command', data: new Uint8Array(encodeWorkerMessage(frame)) }));
+    const entries = Array.from(frames, (frame): Entry => ({
+      index: index((last += 1)),
+      term: onlyTerm,
+      kind: 'command',
+      data: new Uint8Array(encodeWorkerMessage(frame)),
+    }));
     const bytes = bytesIn(entries);
     unstored.push({ token: last, bytes });
-    disk.write({ token: last, entries, ...isFirst && { hard: { term: onlyTerm, vote: null } } });
+    disk.write({ token: last, entries, ...(isFirst && { hard: { term: onlyTerm, vote: null } }) });
     if (isFirst) snapshotBytes = bytes;
     else journalBytes += bytes;
     if (isCompacting || journalBytes < Math.max(workerLimits.journalBytesMin, snapshotBytes)) return;
@@ -43,7 +49,8 @@ export function createJournal(disk: DiskPort, recovery: DiskRecovery, complete: 
   function* prefixed(frames: Iterable<UpdateFrame>): Generator<Uint8Array, void, void> {
     let total = 0;
     for (const frame of frames) {
-      const data = encodeWorkerMessage(frame), chunk = new Uint8Array(4 + data.length);
+      const data = encodeWorkerMessage(frame),
+        chunk = new Uint8Array(4 + data.length);
       new DataView(chunk.buffer).setUint32(0, data.length);
       chunk.set(data, 4);
       snapshotBytes = total += chunk.length;
@@ -75,7 +82,8 @@ export function* storedUpdates(recovery: DiskRecovery): Generator<readonly Updat
   let frames: UpdateFrame[] = [];
   for (const data of storedFrames(recovery)) {
     const frame = decodeWorkerMessage(data);
-    if (isRefusal(frame) || frame.type !== 'update') throw new Error("the data directory holds a log that is not a worker's");
+    if (isRefusal(frame) || frame.type !== 'update')
+      throw new Error("the data directory holds a log that is not a worker's");
     if (frame.index === 0) frames = [];
     frames.push(frame);
     if (frame.last) yield frames;
@@ -83,7 +91,8 @@ export function* storedUpdates(recovery: DiskRecovery): Generator<readonly Updat
 }
 
 function* storedFrames({ snapshot, log }: DiskRecovery): Generator<Uint8Array, void, void> {
-  const bytes = snapshot ?? new Uint8Array(0), view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const bytes = snapshot ?? new Uint8Array(0),
+    view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   for (let at = 0; at < bytes.length;) {
     const end = at + 4 + view.getUint32(at);
     yield bytes.subarray(at + 4, end);

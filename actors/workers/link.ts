@@ -43,19 +43,34 @@ export interface LinkHooks {
 }
 
 export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
-  let session: Session | null = null, isSynced = false, resumes = true;
-  let crowd = 0, failures = 0, problem = '', wasCutOff = false;
+  let session: Session | null = null,
+    isSynced = false,
+    resumes = true;
+  let crowd = 0,
+    failures = 0,
+    problem = '',
+    wasCutOff = false;
   const requests = createRequests(core, () => move('a lease renewal took too long'));
   const search = createSearch(core, {
     members: store.members,
-    rank: ({ id, name }) => Number(hooks.isDown(id))
-      + Number(get(core.state, objectKey(resources.nodes, '', name))?.metadata.annotations?.['shoal.dev/behind-nat'] !== undefined),
+    rank: ({ id, name }) =>
+      Number(hooks.isDown(id)) +
+      Number(
+        get(core.state, objectKey(resources.nodes, '', name))?.metadata.annotations?.['shoal.dev/behind-nat'] !==
+          undefined,
+      ),
     position: () => ({ cursor: store.cursor(), resumes: resumes && store.cursor().revision > 0 }),
     attached(member, id) {
-      session = startSession(core, member, id, failures, { readiness: hooks.readiness, update, silent: () => move('it stopped answering') });
+      session = startSession(core, member, id, failures, {
+        readiness: hooks.readiness,
+        update,
+        silent: () => move('it stopped answering'),
+      });
     },
     removed: hooks.removed,
-    failed(reason) { problem = reason; },
+    failed(reason) {
+      problem = reason;
+    },
   });
 
   const nameOf = (member: PeerId): string => store.members().find(({ id }) => id === member)?.name ?? member;
@@ -72,7 +87,8 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
 
   function move(reason: string): void {
     if (session === null) return;
-    const { member } = session, wasSynced = isSynced;
+    const { member } = session,
+      wasSynced = isSynced;
     crowd = session.crowd() ?? crowd;
     failures = wasSynced ? 0 : failures + 1;
     session.end();
@@ -88,7 +104,8 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
   }
 
   function update(frames: readonly UpdateFrame[]): boolean {
-    const result = store.apply(frames), isFirst = !isSynced;
+    const result = store.apply(frames),
+      isFirst = !isSynced;
     resumes = result !== null;
     if (result === null || session === null) {
       move('its update did not fit');
@@ -107,12 +124,14 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
   }
 
   return {
-    ask: requests.ask, doorMessage: search.message, dialled: search.dialled,
+    ask: requests.ask,
+    doorMessage: search.message,
+    dialled: search.dialled,
     start() {
       search.start(0, null);
       awaitMember(0);
     },
-    member: () => (isSynced ? session?.member ?? null : null),
+    member: () => (isSynced ? (session?.member ?? null) : null),
     relay: (peer, frame) => session?.send({ type: 'relayed', peer, frame }),
     readinessChanged: () => session?.readinessChanged(),
     frame(from, frame) {

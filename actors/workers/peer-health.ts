@@ -22,8 +22,14 @@ export function createPeerHealth(self: PeerId, own: () => Readiness, changed: (p
   let incarnation = 0;
 
   function set(health: PeerHealth): void {
-    const { peer, status, ready, reason } = health, known = unwell.get(peer), isWell = status === 'alive' && ready && reason === '';
-    if (peer === self || (known === undefined ? isWell : known.status === status && known.ready === ready && known.reason === reason)) return;
+    const { peer, status, ready, reason } = health,
+      known = unwell.get(peer),
+      isWell = status === 'alive' && ready && reason === '';
+    if (
+      peer === self ||
+      (known === undefined ? isWell : known.status === status && known.ready === ready && known.reason === reason)
+    )
+      return;
     if (isWell) unwell.delete(peer);
     else unwell.set(peer, health);
     changed(peer);
@@ -33,11 +39,17 @@ export function createPeerHealth(self: PeerId, own: () => Readiness, changed: (p
     liveness(peer) {
       if (peer === self) return { status: 'alive', beat: { peer, incarnation, ...figures, ...own() } };
       const known = unwell.get(peer);
-      return known === undefined ? well : { status: known.status, beat: { peer, incarnation: 0, ...figures, ready: known.ready, reason: known.reason } };
+      return known === undefined
+        ? well
+        : {
+            status: known.status,
+            beat: { peer, incarnation: 0, ...figures, ready: known.ready, reason: known.reason },
+          };
     },
     update({ health, complete }) {
       const listed = complete.health ? new Set(health.map(({ peer }) => peer)) : null;
-      for (const peer of listed === null ? [] : [...unwell.keys()]) if (!listed?.has(peer)) set({ peer, status: 'alive', ready: true, reason: '' });
+      for (const peer of listed === null ? [] : [...unwell.keys()])
+        if (!listed?.has(peer)) set({ peer, status: 'alive', ready: true, reason: '' });
       health.forEach(set);
     },
     cutOff(members) {

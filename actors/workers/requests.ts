@@ -31,17 +31,22 @@ interface Pending {
 
 export function createRequests(core: Core, slow: () => void): Requests {
   const pending = new Map<number, Pending>();
-  let session: Session | null = null, last = 0;
+  let session: Session | null = null,
+    last = 0;
   /** It doubles with each move. If the whole cluster is slow, no renewal would otherwise get its answer. */
   let patienceMs: number = workerLimits.renewalPatienceMs;
 
   function transmit(): void {
-    const [oldest = 0] = pending.keys(), nowMs = core.now();
+    const [oldest = 0] = pending.keys(),
+      nowMs = core.now();
     for (const [id, entry] of pending) {
       if (session === null || id >= oldest + workerLimits.requestsPerWorkerMax) return;
       if (entry.sent !== null && nowMs < entry.sent.nextMs) continue;
       const firstMs = entry.sent?.firstMs ?? nowMs;
-      entry.sent = { firstMs, nextMs: nowMs + Math.min(workerLimits.resendMsMax, Math.max(workerLimits.resendMs, nowMs - firstMs)) };
+      entry.sent = {
+        firstMs,
+        nextMs: nowMs + Math.min(workerLimits.resendMsMax, Math.max(workerLimits.resendMs, nowMs - firstMs)),
+      };
       entry.wasSent = true;
       session.send({ type: 'request', session: session.id, id, oldest, request: entry.request });
     }
@@ -49,8 +54,11 @@ export function createRequests(core: Core, slow: () => void): Requests {
 
   function tick(): void {
     const nowMs = core.now();
-    for (const [id, { deadlineMs, wasSent }] of pending) if (nowMs >= deadlineMs) finish(id, wasSent ? 'unanswered' : 'unsent');
-    if (pending.values().some(({ isUrgent, sent }) => isUrgent && sent !== null && nowMs - sent.firstMs >= patienceMs)) {
+    for (const [id, { deadlineMs, wasSent }] of pending)
+      if (nowMs >= deadlineMs) finish(id, wasSent ? 'unanswered' : 'unsent');
+    if (
+      pending.values().some(({ isUrgent, sent }) => isUrgent && sent !== null && nowMs - sent.firstMs >= patienceMs)
+    ) {
       patienceMs = Math.min(2 * patienceMs, limits.commandTimeoutMs);
       slow();
     }
@@ -71,12 +79,20 @@ export function createRequests(core: Core, slow: () => void): Requests {
     ask(request, isUrgent, done) {
       if (pending.size >= workerLimits.requestsWaitingMax) return core.defer(() => done('unsent'));
       if (pending.size === 0) core.arm('requests', workerLimits.tickMs, tick);
-      pending.set(last += 1, { request, isUrgent, done, deadlineMs: core.now() + limits.commandTimeoutMs, wasSent: false, sent: null });
+      pending.set((last += 1), {
+        request,
+        isUrgent,
+        done,
+        deadlineMs: core.now() + limits.commandTimeoutMs,
+        wasSent: false,
+        sent: null,
+      });
       transmit();
     },
     replied({ id, result }) {
       const { isUrgent, sent } = pending.get(id) ?? {};
-      if (isUrgent && sent && core.now() - sent.firstMs < workerLimits.renewalPatienceMs) patienceMs = workerLimits.renewalPatienceMs;
+      if (isUrgent && sent && core.now() - sent.firstMs < workerLimits.renewalPatienceMs)
+        patienceMs = workerLimits.renewalPatienceMs;
       finish(id, result);
       transmit();
     },

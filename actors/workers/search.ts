@@ -34,13 +34,26 @@ export function createSearch(core: Core, hooks: SearchHooks): Search {
   const dialling = new Set<string>();
   /** By member: the session that it was asked for, and when. */
   const asked = new Map<PeerId, { readonly session: string; readonly atMs: number }>();
-  let left: string[] = [], avoided: PeerId | null = null;
-  let isSearching = false, isPausing = false, rounds = 0, sessions = 0, spreadMs = 0;
+  let left: string[] = [],
+    avoided: PeerId | null = null;
+  let isSearching = false,
+    isPausing = false,
+    rounds = 0,
+    sessions = 0,
+    spreadMs = 0;
 
   function addressesInOrder(): string[] {
-    const drawn = hooks.members().map((member) => ({ member, rank: member.id === avoided ? Infinity : hooks.rank(member), lot: core.random.u32() }));
-    const lists = drawn.sort((a, b) => (a.rank === b.rank ? a.lot - b.lot : a.rank - b.rank)).map(({ member }) => member.addresses);
-    return [...new Set([...lists.flatMap((list) => list.slice(0, 1)), ...core.config.peers ?? [], ...lists.flat()])];
+    const drawn = hooks
+      .members()
+      .map((member) => ({
+        member,
+        rank: member.id === avoided ? Infinity : hooks.rank(member),
+        lot: core.random.u32(),
+      }));
+    const lists = drawn
+      .sort((a, b) => (a.rank === b.rank ? a.lot - b.lot : a.rank - b.rank))
+      .map(({ member }) => member.addresses);
+    return [...new Set([...lists.flatMap((list) => list.slice(0, 1)), ...(core.config.peers ?? []), ...lists.flat()])];
   }
 
   function dialNext(): void {
@@ -87,12 +100,23 @@ export function createSearch(core: Core, hooks: SearchHooks): Search {
     dialled(address, peer, error) {
       if (!dialling.delete(address) || !isSearching) return;
       if (peer === null) return failed(error ?? `${address}: no answer`);
-      if (!hooks.members().some(({ id }) => id === peer)) return failed(`the peer at ${address} is not a member that this worker knows`);
-      const earlier = asked.get(peer), isPending = earlier !== undefined && core.now() - earlier.atMs < workerLimits.attachPatienceMs;
-      const session = isPending ? earlier.session : `${core.incarnation}.${sessions += 1}`;
+      if (!hooks.members().some(({ id }) => id === peer))
+        return failed(`the peer at ${address} is not a member that this worker knows`);
+      const earlier = asked.get(peer),
+        isPending = earlier !== undefined && core.now() - earlier.atMs < workerLimits.attachPatienceMs;
+      const session = isPending ? earlier.session : `${core.incarnation}.${(sessions += 1)}`;
       if (!isPending) asked.set(peer, { session, atMs: core.now() });
       network.workers?.open(peer);
-      network.sendJoin(peer, encodeWorkerMessage({ type: 'attach', session, name: core.config.name, levels: releaseOf(core), ...hooks.position() }));
+      network.sendJoin(
+        peer,
+        encodeWorkerMessage({
+          type: 'attach',
+          session,
+          name: core.config.name,
+          levels: releaseOf(core),
+          ...hooks.position(),
+        }),
+      );
     },
     message(from, message) {
       if (!('session' in message) || message.type === 'attach' || asked.get(from)?.session !== message.session) return;

@@ -28,8 +28,11 @@ export interface SessionHooks {
 /** `failures`: how many sessions in a row ended before their first update. */
 export function startSession(core: Core, member: PeerId, id: string, failures: number, hooks: SessionHooks): Session {
   const send = (message: FromWorker): void => core.ports.network.workers?.send(member, encodeWorkerMessage(message));
-  let frames: UpdateFrame[] = [], received = 0, applied = 0;
-  let crowd: number | null = null, told: Readiness | null = null;
+  let frames: UpdateFrame[] = [],
+    received = 0,
+    applied = 0;
+  let crowd: number | null = null,
+    told: Readiness | null = null;
   /** How long the member has left heartbeats unanswered, in the waits between them. Null if none is outstanding. */
   let waitedMs: number | null = null;
 
@@ -42,7 +45,7 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
     const ownMs = Math.min(workerLimits.patienceMsMax, workerLimits.patienceMs * 2 ** (applied === 0 ? failures : 0));
     const patienceMs = ownMs + (crowd ?? 0) * workerLimits.patienceMsPerWorker;
     if (waitedMs !== null && waitedMs >= patienceMs) return hooks.silent();
-    const pauseMs = Math.min(workerLimits.heartbeatMs, patienceMs * workerLimits.resendMs / workerLimits.patienceMs);
+    const pauseMs = Math.min(workerLimits.heartbeatMs, (patienceMs * workerLimits.resendMs) / workerLimits.patienceMs);
     told = readiness();
     waitedMs ??= 0;
     send({ type: 'heartbeat', session: id, ...told });
@@ -70,7 +73,9 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
 
   core.arm('session', 0, beat);
   return {
-    member, id, send,
+    member,
+    id,
+    send,
     crowd: () => crowd,
     message(message) {
       if (message.session !== id) return;

@@ -26,26 +26,37 @@ export interface Store extends Pick<Journal, 'event' | 'isStored'> {
 }
 
 type TokenId = Pick<TokenRequest, 'podUid' | 'audience' | 'expirationSeconds'>;
-export const tokenId = ({ podUid, audience, expirationSeconds }: TokenId): string => `${podUid} ${expirationSeconds} ${audience}`;
+export const tokenId = ({ podUid, audience, expirationSeconds }: TokenId): string =>
+  `${podUid} ${expirationSeconds} ${audience}`;
 
 const origin: Cursor = { epoch: 0, revision: revision(0) };
 
 export function createStore(core: Core, recovery: DiskRecovery): Store {
   const tokens = new Map<string, IssuedToken>();
-  let held = nothingHeld, cursor = origin, members: readonly LogMember[] = [], latest: UpdateHead | null = null;
+  let held = nothingHeld,
+    cursor = origin,
+    members: readonly LogMember[] = [],
+    latest: UpdateHead | null = null;
   const journal = createJournal(core.ports.disk, recovery, completeUpdate);
 
   function take(frames: readonly UpdateFrame[], after: Cursor): ReturnType<Store['apply']> {
-    const pieces = frames.flatMap((frame) => frame.pieces), head = headIn(pieces);
+    const pieces = frames.flatMap((frame) => frame.pieces),
+      head = headIn(pieces);
     if (head.epoch < after.epoch || (head.epoch === after.epoch && head.revision < after.revision)) return null;
     const next = applyUpdate(held, head, pieces, core.once);
     if (next === null) return null;
     const hadPods = held.own.objects.list(resources.pods);
-    [held, latest, cursor, members] = [next.held, head, { epoch: head.epoch, revision: head.revision }, head.members ?? members];
+    [held, latest, cursor, members] = [
+      next.held,
+      head,
+      { epoch: head.epoch, revision: head.revision },
+      head.members ?? members,
+    ];
     moveOn(core.state, held.contents);
     for (const token of head.tokens) tokens.set(tokenId(token), token);
     if (head.tokens.length > 0 || hadPods !== held.own.objects.list(resources.pods)) {
-      for (const [id, { pod, podUid }] of tokens) if (held.own.objects.get(pod)?.metadata.uid !== podUid) tokens.delete(id);
+      for (const [id, { pod, podUid }] of tokens)
+        if (held.own.objects.get(pod)?.metadata.uid !== podUid) tokens.delete(id);
     }
     return { head, changed: next.changed };
   }
@@ -62,7 +73,8 @@ export function createStore(core: Core, recovery: DiskRecovery): Store {
   }
 
   return {
-    event: journal.event, isStored: journal.isStored,
+    event: journal.event,
+    isStored: journal.isStored,
     isLoaded: () => latest !== null,
     cursor: () => cursor,
     members: () => members,
@@ -72,8 +84,10 @@ export function createStore(core: Core, recovery: DiskRecovery): Store {
       cursor = origin;
     },
     apply(frames) {
-      const before = members, result = take(frames, cursor);
-      if (result !== null && (result.changed.length > 0 || result.head.tokens.length > 0 || members !== before)) journal.append(frames);
+      const before = members,
+        result = take(frames, cursor);
+      if (result !== null && (result.changed.length > 0 || result.head.tokens.length > 0 || members !== before))
+        journal.append(frames);
       return result;
     },
   };

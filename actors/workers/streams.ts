@@ -30,26 +30,44 @@ export interface Streams {
 export function createStreams(core: Core, kubelet: Kubelet, runtime: RuntimeCalls): Streams {
   const hooks = { send: senderOf(core), lives: () => false, ended: () => undefined };
   const page: StatsPages = (path, done) =>
-    (path === '/metrics' ? done(200, kubeletMetricsPage(core, kubelet.figures(), runtime.families())) : kubelet.page(path, done));
-  const logs = createLogStreams(core, { ...hooks, container: ({ podUid, container, previous }) => kubelet.container(podUid, container, previous) });
+    path === '/metrics'
+      ? done(200, kubeletMetricsPage(core, kubelet.figures(), runtime.families()))
+      : kubelet.page(path, done);
+  const logs = createLogStreams(core, {
+    ...hooks,
+    container: ({ podUid, container, previous }) => kubelet.container(podUid, container, previous),
+  });
   const flows = createServedFlows(core, { ...hooks, target: kubelet.target });
   const usages = createUsages(core, { ...hooks, measure: kubelet.usage.measure });
-  const pages = createKubeletPages(core, page, hooks.lives), actors = createActorQueries(core);
+  const pages = createKubeletPages(core, page, hooks.lives),
+    actors = createActorQueries(core);
   const callers = new Set<PeerId>();
 
   return {
     page,
     frame(from, frame) {
       const message = decodeMessage(frame);
-      if (isRefusal(message) || !passesToWorker(message)) return core.trace('wire', 'refused', { from, why: 'not for a worker' });
+      if (isRefusal(message) || !passesToWorker(message))
+        return core.trace('wire', 'refused', { from, why: 'not for a worker' });
       callers.add(from);
       switch (message.kind) {
-        case 'logs-open': case 'logs-credit': case 'logs-close': return logs.message(from, message);
-        case 'flow-open': case 'flow-input': case 'flow-credit': case 'flow-close': return void flows.message(from, message);
-        case 'usage-ask': return usages.message(from, message);
-        case 'page-ask': return pages.message(from, message);
-        case 'actors-ask': return actors.message(from, message);
-        default: return unreachable(message);
+        case 'logs-open':
+        case 'logs-credit':
+        case 'logs-close':
+          return logs.message(from, message);
+        case 'flow-open':
+        case 'flow-input':
+        case 'flow-credit':
+        case 'flow-close':
+          return void flows.message(from, message);
+        case 'usage-ask':
+          return usages.message(from, message);
+        case 'page-ask':
+          return pages.message(from, message);
+        case 'actors-ask':
+          return actors.message(from, message);
+        default:
+          return unreachable(message);
       }
     },
     event(event) {

@@ -46,21 +46,37 @@ export interface Worker extends Peer {
 
 export type WorkerPorts = Omit<Ports, 'clients' | 'outbound'>;
 
-export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: DiskRecovery, lifecycle: (event: Lifecycle) => void): Worker {
+export function createWorker(
+  ports: WorkerPorts,
+  config: PeerConfig,
+  recovery: DiskRecovery,
+  lifecycle: (event: Lifecycle) => void,
+): Worker {
   // Only requests from clients use the missing ports, and a worker gets none.
-  const { core, timers, deferrals } = createCore(ports as Ports, config, createState(), incarnationAfter(recovery, ports.clock.wallMs()));
+  const { core, timers, deferrals } = createCore(
+    ports as Ports,
+    config,
+    createState(),
+    incarnationAfter(recovery, ports.clock.wallMs()),
+  );
   const phase = startRoot(phases, { id: 'peer', clock: timers.actorClock });
   const phaseNow = (): string => String(phase.snapshot().value);
-  let stopped = false, isLeaving = false, isDurable = false, promotion: PeerConfig['join'] = null;
+  let stopped = false,
+    isLeaving = false,
+    isDurable = false,
+    promotion: PeerConfig['join'] = null;
 
   const store = createStore(core, recovery);
   const peers = createPeerHealth(core.self, readiness, (peer) => agents.liveness(peer));
   const link = createLink(core, store, {
-    readiness, updated, cutOff,
+    readiness,
+    updated,
+    cutOff,
     isDown: (member) => peers.liveness(member).status !== 'alive',
     relayed: (from, frame) => streams.frame(from, frame),
     detached: () => streams.detached(),
-    removed: (epoch) => core.defer(() => stop(store.cursor().revision > 0 && epoch > store.cursor().epoch ? givenUpReason : leftReason)),
+    removed: (epoch) =>
+      core.defer(() => stop(store.cursor().revision > 0 && epoch > store.cursor().epoch ? givenUpReason : leftReason)),
   });
   core.relay = (to, frame) => {
     link.relay(to, frame);
@@ -74,16 +90,31 @@ export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: D
     // The token may have expired since it admitted this worker.
     refused: (reason) => core.defer(() => (store.isLoaded() ? attach() : stop(refusedPrefix + reason))),
   });
-  const runtime = createRuntimeCalls(core), host = createHostCalls(core);
+  const runtime = createRuntimeCalls(core),
+    host = createHostCalls(core);
   const isStale = (): boolean => phaseNow() !== 'running';
-  const services = createWorkerServices(core, timers.actorClock, { link, store, runtime, host, isStale, liveness: peers.liveness });
+  const services = createWorkerServices(core, timers.actorClock, {
+    link,
+    store,
+    runtime,
+    host,
+    isStale,
+    liveness: peers.liveness,
+  });
   const agents = createAgents(services, beatNow);
   const streams = createStreams(core, agents.kubelet, runtime);
-  const health = createHealth(core, { replication: { gossip: { liveness: peers.liveness, beatNow } }, agents, runtime });
+  const health = createHealth(core, {
+    replication: { gossip: { liveness: peers.liveness, beatNow } },
+    agents,
+    runtime,
+  });
 
   function readiness(): Readiness {
     const reason = config.hostProblem?.() ?? null;
-    return { ...reason === null ? health.readiness() : { ready: false, reason }, ...agents.floatingIps.isStopping() && { reason: stoppingReason } };
+    return {
+      ...(reason === null ? health.readiness() : { ready: false, reason }),
+      ...(agents.floatingIps.isStopping() && { reason: stoppingReason }),
+    };
   }
 
   function beatNow(): void {
@@ -113,7 +144,9 @@ export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: D
 
   function updated(head: UpdateHead, changed: readonly Changed[], isFirst: boolean): void {
     peers.update(head);
-    agents.applied(head.tokens.length === 0 ? changed : [...changed, { changes: [], concerns: { ...nobody, tokenKeys: true } }]);
+    agents.applied(
+      head.tokens.length === 0 ? changed : [...changed, { changes: [], concerns: { ...nobody, tokenKeys: true } }],
+    );
     if (isFirst) {
       peers.reattached();
       beatNow();
@@ -143,7 +176,10 @@ export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: D
 
   function promote(token: string): void {
     const isServing = ({ id }: { readonly id: PeerId }): number => Number(id === link.member());
-    const [address, ...alternates] = store.members().toSorted((a, b) => isServing(b) - isServing(a)).flatMap(({ addresses }) => addresses);
+    const [address, ...alternates] = store
+      .members()
+      .toSorted((a, b) => isServing(b) - isServing(a))
+      .flatMap(({ addresses }) => addresses);
     if (address === undefined || isLeaving) return;
     promotion = { address, token, alternates };
     leave((done) => agents.announceStop(done), promotedReason);
@@ -167,33 +203,51 @@ export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: D
 
   function dispatch(event: PeerEvent): void {
     switch (event.type) {
-      case 'timer': return timers.fire(event.key);
-      case 'fact-saved': return event.name === incarnationFact ? core.runs.saved() : undefined;
-      case 'disk-failed': return stop(event.message);
-      case 'persisted': case 'snapshot-saved': case 'disk-probed':
+      case 'timer':
+        return timers.fire(event.key);
+      case 'fact-saved':
+        return event.name === incarnationFact ? core.runs.saved() : undefined;
+      case 'disk-failed':
+        return stop(event.message);
+      case 'persisted':
+      case 'snapshot-saved':
+      case 'disk-probed':
         health.disk.event(event);
         store.event(event);
         return reportDurable();
-      case 'worker-message': return link.frame(event.from, event.frame);
-      case 'join-message': return doorFrame(event.from, event.frame);
+      case 'worker-message':
+        return link.frame(event.from, event.frame);
+      case 'join-message':
+        return doorFrame(event.from, event.frame);
       case 'dialled':
         link.dialled(event.address, event.peer, event.error);
         return admission.dialled(event.address, event.peer, event.error);
       case 'disconnected':
         link.disconnected(event.peer);
         return admission.disconnected(event.peer);
-      case 'log-chunk': case 'log-end': case 'flow-output': case 'flow-taken': case 'flow-end': return streams.event(event);
-      case 'runtime-done': case 'runtime-failed':
+      case 'log-chunk':
+      case 'log-end':
+      case 'flow-output':
+      case 'flow-taken':
+      case 'flow-end':
+        return streams.event(event);
+      case 'runtime-done':
+      case 'runtime-failed':
         runtime.completed(event);
         return agents.reviewReadiness();
-      case 'container-changed': case 'container-gone': case 'sandbox-changed': case 'sandbox-gone': case 'runtime-health':
+      case 'container-changed':
+      case 'container-gone':
+      case 'sandbox-changed':
+      case 'sandbox-gone':
+      case 'runtime-health':
         agents.kubelet.fact(event);
         return agents.reviewReadiness();
       case 'host':
         if (event.op === undefined) agents.event(event);
         else host.completed(event.op, event.event);
         return agents.reviewReadiness();
-      default: return core.trace('wire', 'misplaced', { event: event.type });
+      default:
+        return core.trace('wire', 'misplaced', { event: event.type });
     }
   }
 
@@ -201,7 +255,8 @@ export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: D
     const message = decodeWorkerMessage(frame);
     if (isRefusal(message)) core.trace('wire', 'refused', { from, why: message.refused });
     else if (message.type === 'handshake' || message.type === 'admitted') admission.message(from, message);
-    else if (message.type === 'attached' || message.type === 'declined' || message.type === 'removed') link.doorMessage(from, message);
+    else if (message.type === 'attached' || message.type === 'declined' || message.type === 'removed')
+      link.doorMessage(from, message);
   }
 
   /** Calls from outside are events like any other. */
@@ -229,7 +284,12 @@ export function createWorker(ports: WorkerPorts, config: PeerConfig, recovery: D
         return done({ ok: false, message: stopped ? 'the worker has stopped' : 'the request is too long' });
       }
       link.ask({ what: 'certificate', text }, false, (answer) =>
-        done(typeof answer !== 'string' && ('text' in answer || 'message' in answer) ? answer : { ok: false, message: 'no member answered' }));
+        done(
+          typeof answer !== 'string' && ('text' in answer || 'message' in answer)
+            ? answer
+            : { ok: false, message: 'no member answered' },
+        ),
+      );
     },
   };
 }

@@ -21,19 +21,26 @@ export interface Api {
   close(): void;
 }
 
-interface Lane { readonly connection: Http2Connection; calls: number }
+interface Lane {
+  readonly connection: Http2Connection;
+  calls: number;
+}
 
-const connectionCount = 4, watchTimeoutMs = 900_000, userAgent = 'shoal-bench/1';
+const connectionCount = 4,
+  watchTimeoutMs = 900_000,
+  userAgent = 'shoal-bench/1';
 
 export async function openApi(kubeconfig: string): Promise<Api> {
   const { url, tls, headers } = readKubeconfig(kubeconfig);
   const prefix = url.pathname.replace(/\/$/, '');
   const address = { host: url.hostname, port: Number(url.port || 443) };
-  const lanes = await Promise.all(Array.from({ length: connectionCount }, async (): Promise<Lane> => {
-    const socket = connect({ ...address, ...tls, ALPNProtocols: ['h2'] }).setNoDelay();
-    await once(socket, 'secureConnect');
-    return { connection: openHttp2(socket), calls: 0 };
-  }));
+  const lanes = await Promise.all(
+    Array.from({ length: connectionCount }, async (): Promise<Lane> => {
+      const socket = connect({ ...address, ...tls, ALPNProtocols: ['h2'] }).setNoDelay();
+      await once(socket, 'secureConnect');
+      return { connection: openHttp2(socket), calls: 0 };
+    }),
+  );
   const common: Field[] = [[names.accept, 'application/json'], ['user-agent', userAgent], ...Object.entries(headers)];
   // Kubernetes allows 100 streams on a connection, so each call takes the least busy one.
   const leastBusy = (): Lane => lanes.reduce((best, lane) => (lane.calls < best.calls ? lane : best));
@@ -49,14 +56,15 @@ export async function openApi(kubeconfig: string): Promise<Api> {
     throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
   }
   return {
-    call: (method, path, body) => send(method, path, method === 'PATCH' ? 'application/merge-patch+json' : 'application/json', body),
+    call: (method, path, body) =>
+      send(method, path, method === 'PATCH' ? 'application/merge-patch+json' : 'application/json', body),
     apply: (path, body) => send('PATCH', `${path}?fieldManager=shoal-bench`, 'application/apply-patch+yaml', body),
     async watch(path, isLast) {
       const signal = AbortSignal.timeout(watchTimeoutMs);
       async function open(version: string): Promise<IncomingMessage> {
         const query = `${path.includes('?') ? '&' : '?'}watch=1&resourceVersion=${version}`;
         const sent = request({ ...address, ...tls, headers, signal, path: prefix + path + query }).end();
-        const [response] = await once(sent, 'response') as [IncomingMessage];
+        const [response] = (await once(sent, 'response')) as [IncomingMessage];
         if (response.statusCode !== 200) throw new Error(`watch ${path}: ${response.statusCode}`);
         return response;
       }
@@ -76,24 +84,30 @@ export async function openApi(kubeconfig: string): Promise<Api> {
       }
       return { done: follow(await open('0'), '0') };
     },
-    close() { for (const { connection } of lanes) connection.close(); },
+    close() {
+      for (const { connection } of lanes) connection.close();
+    },
   };
 }
 
 function readKubeconfig(path: string): { url: URL; tls: ConnectionOptions; headers: Record<string, string> } {
   const view = ['--kubeconfig', path, 'config', 'view', '--minify', '--flatten', '-o', 'json'];
   const config: unknown = JSON.parse(execFileSync('kubectl', view, { encoding: 'utf8' }));
-  const cluster = at(listAt(config, 'clusters')[0], 'cluster'), user = at(listAt(config, 'users')[0], 'user');
+  const cluster = at(listAt(config, 'clusters')[0], 'cluster'),
+    user = at(listAt(config, 'users')[0], 'user');
   const pem = (section: unknown, key: string): Buffer | undefined =>
-    (textAt(section, key) === '' ? undefined : Buffer.from(textAt(section, key), 'base64'));
-  const token = textAt(user, 'token'), cert = pem(user, 'client-certificate-data');
+    textAt(section, key) === '' ? undefined : Buffer.from(textAt(section, key), 'base64');
+  const token = textAt(user, 'token'),
+    cert = pem(user, 'client-certificate-data');
   if (token === '' && cert === undefined) {
     throw new Error(`${path} needs a client certificate or a token; \`kubectl create token\` makes one`);
   }
   return {
     url: new URL(textAt(cluster, 'server')),
     tls: {
-      ca: pem(cluster, 'certificate-authority-data'), cert, key: pem(user, 'client-key-data'),
+      ca: pem(cluster, 'certificate-authority-data'),
+      cert,
+      key: pem(user, 'client-key-data'),
       rejectUnauthorized: at(cluster, 'insecure-skip-tls-verify') !== true,
     },
     headers: token === '' ? {} : { authorization: `Bearer ${token}` },

@@ -27,9 +27,11 @@ export async function benchKubernetes(args: readonly string[]): Promise<void> {
     .argument('<kubeconfig>', 'the administrator of a throwaway cluster on this machine')
     .addArgument(new Argument('[parts...]', 'what to measure').choices(parts).default(parts, 'all'))
     .option('--image <name>', 'a busybox image that its node has', 'busybox:1.36')
-    .addOption(new Option('--runtime <name>', 'Shoal\'s runtime').choices(['containerd', 'docker']).default('containerd'))
+    .addOption(
+      new Option('--runtime <name>', "Shoal's runtime").choices(['containerd', 'docker']).default('containerd'),
+    )
     .option('--rounds <n>', 'rounds of each workload (default: 3, but 15 of network and 1 of the slowest)', parseRounds)
-    .option('--follower', 'send requests to one of Shoal\'s followers instead of its leader')
+    .option('--follower', "send requests to one of Shoal's followers instead of its leader")
     .action(compare)
     .parseAsync(args, { from: 'user' });
 }
@@ -43,7 +45,8 @@ async function compare(kubeconfig: string, wanted: readonly string[], options: O
   const api = await openApi(kubeconfig);
   const { gitVersion } = JSON.parse((await api.call('GET', '/version')).toString()) as { gitVersion: string };
   api.close();
-  const other = otherSide(kubeconfig, options.image), pairs: Pair[] = [];
+  const other = otherSide(kubeconfig, options.image),
+    pairs: Pair[] = [];
   for (const part of parts.filter((each) => wanted.includes(each))) {
     try {
       for await (const pair of measure(part, other, options)) {
@@ -63,12 +66,18 @@ async function* measure(part: string, other: Side, options: Options): AsyncGener
   if (workload === undefined) {
     return yield* part === 'memory' ? compareMemory(options.runtime) : compareThroughput(options.rounds);
   }
-  const { runtime = options.runtime } = workload, suffix = workload.needsNode ? `, on ${runtime}` : '';
+  const { runtime = options.runtime } = workload,
+    suffix = workload.needsNode ? `, on ${runtime}` : '';
   const shoal = await (workload.needsNode ? startShoalNode(runtime) : startShoalPeers(options.follower === true));
   try {
     for (let round = 0; round < (options.rounds ?? workload.rounds); round += 1) {
-      const ours = await shoal.run(part), theirs = await other.run(part);
-      yield* ours.map(({ row, value }, n) => ({ row: row + suffix, shoal: value, other: theirs[n]?.value ?? Number.NaN }));
+      const ours = await shoal.run(part),
+        theirs = await other.run(part);
+      yield* ours.map(({ row, value }, n) => ({
+        row: row + suffix,
+        shoal: value,
+        other: theirs[n]?.value ?? Number.NaN,
+      }));
     }
   } finally {
     await shoal.close();

@@ -9,7 +9,14 @@ import type { NodeRuntime } from './sides.ts';
 
 /** One process of each counts, so one etcd member of three. */
 const components = [
-  'etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy', 'coredns', 'k3s',
+  'etcd',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kube-scheduler',
+  'kubelet',
+  'kube-proxy',
+  'coredns',
+  'k3s',
 ];
 const idleMs = 60_000;
 
@@ -17,7 +24,8 @@ export async function* compareMemory(runtime: NodeRuntime): AsyncGenerator<Pair>
   const shoal = await startShoalNode(runtime);
   try {
     await sleep(idleMs);
-    const found = components.map((name) => ({ name, size: megabytesOf(`^([^ ]*/)?${name}( |$)`) }))
+    const found = components
+      .map((name) => ({ name, size: megabytesOf(`^([^ ]*/)?${name}( |$)`) }))
       .filter(({ size }) => size > 0);
     if (found.length === 0) throw new Error('no Kubernetes process runs on this machine');
     console.log(found.map(({ name, size }) => `${name} ${Math.round(size)} MB`).join(', '));

@@ -19,7 +19,8 @@ async function run(setup: Setup): Promise<Figure[]> {
 }
 
 async function medianStartMs({ api, namespace, image }: Setup, prefix: string, pods: number): Promise<number> {
-  const path = `/api/v1/namespaces/${namespace}/pods`, readyAtMs = new Map<string, number>();
+  const path = `/api/v1/namespaces/${namespace}/pods`,
+    readyAtMs = new Map<string, number>();
   const ready = await api.watch(path, (event) => {
     const { metadata, status } = (JSON.parse(event) as { object: Pod }).object;
     const isReady = status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True');
@@ -27,12 +28,17 @@ async function medianStartMs({ api, namespace, image }: Setup, prefix: string, p
     return readyAtMs.size === pods;
   });
   const spec = {
-    automountServiceAccountToken: true, terminationGracePeriodSeconds: 1,
+    automountServiceAccountToken: true,
+    terminationGracePeriodSeconds: 1,
     containers: [{ name: 'main', image, command, imagePullPolicy: 'IfNotPresent' }],
   };
   const startMs = performance.now();
-  await Promise.all([ready.done, inParallel(pods, pods, (n) =>
-    api.call('POST', path, { apiVersion: 'v1', kind: 'Pod', metadata: { name: `${prefix}-${n}` }, spec }))]);
+  await Promise.all([
+    ready.done,
+    inParallel(pods, pods, (n) =>
+      api.call('POST', path, { apiVersion: 'v1', kind: 'Pod', metadata: { name: `${prefix}-${n}` }, spec }),
+    ),
+  ]);
 
   let deleted = 0;
   const gone = await api.watch(path, (event) => event.startsWith('{"type":"DELETED"') && ++deleted === pods);

@@ -14,7 +14,10 @@ export function printReport(title: string, pairs: readonly Pair[]): void {
     row,
     ms(median(rounds.map(({ shoal }) => shoal))),
     ms(median(rounds.map(({ other }) => other))),
-    spread(rounds.map(({ shoal, other }) => shoal / other), (ratio) => ratio.toFixed(2)),
+    spread(
+      rounds.map(({ shoal, other }) => shoal / other),
+      (ratio) => ratio.toFixed(2),
+    ),
     String(rounds.length),
   ]);
   printTable(title, ['', 'Shoal', 'other', 'ratio: median (min to max)', 'rounds'], rows);

@@ -11,7 +11,8 @@ const hotObjects = 64;
 
 async function run({ api, namespace }: Setup): Promise<Figure[]> {
   const path = `/api/v1/namespaces/${namespace}/configmaps`;
-  let created = 0, patched = 0;
+  let created = 0,
+    patched = 0;
   const create = (): Promise<Buffer> =>
     api.call('POST', path, { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: `c${created++}` }, data });
   const get = (n: number): Promise<Buffer> => api.call('GET', `${path}/c${n % hotObjects}`);

@@ -5,47 +5,66 @@ import { fakeNodeLabels, hostnameLabel, withFakeNodes, zoneLabel } from './fake-
 import { inParallel } from './workload.ts';
 import type { Figure, Setup, Workload } from './workload.ts';
 
-const pods = 5_000, applications = 50, clients = 64;
-const containers = [{ name: 'main', image: 'shoal.dev/none:1', resources: { requests: { cpu: '100m', memory: '128Mi' } } }];
+const pods = 5_000,
+  applications = 50,
+  clients = 64;
+const containers = [
+  { name: 'main', image: 'shoal.dev/none:1', resources: { requests: { cpu: '100m', memory: '128Mi' } } },
+];
 
-const required = (labelSelector: object, topologyKey: string): object =>
-  ({ requiredDuringSchedulingIgnoredDuringExecution: [{ labelSelector, topologyKey }] });
+const required = (labelSelector: object, topologyKey: string): object => ({
+  requiredDuringSchedulingIgnoredDuringExecution: [{ labelSelector, topologyKey }],
+});
 
 /** Each is given the selector of the pod's own application. */
 const constraints = {
-  'plain': (): object => ({}),
+  plain: (): object => ({}),
   'anti-affinity': (own: object): object => ({ affinity: { podAntiAffinity: required(own, hostnameLabel) } }),
-  'affinity': (own: object): object => ({ affinity: { podAffinity: required(own, zoneLabel) } }),
-  'spread': (labelSelector: object): object => ({
-    topologySpreadConstraints: [{ maxSkew: 1, topologyKey: zoneLabel, whenUnsatisfiable: 'DoNotSchedule', labelSelector }],
+  affinity: (own: object): object => ({ affinity: { podAffinity: required(own, zoneLabel) } }),
+  spread: (labelSelector: object): object => ({
+    topologySpreadConstraints: [
+      { maxSkew: 1, topologyKey: zoneLabel, whenUnsatisfiable: 'DoNotSchedule', labelSelector },
+    ],
   }),
 };
 export type Constraint = keyof typeof constraints;
 
 export function scheduling(nodes: number, kinds: readonly Constraint[], rounds: number): Workload {
   return {
-    needsNode: false, rounds,
-    run: (setup) => withFakeNodes(setup.api, nodes, async () => {
-      const figures: Figure[] = [];
-      for (const kind of kinds) {
-        figures.push({ row: `pods bound/s, ${count(nodes)} nodes, ${kind}`, value: await bindRate(setup, kind) });
-      }
-      return figures;
-    }),
+    needsNode: false,
+    rounds,
+    run: (setup) =>
+      withFakeNodes(setup.api, nodes, async () => {
+        const figures: Figure[] = [];
+        for (const kind of kinds) {
+          figures.push({ row: `pods bound/s, ${count(nodes)} nodes, ${kind}`, value: await bindRate(setup, kind) });
+        }
+        return figures;
+      }),
   };
 }
 
 async function bindRate({ api, namespace }: Setup, kind: Constraint): Promise<number> {
   const path = `/api/v1/namespaces/${namespace}/pods`;
   let bound = 0;
-  const { done } = await api.watch(`${path}?fieldSelector=spec.nodeName!%3D`,
-    (event) => event.startsWith('{"type":"ADDED"') && event.includes(`"name":"${kind}-`) && ++bound === pods);
+  const { done } = await api.watch(
+    `${path}?fieldSelector=spec.nodeName!%3D`,
+    (event) => event.startsWith('{"type":"ADDED"') && event.includes(`"name":"${kind}-`) && ++bound === pods,
+  );
   const startMs = performance.now();
-  await Promise.all([done, inParallel(pods, clients, (n) => {
-    const labels = { app: `${kind}-${n % applications}` };
-    const spec = { containers, nodeSelector: fakeNodeLabels, ...constraints[kind]({ matchLabels: labels }) };
-    return api.call('POST', path, { apiVersion: 'v1', kind: 'Pod', metadata: { name: `${kind}-${n}`, labels }, spec });
-  })]);
+  await Promise.all([
+    done,
+    inParallel(pods, clients, (n) => {
+      const labels = { app: `${kind}-${n % applications}` };
+      const spec = { containers, nodeSelector: fakeNodeLabels, ...constraints[kind]({ matchLabels: labels }) };
+      return api.call('POST', path, {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: `${kind}-${n}`, labels },
+        spec,
+      });
+    }),
+  ]);
   const seconds = (performance.now() - startMs) / 1_000;
   await inParallel(pods, clients, (n) => api.call('DELETE', `${path}/${kind}-${n}?gracePeriodSeconds=0`));
   return pods / seconds;

@@ -14,7 +14,9 @@ export interface Side {
   run(workload: string): Promise<readonly Figure[]>;
 }
 
-export interface ShoalSide extends Side { close(): Promise<void> }
+export interface ShoalSide extends Side {
+  close(): Promise<void>;
+}
 export type NodeRuntime = 'containerd' | 'docker';
 
 const worker = fileURLToPath(new URL('./worker.ts', import.meta.url));
@@ -39,7 +41,8 @@ export async function startShoalPeers(throughFollower: boolean): Promise<ShoalSi
 
 /** One node with everything on, in a network namespace so that its rules don't meet kube-proxy's. */
 export async function startShoalNode(runtime: NodeRuntime): Promise<ShoalSide & { readonly dir: string }> {
-  const cluster = await startHostCluster({ lans: [0], shoal, runtime }), peer = cluster.peer(1);
+  const cluster = await startHostCluster({ lans: [0], shoal, runtime }),
+    peer = cluster.peer(1);
   return {
     dir: peer.dir,
     run: (workload) => figuresFrom(peer.spawn([process.execPath, worker, workload, peer.kubeconfig, busybox])),
@@ -49,9 +52,11 @@ export async function startShoalNode(runtime: NodeRuntime): Promise<ShoalSide & 
 
 async function figuresFrom(child: ChildProcess): Promise<readonly Figure[]> {
   let output = '';
-  child.stdout?.on('data', (data: Buffer) => { output += data.toString(); });
+  child.stdout?.on('data', (data: Buffer) => {
+    output += data.toString();
+  });
   child.stderr?.pipe(process.stderr);
-  const [code] = await once(child, 'close') as [number | null];
+  const [code] = (await once(child, 'close')) as [number | null];
   if (code !== 0) throw new Error(`the workload exited with ${code}`);
   return JSON.parse(output) as Figure[];
 }

@@ -25,11 +25,17 @@ export interface Workload {
 }
 
 /** Calls `task` for 0 to `total` - 1, `clients` at a time. Returns calls per second. */
-export async function inParallel(total: number, clients: number, task: (n: number) => Promise<unknown>): Promise<number> {
+export async function inParallel(
+  total: number,
+  clients: number,
+  task: (n: number) => Promise<unknown>,
+): Promise<number> {
   const startMs = performance.now();
   let next = 0;
-  await Promise.all(Array.from({ length: clients }, async () => {
-    while (next < total) await task(next++);
-  }));
+  await Promise.all(
+    Array.from({ length: clients }, async () => {
+      while (next < total) await task(next++);
+    }),
+  );
   return total / ((performance.now() - startMs) / 1_000);
 }

@@ -10,11 +10,11 @@ import type { Workload } from './workload.ts';
 const constrained = ['anti-affinity', 'affinity', 'spread'] as const;
 
 export const workloads: Readonly<Record<string, Workload>> = {
-  'start': podStart,
+  start: podStart,
   'start-docker': { ...podStart, runtime: 'docker' },
-  'endpoints': endpoints,
-  'requests': requests,
-  'applies': applies,
+  endpoints: endpoints,
+  requests: requests,
+  applies: applies,
   'nodes-500': scheduling(500, ['plain'], 3),
   // One round of these takes Kubernetes several minutes.
   'nodes-1000': scheduling(1_000, constrained, 1),

@@ -7,15 +7,26 @@ import type { LogMember } from '../protocol/log.ts';
 
 /** Whom `self` asks, best first: its ancestors, the other followers, and the leader. */
 export function sourcesOf(self: PeerId, members: readonly LogMember[], leader: PeerId | null): readonly PeerId[] {
-  const followers = members.filter(({ id, voter }) => voter && id !== leader).map(({ id }) => id).sort();
-  const learners = members.filter(({ id, voter }) => !voter && id !== leader).map(({ id }) => id).sort();
-  const firstRow = Math.max(1, followers.length) * limits.feedFanOut, ancestors: PeerId[] = [];
+  const followers = members
+    .filter(({ id, voter }) => voter && id !== leader)
+    .map(({ id }) => id)
+    .sort();
+  const learners = members
+    .filter(({ id, voter }) => !voter && id !== leader)
+    .map(({ id }) => id)
+    .sort();
+  const firstRow = Math.max(1, followers.length) * limits.feedFanOut,
+    ancestors: PeerId[] = [];
   let at = learners.indexOf(self);
   while (at >= firstRow) {
     at = Math.floor((at - firstRow) / limits.feedFanOut);
     ancestors.push(learners[at] as PeerId);
   }
   const root = Math.max(0, at) % Math.max(1, followers.length);
-  return [...ancestors, ...followers.slice(root), ...followers.slice(0, root), ...leader === null ? [] : [leader]]
-    .filter((peer) => peer !== self);
+  return [
+    ...ancestors,
+    ...followers.slice(root),
+    ...followers.slice(0, root),
+    ...(leader === null ? [] : [leader]),
+  ].filter((peer) => peer !== self);
 }

@@ -45,19 +45,26 @@ export const apiLimits = {
   /** JSON of one object: an entry of the log holds it with room for the command around it. */
   objectBytesMax: 3 * 512 * 1024 - 4 * 1024,
   /** JSON kept beside objects, that of 60,000 pods, in blocks of so much. */
-  encodedBytesKept: 128 * 1024 * 1024, encodedBlockBytes: 4 * 1024 * 1024,
+  encodedBytesKept: 128 * 1024 * 1024,
+  encodedBlockBytes: 4 * 1024 * 1024,
   /** Of a list's slice: objects, characters, objects as YAML, and objects that are looked at, not shown. */
-  sliceObjectsMax: 128, sliceCharsMax: 64 * 1024, sliceYamlObjectsMax: 4, sliceLooksMax: 512,
+  sliceObjectsMax: 128,
+  sliceCharsMax: 64 * 1024,
+  sliceYamlObjectsMax: 4,
+  sliceLooksMax: 512,
   /** Paths in one slice of an OpenAPI document. */
   slicePathsMax: 8,
   /** Bytes of an answer that wait for its client before the next slice is made. */
   answerBufferBytesMax: 512 * 1024,
   /** Cut off is who takes nothing of an answer for so long, or is not done by the other. */
-  answerSilenceMsMax: 30_000, answerMsMax: 600_000,
+  answerSilenceMsMax: 30_000,
+  answerMsMax: 600_000,
   /** Answers in slices under way on one peer: each holds on to the state that it is of. */
-  slicedAnswersMax: 256, slicedAnswersPerFlowMax: 64,
+  slicedAnswersMax: 256,
+  slicedAnswersPerFlowMax: 64,
   /** Time in one turn of the event loop for new reads, as much for new writes, and for the slices of all answers. */
-  requestsPerTurnMs: 8, slicesPerTurnMs: 2,
+  requestsPerTurnMs: 8,
+  slicesPerTurnMs: 2,
   /** A request this large can take tens of milliseconds to evaluate. */
   largeBodyBytesMin: 32 * 1024,
   /** Pause between two long pieces of work, in which small requests are served from start to finish. */

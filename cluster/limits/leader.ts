@@ -21,15 +21,18 @@ export const leaderLimits = {
   /** Default toleration of not-ready and unreachable, as in Kubernetes. Replaceable replicas get less. */
   defaultTolerationSeconds: 300,
   podsPerNodeMax: 110,
-  schedulerBackoffMsMin: 1_000, schedulerBackoffMsMax: 10_000,
+  schedulerBackoffMsMin: 1_000,
+  schedulerBackoffMsMax: 10_000,
   bindingsInFlightMax: 256,
-  controllerBackoffMsMin: 50, controllerBackoffMsMax: 30_000,
+  controllerBackoffMsMin: 50,
+  controllerBackoffMsMax: 30_000,
   controllerQueueMax: 200_000,
   controllerCommandsInFlightMax: 64,
   /** A key that was just written rests this long, so that a burst of changes costs one write, not many. */
   controllerSettleMs: 20,
   /** Objects that a new leader takes in, and keys reconciled, in one event: heartbeats wait for no more. */
-  looksPerTurn: 512, controllerKeysPerTurn: 128,
+  looksPerTurn: 512,
+  controllerKeysPerTurn: 128,
   /** Pods scheduled in one event, for the same reason, and bindings that share one command. */
   podsScheduledPerTurn: 32,
   bindingsPerCommand: 32,

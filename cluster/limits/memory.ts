@@ -16,7 +16,8 @@ export const memoryLimits = {
   /** With fewer entries between two reviews, the log counts as quiet. */
   quietEntriesMax: 300,
   /** A quiet log is compacted once it holds this many entries or bytes. */
-  quietLogEntries: 5_000, quietLogBytes: 16 * 1024 * 1024,
+  quietLogEntries: 5_000,
+  quietLogBytes: 16 * 1024 * 1024,
   /** Reviews after which cached JSON that nobody has asked for is dropped. */
   unusedTextReviews: 4,
   /** A process that was busy for a smaller share of the time counts as idle. */

@@ -13,14 +13,29 @@ export const connectivity = { reachable: 0, callsOut: 1, relayed: 2 } as const;
 export type ConnectivityOf = (member: Pick<LogMember, 'id'>) => number;
 
 /** The site with the most members may vote. Of equal ones it is the one that votes already, so that nothing moves. */
-export function connectivityAmong(members: readonly Pick<LogMember, 'id' | 'voter'>[], sites: NatSites): ConnectivityOf {
-  const bySite = Map.groupBy(members.filter(({ id }) => sites.has(id)), ({ id }) => sites.get(id) ?? '');
-  const [main] = [...bySite].map(([site, all]) => ({ site, size: all.length, voters: all.filter(({ voter }) => voter).length }))
+export function connectivityAmong(
+  members: readonly Pick<LogMember, 'id' | 'voter'>[],
+  sites: NatSites,
+): ConnectivityOf {
+  const bySite = Map.groupBy(
+    members.filter(({ id }) => sites.has(id)),
+    ({ id }) => sites.get(id) ?? '',
+  );
+  const [main] = [...bySite]
+    .map(([site, all]) => ({ site, size: all.length, voters: all.filter(({ voter }) => voter).length }))
     .sort((a, b) => b.size - a.size || b.voters - a.voters || (a.site < b.site ? -1 : 1));
-  return ({ id }) => (!sites.has(id) ? connectivity.reachable : sites.get(id) === main?.site ? connectivity.callsOut : connectivity.relayed);
+  return ({ id }) =>
+    !sites.has(id)
+      ? connectivity.reachable
+      : sites.get(id) === main?.site
+        ? connectivity.callsOut
+        : connectivity.relayed;
 }
 
-export function wellConnected<Member extends Pick<LogMember, 'id' | 'voter'>>(members: readonly Member[], sites: NatSites): readonly Member[] {
+export function wellConnected<Member extends Pick<LogMember, 'id' | 'voter'>>(
+  members: readonly Member[],
+  sites: NatSites,
+): readonly Member[] {
   if (sites.size === 0) return members;
   const of = connectivityAmong(members, sites);
   return members.filter((member) => of(member) < connectivity.relayed);

@@ -5,7 +5,9 @@ import type { LogMember } from '../protocol/log.ts';
 
 /** The node labels that name a failure domain, widest first. */
 export const domainLabels = [
-  'topology.kubernetes.io/region', 'topology.kubernetes.io/zone', 'topology.kubernetes.io/rack',
+  'topology.kubernetes.io/region',
+  'topology.kubernetes.io/zone',
+  'topology.kubernetes.io/rack',
 ] as const;
 
 /** Each member's values for `domainLabels`. Members without a label count as sharing one domain. */
@@ -28,16 +30,23 @@ export function crowding(member: LogMember, voters: readonly LogMember[], domain
 
 /** The least crowded first; ties keep their order. */
 export function byCrowding(
-  members: readonly LogMember[], voters: readonly LogMember[], domains: Domains,
+  members: readonly LogMember[],
+  voters: readonly LogMember[],
+  domains: Domains,
 ): readonly LogMember[] {
   if (domains.size === 0) return members;
-  return members.map((member) => ({ member, score: crowding(member, voters, domains) }))
-    .sort((a, b) => a.score - b.score).map(({ member }) => member);
+  return members
+    .map((member) => ({ member, score: crowding(member, voters, domains) }))
+    .sort((a, b) => a.score - b.score)
+    .map(({ member }) => member);
 }
 
 /** Whether the voters would be spread better with `learner` in place of one of them, other than the leader. */
 export function improvesSpread(
-  learner: LogMember, voters: readonly LogMember[], leader: PeerId, domains: Domains,
+  learner: LogMember,
+  voters: readonly LogMember[],
+  leader: PeerId,
+  domains: Domains,
 ): boolean {
   const all = [...voters, learner];
   const own = crowding(learner, all, domains);

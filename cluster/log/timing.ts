@@ -26,7 +26,12 @@ export interface Timing {
 
 export function createTiming(silenceMsMin: number = limits.leaderSilenceMs): Timing {
   return {
-    silenceMsMin, peak: { gapMs: 0, atMs: 0 }, heard: new Map(), gone: new Map(), timerDueMs: Infinity, wokeMs: -Infinity,
+    silenceMsMin,
+    peak: { gapMs: 0, atMs: 0 },
+    heard: new Map(),
+    gone: new Map(),
+    timerDueMs: Infinity,
+    wokeMs: -Infinity,
   };
 }
 
@@ -36,7 +41,7 @@ export function silenceTimeoutMs(timing: Timing, nowMs: number): number {
 }
 
 function peakMs({ peak }: Timing, nowMs: number): number {
-  return peak.gapMs - Math.floor((nowMs - peak.atMs) * limits.delayFadeMsPerSecond / 1_000);
+  return peak.gapMs - Math.floor(((nowMs - peak.atMs) * limits.delayFadeMsPerSecond) / 1_000);
 }
 
 /** When to give up on `peer`, which was last heard at `heardMs`. */
@@ -57,7 +62,8 @@ export function noteStall(timing: Timing, nowMs: number): void {
 
 /** A heartbeat or its reply arrived. That of a deposed leader counts too: it shows that the timeout was too short. */
 export function noteHeard(timing: Timing, peer: PeerId, term: Term, nowMs: number): void {
-  const { heard } = timing, last = heard.get(peer);
+  const { heard } = timing,
+    last = heard.get(peer);
   if (last?.term !== term) {
     heard.delete(peer);
     heard.set(peer, { term, atMs: nowMs });

@@ -11,8 +11,10 @@ export const appArmorPrefix = 'container.apparmor.security.beta.kubernetes.io/';
 /** The container's field comes first, then its annotation, then the pod's field. */
 export function appArmorOf({ metadata, spec }: PodTemplateSpec, container: Container): AppArmorName | undefined {
   const annotated = metadata?.annotations?.[appArmorPrefix + container.name] ?? '';
-  return appArmorName(container.securityContext?.appArmorProfile)
-    ?? (isAppArmorName(annotated) ? annotated : appArmorName(spec.securityContext?.appArmorProfile));
+  return (
+    appArmorName(container.securityContext?.appArmorProfile) ??
+    (isAppArmorName(annotated) ? annotated : appArmorName(spec.securityContext?.appArmorProfile))
+  );
 }
 
 export const needsAppArmor = (pod: PodTemplateSpec, container: Container): boolean =>
@@ -23,9 +25,13 @@ export const isAppArmorName = (text: string): text is AppArmorName =>
 
 export function appArmorName(profile: Loose<AppArmorProfile> | undefined): AppArmorName | undefined {
   switch (profile?.type) {
-    case 'RuntimeDefault': return 'runtime/default';
-    case 'Unconfined': return 'unconfined';
-    case 'Localhost': return `localhost/${profile.localhostProfile}`;
-    default: return undefined;
+    case 'RuntimeDefault':
+      return 'runtime/default';
+    case 'Unconfined':
+      return 'unconfined';
+    case 'Localhost':
+      return `localhost/${profile.localhostProfile}`;
+    default:
+      return undefined;
   }
 }

@@ -5,7 +5,11 @@ import type { Condition, KubeObject, LabelSelector } from './types.ts';
 
 export const autoscalers = resourceName('autoscaling/horizontalpodautoscalers');
 
-export interface CrossVersionReference { readonly apiVersion?: string; readonly kind: string; readonly name: string }
+export interface CrossVersionReference {
+  readonly apiVersion?: string;
+  readonly kind: string;
+  readonly name: string;
+}
 
 export interface MetricValue {
   readonly value?: string;
@@ -23,18 +27,26 @@ export interface MetricSource {
 }
 
 export const sourceFields = {
-  Resource: 'resource', ContainerResource: 'containerResource', Pods: 'pods', Object: 'object', External: 'external',
+  Resource: 'resource',
+  ContainerResource: 'containerResource',
+  Pods: 'pods',
+  Object: 'object',
+  External: 'external',
 } as const;
 
 export type MetricType = keyof typeof sourceFields;
-export type MetricSpec = { readonly type: MetricType } & Partial<Record<(typeof sourceFields)[MetricType], MetricSource>>;
+export type MetricSpec = { readonly type: MetricType } & Partial<
+  Record<(typeof sourceFields)[MetricType], MetricSource>
+>;
 
 export interface ScalingRules {
   readonly stabilizationWindowSeconds?: number;
   readonly selectPolicy?: 'Max' | 'Min' | 'Disabled';
   readonly tolerance?: string;
   readonly policies: readonly {
-    readonly type: 'Pods' | 'Percent'; readonly value: number; readonly periodSeconds: number;
+    readonly type: 'Pods' | 'Percent';
+    readonly value: number;
+    readonly periodSeconds: number;
   }[];
 }
 
@@ -59,7 +71,10 @@ export interface Autoscaler extends KubeObject {
 export const defaultScaleUp: ScalingRules = {
   stabilizationWindowSeconds: 0,
   selectPolicy: 'Max',
-  policies: [{ type: 'Pods', value: 4, periodSeconds: 15 }, { type: 'Percent', value: 100, periodSeconds: 15 }],
+  policies: [
+    { type: 'Pods', value: 4, periodSeconds: 15 },
+    { type: 'Percent', value: 100, periodSeconds: 15 },
+  ],
 };
 
 export const defaultScaleDown: ScalingRules = {

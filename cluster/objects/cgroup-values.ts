@@ -3,11 +3,11 @@
 export const cpuPeriodUs = 100_000;
 
 /** 1,024 per core, within the kernel's range. */
-export const cpuShares = (milli: number): number => Math.max(2, Math.min(262_144, Math.floor(milli * 1_024 / 1_000)));
+export const cpuShares = (milli: number): number => Math.max(2, Math.min(262_144, Math.floor((milli * 1_024) / 1_000)));
 
 /** 0 means no limit. The kernel's smallest quota is 1 ms. */
-export const cpuQuotaUs = (milli: number): number => (milli > 0 ? Math.max(1_000, milli * cpuPeriodUs / 1_000) : 0);
+export const cpuQuotaUs = (milli: number): number => (milli > 0 ? Math.max(1_000, (milli * cpuPeriodUs) / 1_000) : 0);
 
-export const milliOfShares = (shares: number): number => Math.ceil(shares * 1_000 / 1_024);
+export const milliOfShares = (shares: number): number => Math.ceil((shares * 1_000) / 1_024);
 
-export const milliOfQuota = (quotaUs: number): number => Math.max(0, Math.round(quotaUs * 1_000 / cpuPeriodUs));
+export const milliOfQuota = (quotaUs: number): number => Math.max(0, Math.round((quotaUs * 1_000) / cpuPeriodUs));

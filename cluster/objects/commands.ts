@@ -26,10 +26,7 @@ export type Op =
    */
   | { readonly op: 'create'; readonly key: ObjectKey; readonly object: KubeObject }
   /** Replaces the whole object; metadata.uid must be that of the stored one. */
-  | {
-      readonly op: 'update'; readonly key: ObjectKey; readonly object: KubeObject;
-      readonly expect?: Expectation;
-    }
+  | { readonly op: 'update'; readonly key: ObjectKey; readonly object: KubeObject; readonly expect?: Expectation }
   | { readonly op: 'delete'; readonly key: ObjectKey; readonly expect?: Expectation };
 
 /** All operations take effect at one revision, or none does. */
@@ -51,10 +48,11 @@ export interface DeltaOp {
 }
 
 /** A command as an entry of the log holds it. */
-export interface LoggedCommand extends Omit<Command, 'ops'> { readonly ops: readonly (Op | DeltaOp)[] }
+export interface LoggedCommand extends Omit<Command, 'ops'> {
+  readonly ops: readonly (Op | DeltaOp)[];
+}
 
-export type RefusalReason =
-  | 'AlreadyExists' | 'NotFound' | 'Conflict' | 'Invalid' | 'Forbidden' | 'Fenced' | 'TooOld';
+export type RefusalReason = 'AlreadyExists' | 'NotFound' | 'Conflict' | 'Invalid' | 'Forbidden' | 'Fenced' | 'TooOld';
 
 /** Why a command changed nothing: a value, the same on every member. */
 export interface Refusal {

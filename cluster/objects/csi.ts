@@ -65,7 +65,10 @@ export interface VolumeAttachment extends KubeObject {
 }
 
 /** A volume, as its driver knows it. */
-export interface CsiVolume { readonly driver: string; readonly handle: string }
+export interface CsiVolume {
+  readonly driver: string;
+  readonly handle: string;
+}
 
 export const csiDriverKey = (name: string): ObjectKey => objectKey(csiResources.drivers, '', name);
 export const csiNodeKey = (name: string): ObjectKey => objectKey(csiResources.nodes, '', name);
@@ -84,13 +87,16 @@ export const uniqueVolumeName = ({ driver, handle }: CsiVolume): string => `${un
 
 export function parseUniqueVolumeName(name: string): CsiVolume | null {
   const cut = name.indexOf('^');
-  return name.startsWith(uniquePrefix) && cut > 0 ? { driver: name.slice(uniquePrefix.length, cut), handle: name.slice(cut + 1) } : null;
+  return name.startsWith(uniquePrefix) && cut > 0
+    ? { driver: name.slice(uniquePrefix.length, cut), handle: name.slice(cut + 1) }
+    : null;
 }
 
 const hashedName = (text: string): string => `csi-${bytesToHex(sha256(utf8ToBytes(text)))}`;
 
 /** Kubernetes derives both names in this way, and some drivers rely on it. */
-export const attachmentName = ({ driver, handle }: CsiVolume, node: string): string => hashedName(handle + driver + node);
+export const attachmentName = ({ driver, handle }: CsiVolume, node: string): string =>
+  hashedName(handle + driver + node);
 export const inlineHandle = (podUid: string, volumeName: string): string => hashedName(podUid + volumeName);
 
 export const attachmentKey = (volume: CsiVolume, node: string): ObjectKey =>

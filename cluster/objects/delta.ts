@@ -30,7 +30,8 @@ export function deltaOf(before: Json | undefined, after: Json): Delta | undefine
 }
 
 function objectDelta(before: JsonObject, after: JsonObject): Delta | undefined {
-  const oldNames = Object.keys(before), names = Object.keys(after).filter((name) => after[name] !== undefined);
+  const oldNames = Object.keys(before),
+    names = Object.keys(after).filter((name) => after[name] !== undefined);
   let edits: Edits | undefined;
   for (const name of names) {
     const delta = deltaOf(fieldOf(before, name), after[name] as Json);
@@ -66,11 +67,20 @@ export function applyDelta(before: Json | undefined, delta: Delta, levels: numbe
   return isObject(before) && isList(shape) ? editObject(before, first, shape, levels) : undefined;
 }
 
-function editObject(before: JsonObject, edits: JsonObject, names: readonly Json[] | null, levels: number): Json | undefined {
+function editObject(
+  before: JsonObject,
+  edits: JsonObject,
+  names: readonly Json[] | null,
+  levels: number,
+): Json | undefined {
   const result: Record<string, Json> = {};
-  for (const name of names ?? [...Object.keys(before), ...Object.keys(edits).filter((each) => !Object.hasOwn(before, each))]) {
+  for (const name of names ?? [
+    ...Object.keys(before),
+    ...Object.keys(edits).filter((each) => !Object.hasOwn(before, each)),
+  ]) {
     if (typeof name !== 'string' || name === '__proto__') return undefined;
-    const old = fieldOf(before, name), delta = fieldOf(edits, name);
+    const old = fieldOf(before, name),
+      delta = fieldOf(edits, name);
     if (isList(delta) && delta.length === 0) continue;
     const value = delta === undefined ? old : applyDelta(old, delta, levels - 1);
     if (value === undefined) return undefined;
@@ -83,7 +93,8 @@ function editList(before: readonly Json[], edits: JsonObject, length: number, le
   if (!Number.isInteger(length) || length < 0 || length > before.length + Object.keys(edits).length) return undefined;
   const result = before.slice(0, length);
   for (let at = 0; at < length; at++) {
-    const delta = edits[at], value = delta === undefined ? before[at] : applyDelta(before[at], delta, levels - 1);
+    const delta = edits[at],
+      value = delta === undefined ? before[at] : applyDelta(before[at], delta, levels - 1);
     if (value === undefined) return undefined;
     result[at] = value;
   }
@@ -91,4 +102,5 @@ function editList(before: readonly Json[], edits: JsonObject, length: number, le
 }
 
 const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
-const fieldOf = (object: JsonObject, name: string): Json | undefined => (Object.hasOwn(object, name) ? object[name] : undefined);
+const fieldOf = (object: JsonObject, name: string): Json | undefined =>
+  Object.hasOwn(object, name) ? object[name] : undefined;

@@ -48,7 +48,8 @@ export function authsOf(config: unknown): unknown {
 
 /** Go's JSON decoder, which Kubernetes and Docker use, matches field names in any case, and skips nulls. */
 function valuesNamed(object: unknown, name: string): unknown[] {
-  return Object.entries(fieldsOf(object)).filter(([key, value]) => key.toLowerCase() === name && value !== null)
+  return Object.entries(fieldsOf(object))
+    .filter(([key, value]) => key.toLowerCase() === name && value !== null)
     .map(([, value]) => value);
 }
 
@@ -63,10 +64,14 @@ function readLogin(entry: unknown, decodeBase64: Base64Decoder): RegistryCredent
   const password = colon < 0 ? text('password') : pair.slice(colon + 1);
   const identityToken = text('identitytoken');
   if (identityToken !== '') return { username, password, identityToken };
-  const mistyped = ['username', 'password'].find((name) => valuesNamed(entry, name).some((value) => typeof value !== 'string'));
+  const mistyped = ['username', 'password'].find((name) =>
+    valuesNamed(entry, name).some((value) => typeof value !== 'string'),
+  );
   if (colon < 0 && mistyped !== undefined) return `has a "${mistyped}" that is not a string`;
   if (username !== '' || password !== '') return { username, password };
-  return auth === '' ? 'has neither "auth" nor "username" and "password"' : 'has an "auth" that is not USER:PASSWORD in base64';
+  return auth === ''
+    ? 'has neither "auth" nor "username" and "password"'
+    : 'has an "auth" that is not USER:PASSWORD in base64';
 }
 
 /** The image's repository in full, such as `docker.io/library/nginx`. */
@@ -78,10 +83,16 @@ export function fullRepository(image: string): string {
 /** The host and port of the image's registry. */
 export const registryOf = (image: string): string => repositoryOf(image).host;
 
-interface Location { readonly host: string; readonly path: readonly string[] }
+interface Location {
+  readonly host: string;
+  readonly path: readonly string[];
+}
 
 function repositoryOf(image: string): Location {
-  const segments = image.replace(/@.*/, '').replace(/:[^/:]*$/, '').split('/');
+  const segments = image
+    .replace(/@.*/, '')
+    .replace(/:[^/:]*$/, '')
+    .split('/');
   const [first = '', ...rest] = segments;
   const namesHost = rest.length > 0 && (/[.:A-Z]/.test(first) || first === 'localhost');
   const host = namesHost ? canonicalHost(first) : dockerHub;
@@ -90,19 +101,25 @@ function repositoryOf(image: string): Location {
 }
 
 function scopeOf(key: string): Location {
-  const [host = '', ...path] = key.replace(/^(https?:\/\/)?([^/]*@)?/i, '').split('/').filter((segment) => segment !== '');
+  const [host = '', ...path] = key
+    .replace(/^(https?:\/\/)?([^/]*@)?/i, '')
+    .split('/')
+    .filter((segment) => segment !== '');
   return { host: canonicalHost(host), path: path[0] === 'v1' || path[0] === 'v2' ? path.slice(1) : path };
 }
 
-const canonicalHost = (host: string): string => host.toLowerCase().replace(/^(index|registry-1)\.docker\.io$/, dockerHub);
+const canonicalHost = (host: string): string =>
+  host.toLowerCase().replace(/^(index|registry-1)\.docker\.io$/, dockerHub);
 
 function covers(scope: Location, repository: Location): boolean {
   // The separators are kept, so that a wildcard spans neither a dot nor the port.
   const patterns = scope.host.split(/([.:])/);
   const labels = repository.host.split(/([.:])/);
-  return patterns.length === labels.length
-    && patterns.every((pattern, i) => matchesGlob(pattern, labels[i] ?? ''))
-    && scope.path.every((segment, i) => segment === repository.path[i]);
+  return (
+    patterns.length === labels.length &&
+    patterns.every((pattern, i) => matchesGlob(pattern, labels[i] ?? '')) &&
+    scope.path.every((segment, i) => segment === repository.path[i])
+  );
 }
 
 function matchesGlob(pattern: string, text: string): boolean {

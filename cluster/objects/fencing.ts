@@ -32,7 +32,7 @@ const fenceLeaseKeyPrefix = fenceLeaseKey('');
 export const isFenceLeaseKey = (key: string): boolean => key.startsWith(fenceLeaseKeyPrefix);
 
 export const leasedVolumesOf = ({ metadata }: KubeObject): readonly string[] =>
-  (metadata.namespace === fenceLeaseNamespace ? metadata.annotations?.[fencedVolumesAnnotation]?.split(',') ?? [] : []);
+  metadata.namespace === fenceLeaseNamespace ? (metadata.annotations?.[fencedVolumesAnnotation]?.split(',') ?? []) : [];
 
 /** Null if the text is not a valid lease length. */
 export function parseLeaseSeconds(text: string | undefined): number | null {
@@ -54,7 +54,7 @@ export function failsOver(pod: Pod): boolean {
 /** The lease that a replicated volume gives a pod, long enough to outlast an election. */
 export function volumeLeaseSeconds(electionTimeoutMs = 0): number {
   const { electionMarginMs, renewalsPerLease } = fencingLimits;
-  const neededMs = (electionTimeoutMs + electionMarginMs) * renewalsPerLease / (renewalsPerLease - 1);
+  const neededMs = ((electionTimeoutMs + electionMarginMs) * renewalsPerLease) / (renewalsPerLease - 1);
   return Math.max(fencingLimits.volumeLeaseSeconds, Math.ceil(neededMs / 1000));
 }
 
@@ -66,10 +66,11 @@ export function newFenceLease(pod: Pod, birth: Birth, terms?: LeaseTerms): Lease
   const { seconds, volumes } = terms ?? { seconds: leaseSecondsOf(pod) ?? 0, volumes: [] };
   const { uid, namespace, name } = pod.metadata;
   const metadata = {
-    name: fenceLeaseName(uid), namespace: fenceLeaseNamespace,
+    name: fenceLeaseName(uid),
+    namespace: fenceLeaseNamespace,
     annotations: {
       [fencedPodAnnotation]: `${namespace}/${name}`,
-      ...volumes.length > 0 && { [fencedVolumesAnnotation]: volumes.join(',') },
+      ...(volumes.length > 0 && { [fencedVolumesAnnotation]: volumes.join(',') }),
     },
   };
   const spec = {

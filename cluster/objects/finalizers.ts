@@ -10,5 +10,5 @@ export const isDeleting = (object: KubeObject): boolean => object.metadata.delet
 /** Returns the same object if it already has the finalizer. */
 export function withFinalizer<T extends KubeObject>(object: T, name: string): T {
   if (hasFinalizer(object, name)) return object;
-  return { ...object, metadata: { ...object.metadata, finalizers: [...object.metadata.finalizers ?? [], name] } };
+  return { ...object, metadata: { ...object.metadata, finalizers: [...(object.metadata.finalizers ?? []), name] } };
 }

@@ -7,7 +7,10 @@ import { reservedRanges } from './network-config.ts';
 import type { NetworkConfig } from './network-config.ts';
 
 /** Both ends are included. */
-export interface AddressRange { readonly first: number; readonly last: number }
+export interface AddressRange {
+  readonly first: number;
+  readonly last: number;
+}
 
 export interface FloatingIpSettings {
   readonly virtualIP: string | null;
@@ -17,9 +20,16 @@ export interface FloatingIpSettings {
 
 type Written = Partial<Pick<NetworkConfig, 'virtualIP' | 'loadBalancerRange' | 'loadBalancer'>>;
 
-export function parseFloatingIpSettings({ virtualIP = '', loadBalancerRange = '', loadBalancer }: Written): FloatingIpSettings {
+export function parseFloatingIpSettings({
+  virtualIP = '',
+  loadBalancerRange = '',
+  loadBalancer,
+}: Written): FloatingIpSettings {
   const ranges = loadBalancerRange === '' || loadBalancer === 'none' ? [] : parseRanges(loadBalancerRange);
-  return { virtualIP: virtualIpError(virtualIP) === null ? virtualIP : null, ranges: typeof ranges === 'string' ? [] : ranges };
+  return {
+    virtualIP: virtualIpError(virtualIP) === null ? virtualIP : null,
+    ranges: typeof ranges === 'string' ? [] : ranges,
+  };
 }
 
 export function virtualIpError(text: string): string | null {
@@ -38,31 +48,40 @@ export function parseRanges(text: string): readonly AddressRange[] | string {
     if (error !== null) return error;
     if (ranges.some((other) => intersect(range, other))) return `has ranges that overlap, at ${entry.trim()}`;
     ranges.push(range);
-    if (sizeOf(ranges) > floatingIpLimits.rangeSizeMax) return `must not have more than ${floatingIpLimits.rangeSizeMax} addresses`;
+    if (sizeOf(ranges) > floatingIpLimits.rangeSizeMax)
+      return `must not have more than ${floatingIpLimits.rangeSizeMax} addresses`;
   }
   return ranges;
 }
 
 function parseRange(entry: string): AddressRange | string {
   const block = parseSubnet(entry);
-  if (block !== null) return formatSubnet(block) === entry ? rangeOf(block) : `has host bits set; did you mean ${formatSubnet(block)}?`;
+  if (block !== null)
+    return formatSubnet(block) === entry ? rangeOf(block) : `has host bits set; did you mean ${formatSubnet(block)}?`;
   const ends = entry.split('-').map((end) => parseAddress(end.trim()));
   const [first = null, last = first] = ends;
-  if (first === null || last === null || ends.length > 2) return 'must be a range of IPv4 addresses, such as 192.168.1.101-192.168.1.120';
-  return first <= last ? { first, last } : `ends before it begins; did you mean ${formatAddress(last)}-${formatAddress(first)}?`;
+  if (first === null || last === null || ends.length > 2)
+    return 'must be a range of IPv4 addresses, such as 192.168.1.101-192.168.1.120';
+  return first <= last
+    ? { first, last }
+    : `ends before it begins; did you mean ${formatAddress(last)}-${formatAddress(first)}?`;
 }
 
 /** What is wrong with the two settings, under the names given for them. `internal`: the ranges of pods and cluster IPs. */
 export function floatingIpSettingsError(
-  { virtualIP = '', loadBalancerRange = '', loadBalancer }: Written, internal: readonly Subnet[],
+  { virtualIP = '', loadBalancerRange = '', loadBalancer }: Written,
+  internal: readonly Subnet[],
   names = { virtualIP: 'virtualIP', range: 'loadBalancerRange', none: 'loadBalancer: none' },
 ): string | null {
   const internalError = (all: readonly AddressRange[]): string | null => {
     const subnet = internal.find((each) => all.some((range) => intersect(range, rangeOf(each))));
-    return subnet === undefined ? null : `must not be in ${formatSubnet(subnet)}, which is for the cluster's pods or cluster IPs`;
+    return subnet === undefined
+      ? null
+      : `must not be in ${formatSubnet(subnet)}, which is for the cluster's pods or cluster IPs`;
   };
   const address = parseAddress(virtualIP) ?? 0;
-  const ipError = virtualIP === '' ? null : virtualIpError(virtualIP) ?? internalError([{ first: address, last: address }]);
+  const ipError =
+    virtualIP === '' ? null : (virtualIpError(virtualIP) ?? internalError([{ first: address, last: address }]));
   if (ipError !== null) return `${names.virtualIP} ${ipError}`;
   if (loadBalancerRange === '') return null;
   const ranges = parseRanges(loadBalancerRange);
@@ -79,7 +98,9 @@ export function inRanges(ranges: readonly AddressRange[], ip: string): boolean {
 }
 
 export function addressesIn(ranges: readonly AddressRange[]): readonly string[] {
-  return ranges.flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, at) => formatAddress(first + at)));
+  return ranges.flatMap(({ first, last }) =>
+    Array.from({ length: last - first + 1 }, (_, at) => formatAddress(first + at)),
+  );
 }
 
 export function formatRanges(ranges: readonly AddressRange[]): string {
@@ -87,11 +108,16 @@ export function formatRanges(ranges: readonly AddressRange[]): string {
 }
 
 function reservedError(range: AddressRange): string | null {
-  const reserved = [...reservedRanges, '240.0.0.0/4']
-    .find((text) => intersect(range, rangeOf(parseSubnet(text) ?? { base: 0, size: 0 })));
+  const reserved = [...reservedRanges, '240.0.0.0/4'].find((text) =>
+    intersect(range, rangeOf(parseSubnet(text) ?? { base: 0, size: 0 })),
+  );
   return reserved === undefined ? null : `must not be in the reserved range ${reserved}`;
 }
 
-const rangeOf = ({ base, size }: Pick<Subnet, 'base' | 'size'>): AddressRange => ({ first: base, last: base + size - 1 });
+const rangeOf = ({ base, size }: Pick<Subnet, 'base' | 'size'>): AddressRange => ({
+  first: base,
+  last: base + size - 1,
+});
 const intersect = (a: AddressRange, b: AddressRange): boolean => a.first <= b.last && b.first <= a.last;
-const sizeOf = (ranges: readonly AddressRange[]): number => ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+const sizeOf = (ranges: readonly AddressRange[]): number =>
+  ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);

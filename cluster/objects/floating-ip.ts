@@ -38,8 +38,11 @@ export const supportAnnotation = 'shoal.dev/floating-ip-support';
 /** Null until the node has reported. */
 export function supportOf({ metadata }: Node): FloatingIpSupport | null {
   try {
-    const { problem, apiProblem } = JSON.parse(metadata.annotations?.[supportAnnotation] ?? '') as Record<string, unknown>;
-    return { ...typeof problem === 'string' && { problem }, ...typeof apiProblem === 'string' && { apiProblem } };
+    const { problem, apiProblem } = JSON.parse(metadata.annotations?.[supportAnnotation] ?? '') as Record<
+      string,
+      unknown
+    >;
+    return { ...(typeof problem === 'string' && { problem }), ...(typeof apiProblem === 'string' && { apiProblem }) };
   } catch {
     return null;
   }

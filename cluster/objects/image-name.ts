@@ -18,7 +18,8 @@ const repositoryLengthMax = 255;
 export function parseImageName(text: string): ImageName | null {
   if (!isImageReference(text)) return null;
   const [name = '', digest = null] = text.split('@');
-  const repository = fullRepository(name), tag = /:([^/:]+)$/.exec(name)?.[1] ?? (digest === null ? 'latest' : null);
+  const repository = fullRepository(name),
+    tag = /:([^/:]+)$/.exec(name)?.[1] ?? (digest === null ? 'latest' : null);
   // A host that is only marked by its capitals would turn into a path on Docker Hub.
   const isStable = fullRepository(repository) === repository;
   return isStable && repository.length <= repositoryLengthMax ? { repository, tag, digest } : null;
@@ -26,12 +27,13 @@ export function parseImageName(text: string): ImageName | null {
 
 /** What the name stands for. As in a pull, a digest overrides a tag. */
 export const fullName = ({ repository, tag, digest }: ImageName): string =>
-  (digest === null ? `${repository}:${tag}` : `${repository}@${digest}`);
+  digest === null ? `${repository}:${tag}` : `${repository}@${digest}`;
 
 /** The shortest spelling of a full name or repository, such as `nginx:1`. */
 export function shortName(full: string): string {
   const spellings = [`${dockerHub}/library/`, `${dockerHub}/`]
-    .filter((prefix) => full.startsWith(prefix)).map((prefix) => full.slice(prefix.length));
+    .filter((prefix) => full.startsWith(prefix))
+    .map((prefix) => full.slice(prefix.length));
   return spellings.find((short) => fullRepository(short) === fullRepository(full)) ?? full;
 }
 

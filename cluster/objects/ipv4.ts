@@ -15,7 +15,12 @@ export function isIpv4(text: string): boolean {
 }
 
 export function parseAddress(text: string): number | null {
-  return addressPattern.exec(text)?.slice(1).reduce((sum, part) => sum * 256 + Number(part), 0) ?? null;
+  return (
+    addressPattern
+      .exec(text)
+      ?.slice(1)
+      .reduce((sum, part) => sum * 256 + Number(part), 0) ?? null
+  );
 }
 
 export function formatAddress(address: number): string {
@@ -54,7 +59,8 @@ export function isLoopback(ip: string): boolean {
 /** Whether the address is one that many sites may use: of RFC 1918, or of carrier-grade NAT. */
 export function isPrivate(ip: string): boolean {
   return ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']
-    .flatMap((text) => parseSubnet(text) ?? []).some((range) => contains(range, ip));
+    .flatMap((text) => parseSubnet(text) ?? [])
+    .some((range) => contains(range, ip));
 }
 
 export function firstAddress(subnet: Subnet): string {

@@ -2,20 +2,26 @@
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 
-export interface JsonObject { readonly [key: string]: Json }
+export interface JsonObject {
+  readonly [key: string]: Json;
+}
 
 /** `duplicates`: the paths of keys that one object holds twice, the first few of them. */
-export interface ParsedBody { readonly value: Json; readonly duplicates: readonly string[] }
+export interface ParsedBody {
+  readonly value: Json;
+  readonly duplicates: readonly string[];
+}
 
 export function isObject(value: Json | undefined): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** An object as a client may have sent it: any field may be missing. */
-export type Loose<T> =
-  T extends readonly (infer U)[] ? readonly Loose<U>[]
-  : T extends object ? { readonly [K in keyof T]?: Loose<T[K]> | undefined }
-  : T;
+export type Loose<T> = T extends readonly (infer U)[]
+  ? readonly Loose<U>[]
+  : T extends object
+    ? { readonly [K in keyof T]?: Loose<T[K]> | undefined }
+    : T;
 
 /** Why a large int64 is refused rather than rounded. */
 export const inexactInteger = `Shoal can't store integers beyond ${Number.MAX_SAFE_INTEGER} exactly`;

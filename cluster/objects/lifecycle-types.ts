@@ -32,7 +32,8 @@ export interface ContainerLifecycle {
   readonly restartPolicy?: string;
   /** The first rule that matches an exit code takes precedence over the policy. */
   readonly restartPolicyRules?: readonly {
-    readonly action: string; readonly exitCodes?: { readonly operator: string; readonly values?: readonly number[] };
+    readonly action: string;
+    readonly exitCodes?: { readonly operator: string; readonly values?: readonly number[] };
   }[];
   readonly startupProbe?: Probe;
   readonly readinessProbe?: Probe;

@@ -20,5 +20,7 @@ export function isUnused({ metadata }: PersistentVolume, pod: Pod, level: number
   return level < featureLevels.nodeHealth && metadata.creationTimestamp >= pod.metadata.creationTimestamp;
 }
 
-const hasRun = ({ status }: Pod): boolean => [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
-  .some(({ containerID, restartCount }) => Boolean(containerID) || restartCount > 0);
+const hasRun = ({ status }: Pod): boolean =>
+  [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
+    ({ containerID, restartCount }) => Boolean(containerID) || restartCount > 0,
+  );

@@ -42,11 +42,14 @@ export function networkAccessError(key: string, value: string): string | null {
     return wrong === undefined ? null : `${key} must be a list such as "${example}", but has ${JSON.stringify(wrong)}`;
   };
   switch (key) {
-    case 'externalSourceRanges': case 'routedSourceRanges': case 'serviceAddressRanges':
+    case 'externalSourceRanges':
+    case 'routedSourceRanges':
+    case 'serviceAddressRanges':
       return check(parseRange, '192.168.1.0/24, 203.0.113.7');
     case 'takeoverPorts':
       return check(parsePort, '80/TCP, 53/UDP');
-    case 'sourceChecks': case 'dnsEgressChecks':
+    case 'sourceChecks':
+    case 'dnsEgressChecks':
       return value === 'true' || value === 'false' ? null : `${key} must be "true" or "false"`;
     default:
       return null;

@@ -33,7 +33,9 @@ export interface NetworkConfig {
 }
 
 export const defaultNetworkConfig: NetworkConfig = {
-  clusterCIDR: '10.244.0.0/16', backend: 'auto', loadBalancer: 'nodes',
+  clusterCIDR: '10.244.0.0/16',
+  backend: 'auto',
+  loadBalancer: 'nodes',
 };
 
 const metadata = { namespace: 'kube-system', name: 'shoal-network' };
@@ -45,9 +47,9 @@ export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | nu
   const { clusterCIDR = '', backend, mtu, loadBalancer, virtualIP = '', loadBalancerRange = '' } = stored.data ?? {};
   return {
     clusterCIDR,
-    ...mtu === undefined || mtu === '' ? {} : { mtu },
-    ...virtualIP.trim() === '' ? {} : { virtualIP: virtualIP.trim() },
-    ...loadBalancerRange.trim() === '' ? {} : { loadBalancerRange: loadBalancerRange.trim() },
+    ...(mtu === undefined || mtu === '' ? {} : { mtu }),
+    ...(virtualIP.trim() === '' ? {} : { virtualIP: virtualIP.trim() }),
+    ...(loadBalancerRange.trim() === '' ? {} : { loadBalancerRange: loadBalancerRange.trim() }),
     backend: networkBackends.find((known) => known === backend) ?? 'auto',
     loadBalancer: loadBalancer === 'none' ? 'none' : 'nodes',
   };
@@ -66,7 +68,8 @@ export function networkConfigObject(config: NetworkConfig): NewConfigMap {
 
 /** Returns the MTU in bytes, or the reason why `text` can't be one. */
 export function parseMtu(text: string): number | string {
-  const { mtuMin, mtuMax } = podNetworkLimits, mtu = /^\d+$/.test(text) ? Number(text) : 0;
+  const { mtuMin, mtuMax } = podNetworkLimits,
+    mtu = /^\d+$/.test(text) ? Number(text) : 0;
   return mtu >= mtuMin && mtu <= mtuMax ? mtu : `must be a number of bytes from ${mtuMin} to ${mtuMax}`;
 }
 
@@ -81,11 +84,14 @@ export function podRanges(clusterCIDR: string): readonly Subnet[] {
 
 /** Returns the ranges for pod addresses, or the reason why `text` can't be a list of them. */
 export function parseClusterCidrs(text: string, serviceCidr: string): readonly Subnet[] | string {
-  const texts = rangeTexts(text), ranges: Subnet[] = [];
-  if (texts.length > podNetworkLimits.podRangesMax) return `must not have more than ${podNetworkLimits.podRangesMax} ranges`;
+  const texts = rangeTexts(text),
+    ranges: Subnet[] = [];
+  if (texts.length > podNetworkLimits.podRangesMax)
+    return `must not have more than ${podNetworkLimits.podRangesMax} ranges`;
   for (const each of texts) {
     const range = parseClusterCidr(each, serviceCidr);
-    if (typeof range === 'string') return texts.length === 1 ? range : `has the entry ${JSON.stringify(each)}, which ${range}`;
+    if (typeof range === 'string')
+      return texts.length === 1 ? range : `has the entry ${JSON.stringify(each)}, which ${range}`;
     const earlier = ranges.find((other) => overlaps(other, range));
     if (earlier !== undefined) return `has the entry "${each}", which overlaps ${formatSubnet(earlier)}`;
     ranges.push(range);

@@ -6,7 +6,9 @@ import type { Labels } from './selector.ts';
 import type { PodSpec } from './types.ts';
 
 /** The part of a Node that selectors can see. */
-export interface SelectableNode { readonly metadata: { readonly name: string; readonly labels?: Labels } }
+export interface SelectableNode {
+  readonly metadata: { readonly name: string; readonly labels?: Labels };
+}
 
 /** Whether the node satisfies both the pod's `nodeSelector` and its required node affinity. */
 export function matchesNodeAffinity(spec: Pick<PodSpec, 'nodeSelector' | 'affinity'>, node: SelectableNode): boolean {
@@ -30,5 +32,6 @@ export function matchesNodeTerm(term: NodeSelectorTerm, { metadata }: Selectable
 
 function matchesAll(requirements: readonly NodeSelectorRequirement[], labels: Labels | undefined): boolean {
   return requirements.every(({ key, operator, values = [] }) =>
-    matchesRequirements([{ key, operator, values }], labels));
+    matchesRequirements([{ key, operator, values }], labels),
+  );
 }

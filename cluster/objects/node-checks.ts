@@ -19,7 +19,7 @@ const headlines: Readonly<Record<NodeCheck, string>> = {
   engine: 'the container runtime is down',
   network: 'the pod network is broken',
   dns: 'cluster DNS is down',
-  log: 'the peer can\'t follow the log',
+  log: "the peer can't follow the log",
 };
 
 export const fixes: Readonly<Record<NodeCheck, string>> = {

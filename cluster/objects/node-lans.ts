@@ -18,26 +18,46 @@ export interface Lan {
  * Returns the same object if nothing changes, or if the LANs are not known.
  */
 export function withLans(node: Node, lans: readonly Lan[] | null): Node {
-  const { metadata } = node, text = lans?.map(({ range, address }) => `${formatSubnet(range)}=${address ?? ''}`).join(',');
+  const { metadata } = node,
+    text = lans?.map(({ range, address }) => `${formatSubnet(range)}=${address ?? ''}`).join(',');
   if (text === undefined || text === metadata.annotations?.[lansAnnotation]) return node;
   return { ...node, metadata: { ...metadata, annotations: { ...metadata.annotations, [lansAnnotation]: text } } };
 }
 
 /** Null if the node has published nothing, as with an older release. */
 export function lansOf({ metadata }: Node): readonly Lan[] | null {
-  return metadata.annotations?.[lansAnnotation]?.split(',').flatMap((entry) => {
-    const [text = '', address = ''] = entry.split('='), range = parseSubnet(text);
-    return range === null ? [] : [{ range, address: isIpv4(address) ? address : null }];
-  }) ?? null;
+  return (
+    metadata.annotations?.[lansAnnotation]?.split(',').flatMap((entry) => {
+      const [text = '', address = ''] = entry.split('='),
+        range = parseSubnet(text);
+      return range === null ? [] : [{ range, address: isIpv4(address) ? address : null }];
+    }) ?? null
+  );
 }
 
-export interface AttachedNode { readonly name: string; readonly address: string; readonly lans: readonly Lan[] }
+export interface AttachedNode {
+  readonly name: string;
+  readonly address: string;
+  readonly lans: readonly Lan[];
+}
 
 /** The addresses of the two nodes on a LAN that they share, or null. Swapping the arguments swaps the addresses. */
-export function sharedLan(own: AttachedNode, other: AttachedNode): { readonly own: string; readonly other: string } | null {
-  const towards = ({ lans }: AttachedNode, ip: string): string | null => lans.find(({ range }) => contains(range, ip))?.address ?? null;
+export function sharedLan(
+  own: AttachedNode,
+  other: AttachedNode,
+): { readonly own: string; readonly other: string } | null {
+  const towards = ({ lans }: AttachedNode, ip: string): string | null =>
+    lans.find(({ range }) => contains(range, ip))?.address ?? null;
   // One of the two addresses must be a node's own. Equal private ranges at two sites would pass for one LAN otherwise.
-  for (const [from, to] of own.name < other.name ? [[own, other], [other, own]] as const : [[other, own], [own, other]] as const) {
+  for (const [from, to] of own.name < other.name
+    ? ([
+        [own, other],
+        [other, own],
+      ] as const)
+    : ([
+        [other, own],
+        [own, other],
+      ] as const)) {
     const address = towards(from, to.address);
     if (address === null || address === to.address || towards(to, address) !== to.address) continue;
     return from === own ? { own: address, other: to.address } : { own: to.address, other: address };

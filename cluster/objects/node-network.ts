@@ -59,11 +59,15 @@ export function natAddress(node: Node): string | null {
 
 export const isBehindNat = (node: Node): boolean => natAddress(node) !== null;
 
-export const withNatAddress = (node: Node, address: string | null): Node => withAnnotation(node, natAnnotation, address);
+export const withNatAddress = (node: Node, address: string | null): Node =>
+  withAnnotation(node, natAnnotation, address);
 
 /** Null removes it. Returns the same object if nothing changes. */
 export function withAnnotation(node: Node, name: string, value: string | null): Node {
   const { [name]: before = null, ...others } = node.metadata.annotations ?? {};
   if (value === before) return node;
-  return { ...node, metadata: { ...node.metadata, annotations: value === null ? others : { ...others, [name]: value } } };
+  return {
+    ...node,
+    metadata: { ...node.metadata, annotations: value === null ? others : { ...others, [name]: value } },
+  };
 }

@@ -13,14 +13,19 @@ export function portName(port: number | string, protocol = 'TCP'): string {
 
 /** Redirecting one of these would split the cluster, so `takeoverPorts` doesn't apply. */
 const clusterPorts: readonly (readonly [string, string])[] = [
-  ['7443/TCP', 'the peers'], ['8472/UDP', 'VXLAN'], [portName(wireguardPort, 'UDP'), 'WireGuard'],
+  ['7443/TCP', 'the peers'],
+  ['8472/UDP', 'VXLAN'],
+  [portName(wireguardPort, 'UDP'), 'WireGuard'],
   ...['TCP', 'UDP'].map((protocol) => [portName(pathProbePort, protocol), 'the path probes'] as const),
 ];
 
 /** From a port's name to who uses it, for the ports that are set aside whether or not anything listens on them. */
 export function reservedPorts(node: Node, { takeoverPorts }: NetworkAccess): ReadonlyMap<string, string> {
   const kubelet = node.status?.daemonEndpoints?.kubeletEndpoint?.Port || 10_250;
-  const users = new Map([['22/TCP', 'SSH'], [portName(kubelet), 'the kubelet']]);
+  const users = new Map([
+    ['22/TCP', 'SSH'],
+    [portName(kubelet), 'the kubelet'],
+  ]);
   for (const port of takeoverPorts) users.delete(port);
   const api = node.metadata.annotations?.['shoal.dev/api-port'];
   if (api !== undefined) users.set(portName(api), 'the Kubernetes API');
@@ -31,7 +36,8 @@ export function reservedPorts(node: Node, { takeoverPorts }: NetworkAccess): Rea
 export function portsOfNode(node: Node, access: NetworkAccess): ReadonlyMap<string, string> {
   const reported = node.metadata.annotations?.[listeningPortsAnnotation];
   const listening = (reported?.split(',') ?? []).filter((port) => port !== '' && !access.takeoverPorts.includes(port));
-  const reserved = [...reservedPorts(node, access)]
-    .filter(([port]) => port !== '22/TCP' || reported === undefined || listening.includes(port));
+  const reserved = [...reservedPorts(node, access)].filter(
+    ([port]) => port !== '22/TCP' || reported === undefined || listening.includes(port),
+  );
   return new Map([...listening.map((port) => [port, 'a program on the host'] as const), ...reserved]);
 }

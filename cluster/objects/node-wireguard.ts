@@ -40,11 +40,17 @@ export const everyNode = '*';
 export function withWireguard(node: Node, status: NodeWireguard | null): Node {
   if (status === null) return withAnnotation(node, annotation, null);
   const { backend, publicKey, problem, mtu, detours } = status;
-  return withAnnotation(node, annotation, JSON.stringify({
-    backend, ...publicKey !== null && { publicKey }, mtu,
-    ...problem !== null && { problem: problem.slice(0, wireguardLimits.problemLengthMax) },
-    ...detours.length > 0 && { detours },
-  }));
+  return withAnnotation(
+    node,
+    annotation,
+    JSON.stringify({
+      backend,
+      ...(publicKey !== null && { publicKey }),
+      mtu,
+      ...(problem !== null && { problem: problem.slice(0, wireguardLimits.problemLengthMax) }),
+      ...(detours.length > 0 && { detours }),
+    }),
+  );
 }
 
 const parsed = new WeakMap<Node, NodeWireguard | null>();
@@ -66,9 +72,12 @@ function parse(text: string): NodeWireguard | null {
   const { backend, publicKey, problem, mtu, detours } = fieldsIn(jsonIn(text));
   if ((backend !== 'adaptive' && backend !== 'wireguard') || !isMtu(mtu)) return null;
   return {
-    backend, mtu,
-    publicKey: typeof publicKey === 'string' && /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/.test(publicKey) ? publicKey : null,
-    problem: typeof problem === 'string' ? problem.slice(0, wireguardLimits.problemLengthMax).replace(/[^ -~]/g, '?') : null,
+    backend,
+    mtu,
+    publicKey:
+      typeof publicKey === 'string' && /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/.test(publicKey) ? publicKey : null,
+    problem:
+      typeof problem === 'string' ? problem.slice(0, wireguardLimits.problemLengthMax).replace(/[^ -~]/g, '?') : null,
     detours: Array.isArray(detours) ? detours.slice(0, wireguardLimits.namedDetoursMax + 1).flatMap(detourIn) : [],
   };
 }
@@ -77,7 +86,7 @@ function detourIn(value: unknown): readonly Detour[] {
   const { node, via, mtu } = fieldsIn(value);
   if (typeof node !== 'string') return [];
   const isKnown = via === 'wireguard' || (via === 'relay' && node !== everyNode);
-  return [{ node, ...isKnown && { via }, ...isMtu(mtu) && { mtu } }];
+  return [{ node, ...(isKnown && { via }), ...(isMtu(mtu) && { mtu }) }];
 }
 
 function jsonIn(text: string): unknown {

@@ -19,20 +19,27 @@ export function isReplaceable(pod: Pod): boolean {
 }
 
 function hasData(spec: PodSpec): boolean {
-  const isWritten = (name: string): boolean => [...spec.initContainers ?? [], ...spec.containers]
-    .some(({ volumeMounts = [] }) => volumeMounts.some((mount) => mount.name === name && mount.readOnly !== true));
-  return (spec.volumes ?? []).some((volume) => volume.persistentVolumeClaim !== undefined
-    || ((volume.hostPath !== undefined || isWritableShare(volume)) && isWritten(volume.name)));
+  const isWritten = (name: string): boolean =>
+    [...(spec.initContainers ?? []), ...spec.containers].some(({ volumeMounts = [] }) =>
+      volumeMounts.some((mount) => mount.name === name && mount.readOnly !== true),
+    );
+  return (spec.volumes ?? []).some(
+    (volume) =>
+      volume.persistentVolumeClaim !== undefined ||
+      ((volume.hostPath !== undefined || isWritableShare(volume)) && isWritten(volume.name)),
+  );
 }
 
 /** The old pod of a node that is merely cut off would go on writing to it beside its replacement. */
-const isWritableShare = (volume: object): boolean => at(volume, 'nfs') !== undefined && at(volume, 'nfs.readOnly') !== true;
+const isWritableShare = (volume: object): boolean =>
+  at(volume, 'nfs') !== undefined && at(volume, 'nfs.readOnly') !== true;
 
 /** Shortens the tolerations that admission appended to the template's own, if the pod is replaceable. */
 export function withFastFailover(pod: Pod, template: PodTemplateSpec, tolerationSeconds: number): Pod {
   if (!isReplaceable(pod)) return pod;
   const explicit = template.spec.tolerations?.length ?? 0;
   const tolerations = (pod.spec.tolerations ?? []).map((toleration, position) =>
-    position >= explicit && isOutageKey(toleration.key) ? { ...toleration, tolerationSeconds } : toleration);
+    position >= explicit && isOutageKey(toleration.key) ? { ...toleration, tolerationSeconds } : toleration,
+  );
   return { ...pod, spec: { ...pod.spec, tolerations } };
 }

@@ -9,14 +9,14 @@ export const pathCondition = 'PodNetworkHealthy';
 /** Worst first. Each phrase is followed by the names of nodes. */
 const phrases = {
   /** Neither probes nor connections to the node's pods get an answer. */
-  Unreachable: 'can\'t reach the pods of',
+  Unreachable: "can't reach the pods of",
   /** Connections succeed from the host, but not from its pod network. */
   NotForwarded: 'forwards no pod traffic to',
   /** Probes get no answer, and the node has no pod that could confirm it. */
   Unanswered: 'gets no answer over the pod network from',
   LargePacketsLost: 'loses packets over BYTES bytes to',
   /** The path works, except for the probes. */
-  ProbesDropped: 'can\'t probe',
+  ProbesDropped: "can't probe",
 } as const;
 
 export type PathFault = keyof typeof phrases;
@@ -49,27 +49,36 @@ export function describePaths(fault: PathFault, paths: readonly BrokenPath[]): s
 
 export function conditionFor({ isolated, paths }: PathReport): Condition {
   const faults = pathFaults.filter((fault) => paths.some((path) => path.fault === fault));
-  const clauses = faults.map((fault) => describePaths(fault, paths.filter((path) => path.fault === fault)));
-  const reason = isolated ? 'Isolated' : faults[0] ?? 'ProbesPass';
+  const clauses = faults.map((fault) =>
+    describePaths(
+      fault,
+      paths.filter((path) => path.fault === fault),
+    ),
+  );
+  const reason = isolated ? 'Isolated' : (faults[0] ?? 'ProbesPass');
   return {
     type: pathCondition,
     status: reason === 'ProbesPass' || reason === 'ProbesDropped' ? 'True' : 'False',
     reason,
-    message: [...isolated ? [isolatedPhrase] : [], ...clauses].join('; ') || 'has no broken path to report',
+    message: [...(isolated ? [isolatedPhrase] : []), ...clauses].join('; ') || 'has no broken path to report',
   };
 }
 
-const patterns = pathFaults.map((fault) =>
-  ({ fault, pattern: new RegExp(`^${phrases[fault].replace('BYTES', '(?<bytes>\\d{1,5})')} (?<names>.+)$`) }));
+const patterns = pathFaults.map((fault) => ({
+  fault,
+  pattern: new RegExp(`^${phrases[fault].replace('BYTES', '(?<bytes>\\d{1,5})')} (?<names>.+)$`),
+}));
 
 /** Null if the node doesn't answer probes. */
 export function reportOf(node: Node): PathReport | null {
   const condition = conditionOf(node.status?.conditions, pathCondition);
   if (condition === null || condition.status === 'Unknown') return null;
-  const clauses = condition.reason === 'ProbesPass' ? [] : condition.message?.split('; ') ?? [];
-  const paths = clauses.flatMap((clause) => patterns.flatMap(({ fault, pattern }) => {
-    const { bytes = '0', names } = pattern.exec(clause)?.groups ?? {};
-    return names?.split(', ').map((name) => ({ node: name, fault, bytes: Number(bytes) })) ?? [];
-  }));
+  const clauses = condition.reason === 'ProbesPass' ? [] : (condition.message?.split('; ') ?? []);
+  const paths = clauses.flatMap((clause) =>
+    patterns.flatMap(({ fault, pattern }) => {
+      const { bytes = '0', names } = pattern.exec(clause)?.groups ?? {};
+      return names?.split(', ').map((name) => ({ node: name, fault, bytes: Number(bytes) })) ?? [];
+    }),
+  );
   return { isolated: condition.reason === 'Isolated', paths };
 }

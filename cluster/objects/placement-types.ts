@@ -23,7 +23,9 @@ export interface NodeAffinity {
   }[];
 }
 
-export interface NodeSelector { readonly nodeSelectorTerms?: readonly NodeSelectorTerm[] }
+export interface NodeSelector {
+  readonly nodeSelectorTerms?: readonly NodeSelectorTerm[];
+}
 
 export interface NodeSelectorTerm {
   readonly matchExpressions?: readonly NodeSelectorRequirement[];

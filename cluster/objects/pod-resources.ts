@@ -9,6 +9,8 @@ export const hasPodResources = ({ resources }: Loose<PodSpec>): boolean =>
 /** A container without a limit of its own has the pod's. */
 export function withPodLimits<C extends Container>(container: C, { resources: pod }: PodSpec): C {
   if (pod?.limits === undefined) return container;
-  const own: ResourceList = Object.fromEntries(Object.entries(container.resources?.limits ?? {}).filter(([, amount]) => amount !== '0'));
+  const own: ResourceList = Object.fromEntries(
+    Object.entries(container.resources?.limits ?? {}).filter(([, amount]) => amount !== '0'),
+  );
   return { ...container, resources: { ...container.resources, limits: { ...pod.limits, ...own } } };
 }

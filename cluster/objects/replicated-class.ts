@@ -30,7 +30,8 @@ export function parseRedundancy(parameters: Readonly<Record<string, string | und
     return `copies must be a whole number from 1 to ${replicatedLimits.copiesMax}, not "${copiesText}"`;
   }
   const minCopies = countOf(minText, Math.min(copies, replicatedLimits.minCopiesDefault));
-  if (!(minCopies >= 1 && minCopies <= copies)) return `minCopies must be a whole number from 1 to ${copies}, not "${minText}"`;
+  if (!(minCopies >= 1 && minCopies <= copies))
+    return `minCopies must be a whole number from 1 to ${copies}, not "${minText}"`;
   return { copies, minCopies };
 }
 

@@ -82,7 +82,10 @@ export interface Session {
   readonly pass: number;
 }
 
-export interface StoreAddress { readonly host: string; readonly port: number }
+export interface StoreAddress {
+  readonly host: string;
+  readonly port: number;
+}
 
 export interface CopyReport {
   /** Null while the store doesn't run. `problem` then says why. */
@@ -104,7 +107,8 @@ export interface CopyReport {
 export type Transfer = { readonly node: string; readonly export: string } & (
   | { readonly outcome: 'synced'; readonly bytes: number }
   /** `blame` is null if the transfer was only interrupted. */
-  | { readonly outcome: 'failed'; readonly blame: 'source' | 'target' | null; readonly message: string });
+  | { readonly outcome: 'failed'; readonly blame: 'source' | 'target' | null; readonly message: string }
+);
 
 /** One mount of the file system. It outlives epochs, and its node need not hold a copy. */
 export interface Attachment {
@@ -139,7 +143,11 @@ export interface Comparison {
   readonly results: readonly ComparisonResult[];
 }
 
-export interface ComparisonResult { readonly node: string; readonly differingBytes: number; readonly skippedBytes: number }
+export interface ComparisonResult {
+  readonly node: string;
+  readonly differingBytes: number;
+  readonly skippedBytes: number;
+}
 
 /** Written by each node, and only once the cluster has a replicated claim. */
 export interface StorageNode extends KubeObject {
@@ -150,7 +158,8 @@ export interface StorageNode extends KubeObject {
 
 export const copyOn = (record: VolumeRecord, node: string | null): Copy | undefined =>
   record.copies.find((copy) => copy.node === node);
-export const writeSet = (record: VolumeRecord): readonly Copy[] => record.copies.filter(({ role }) => role === 'member');
+export const writeSet = (record: VolumeRecord): readonly Copy[] =>
+  record.copies.filter(({ role }) => role === 'member');
 export const inSyncSet = (record: VolumeRecord): readonly Copy[] => record.copies.filter(({ inSync }) => inSync);
 export const isOpen = ({ phase }: VolumeRecord): boolean => phase === 'open' || phase === 'checkpointing';
 
@@ -166,8 +175,10 @@ export const checkpointMark = (mark: number): string => `c${mark}`;
 export const passMark = (session: Session): string => `p${session.export}`;
 
 /** The record with a request for a comparison, whose outcome appears under the same id. */
-export const withComparison = (record: VolumeRecord, id: string): VolumeRecord =>
-  ({ ...record, comparison: { id, state: 'requested', since: 0, message: '', results: [] } });
+export const withComparison = (record: VolumeRecord, id: string): VolumeRecord => ({
+  ...record,
+  comparison: { id, state: 'requested', since: 0, message: '', results: [] },
+});
 
 /** Identifies the running comparison in reports. One that a new epoch interrupts starts over under another name. */
 export const comparisonRun = ({ comparison }: VolumeRecord): string | null =>

@@ -18,8 +18,10 @@ export function heldSpec(pod: Pick<Pod, 'spec'> & Partial<Pod>): PodSpec {
     const status = containerStatusOf(pod, name);
     if (status?.resources === undefined) return resources;
     const lists = [refused ? {} : resources?.requests, status.allocatedResources, status.resources.requests];
-    const largest = resizableResources.map((resource) =>
-      [resource, lists.map((list) => String(list?.[resource] ?? 0)).reduce(larger)]);
+    const largest = resizableResources.map((resource) => [
+      resource,
+      lists.map((list) => String(list?.[resource] ?? 0)).reduce(larger),
+    ]);
     return { ...resources, requests: { ...resources?.requests, ...Object.fromEntries(largest) } };
   });
 }
@@ -27,11 +29,15 @@ export function heldSpec(pod: Pick<Pod, 'spec'> & Partial<Pod>): PodSpec {
 const larger = (a: string, b: string): string => ((quantityMilli(b) ?? 0) > (quantityMilli(a) ?? 0) ? b : a);
 
 export const containerStatusOf = ({ status }: Partial<Pod>, name: string): ContainerStatus | undefined =>
-  [...status?.containerStatuses ?? [], ...status?.initContainerStatuses ?? []].find((each) => each.name === name);
+  [...(status?.containerStatuses ?? []), ...(status?.initContainerStatuses ?? [])].find((each) => each.name === name);
 
 /** The spec with other resources for its containers and init containers. */
 export function withResources(spec: PodSpec, of: (container: Container) => ResourceRequirements | undefined): PodSpec {
   const replace = (container: Container): Container => ({ ...container, resources: of(container) ?? {} });
   const { containers, initContainers } = spec;
-  return { ...spec, containers: containers.map(replace), ...initContainers && { initContainers: initContainers.map(replace) } };
+  return {
+    ...spec,
+    containers: containers.map(replace),
+    ...(initContainers && { initContainers: initContainers.map(replace) }),
+  };
 }

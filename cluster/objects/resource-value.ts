@@ -23,9 +23,13 @@ export function resourceValue(ref: ResourceFieldRef, container: Container, alloc
 
 function nodeAmount(name: string, allocatable: Allocatable): number {
   switch (name) {
-    case 'cpu': return allocatable.cpuMilli;
-    case 'memory': return allocatable.memoryBytes;
-    case 'ephemeral-storage': return allocatable.ephemeralStorageBytes ?? 0;
-    default: return 0;
+    case 'cpu':
+      return allocatable.cpuMilli;
+    case 'memory':
+      return allocatable.memoryBytes;
+    case 'ephemeral-storage':
+      return allocatable.ephemeralStorageBytes ?? 0;
+    default:
+      return 0;
   }
 }

@@ -64,4 +64,6 @@ export interface PolicyResources {
 }
 
 /** `nodes` holds every node, feasible or not, sorted by name. */
-export interface PolicyCluster { readonly nodes: readonly PolicyNode[] }
+export interface PolicyCluster {
+  readonly nodes: readonly PolicyNode[];
+}

@@ -25,7 +25,7 @@ export const nameOfPort = ({ port, protocol }: ServicePort): string => portName(
 
 export function nodePortClaims({ spec: { ports = [], healthCheckNodePort } }: Service): readonly Claim[] {
   const names = ports.flatMap(({ nodePort, protocol }) => (nodePort ? [portName(nodePort, protocol)] : []));
-  return [...names, ...healthCheckNodePort ? [portName(healthCheckNodePort)] : []].map((port) => ({ ip: '', port }));
+  return [...names, ...(healthCheckNodePort ? [portName(healthCheckNodePort)] : [])].map((port) => ({ ip: '', port }));
 }
 
 export function externalIpClaims({ spec: { externalIPs = [], ports = [] } }: Service): readonly Claim[] {
@@ -35,7 +35,8 @@ export function externalIpClaims({ spec: { externalIPs = [], ports = [] } }: Ser
 /** What a load balancer has granted. A port that was added to the Service since then is not among it. */
 export function grantedClaims({ spec, status }: Service): readonly Claim[] {
   if (spec.type !== 'LoadBalancer') return [];
-  const asked = (spec.ports ?? []).map(nameOfPort), isOwn = conditionOf(status?.conditions, loadBalancerCondition);
+  const asked = (spec.ports ?? []).map(nameOfPort),
+    isOwn = conditionOf(status?.conditions, loadBalancerCondition);
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ports }) => {
     const granted = isOwn && ports !== undefined ? asked.filter((port) => ports.map(nameOfPort).includes(port)) : asked;
     return ip ? granted.map((port) => ({ ip, port })) : [];
@@ -45,7 +46,8 @@ export function grantedClaims({ spec, status }: Service): readonly Claim[] {
 export function hostPortClaims(pod: Pod): readonly Claim[] {
   if (pod.spec.hostNetwork === true || !pod.spec.nodeName || isEnded(pod)) return [];
   return servedPorts(pod).flatMap(({ hostPort, protocol }) =>
-    (hostPort ? [{ ip: pod.status?.hostIP ?? '', port: portName(hostPort, protocol) }] : []));
+    hostPort ? [{ ip: pod.status?.hostIP ?? '', port: portName(hostPort, protocol) }] : [],
+  );
 }
 
 export function collide(a: Claim, b: Claim, nodeAddresses: ReadonlySet<string>): boolean {

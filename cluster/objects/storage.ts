@@ -57,7 +57,9 @@ export interface PersistentVolume extends KubeObject {
     readonly volumeAttributesClassName?: string;
     readonly volumeMode?: 'Filesystem' | 'Block';
     readonly csi?: {
-      readonly driver: string; readonly volumeHandle: string; readonly readOnly?: boolean;
+      readonly driver: string;
+      readonly volumeHandle: string;
+      readonly readOnly?: boolean;
       readonly volumeAttributes?: Readonly<Record<string, string>>;
       readonly fsType?: string;
       readonly nodeStageSecretRef?: SecretReference;
@@ -75,7 +77,10 @@ export interface PersistentVolume extends KubeObject {
   };
 }
 
-export interface SecretReference { readonly namespace?: string; readonly name?: string }
+export interface SecretReference {
+  readonly namespace?: string;
+  readonly name?: string;
+}
 
 export interface StorageClass extends KubeObject {
   readonly provisioner: string;
@@ -114,8 +119,9 @@ export function classNameOf(object: PersistentVolume | PersistentVolumeClaim): s
 
 /** The nodes for which the class provisions volumes; undefined if all. */
 export function topologyOf({ allowedTopologies = [] }: StorageClass): NodeSelector | undefined {
-  const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) =>
-    ({ matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' as const })) }));
+  const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) => ({
+    matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' as const })),
+  }));
   return allowedTopologies.length === 0 ? undefined : { nodeSelectorTerms };
 }
 
@@ -162,6 +168,10 @@ export function localVolumeOf({ spec: { csi } }: PersistentVolume): { node: stri
 
 /** The only state in which a node may delete a local volume's directory. It then removes the finalizer. */
 export function awaitsDataDeletion(volume: PersistentVolume, finalizer = localDataFinalizer): boolean {
-  return volume.status?.phase === 'Released' && volume.spec.persistentVolumeReclaimPolicy === 'Delete'
-    && (volume.spec.claimRef?.uid ?? '') !== '' && (volume.metadata.finalizers ?? []).includes(finalizer);
+  return (
+    volume.status?.phase === 'Released' &&
+    volume.spec.persistentVolumeReclaimPolicy === 'Delete' &&
+    (volume.spec.claimRef?.uid ?? '') !== '' &&
+    (volume.metadata.finalizers ?? []).includes(finalizer)
+  );
 }

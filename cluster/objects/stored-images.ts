@@ -8,7 +8,10 @@ import { hexOfDigest } from './image-name.ts';
 import type { KubeObject } from './types.ts';
 
 /** A layer or a configuration. Both fields describe the uncompressed bytes, so they don't depend on the archive's format. */
-export interface ImageBlob { readonly digest: string; readonly size: number }
+export interface ImageBlob {
+  readonly digest: string;
+  readonly size: number;
+}
 
 /** An image for one platform. */
 export interface Build {
@@ -34,7 +37,10 @@ export interface StoredImage extends KubeObject {
   readonly failures: readonly CopyFailure[];
 }
 
-export interface CopyFailure { readonly node: string; readonly message: string }
+export interface CopyFailure {
+  readonly node: string;
+  readonly message: string;
+}
 
 /** An object of its own, so that two pushes of one tag conflict. */
 export interface ImageTag extends KubeObject {
@@ -56,7 +62,8 @@ export const tagKey = (reference: string): ObjectKey => objectKey(imageTags, '',
 
 /** The image ID if there is one build, and otherwise a digest of their IDs. */
 export function digestOfBuilds(builds: readonly Build[]): string {
-  const ids = builds.map(({ config }) => config.digest).sort(), [only] = ids;
+  const ids = builds.map(({ config }) => config.digest).sort(),
+    [only] = ids;
   return only !== undefined && ids.length === 1 ? only : `sha256:${bytesToHex(sha256(utf8ToBytes(ids.join('\n'))))}`;
 }
 

@@ -3,7 +3,7 @@
 /** A name may use slashes as separators; its dots are then part of a segment, as in sysctl.d(5). */
 export function dottedSysctl(name: string): string {
   if (/[./]/.exec(name)?.[0] !== '/') return name;
-  return name.replace(/[./]/g, (separator) => separator === '/' ? '.' : '/');
+  return name.replace(/[./]/g, (separator) => (separator === '/' ? '.' : '/'));
 }
 
 /** The namespace that confines a parameter's effect. Null if it affects the whole host. */

@@ -14,4 +14,4 @@ export function decodeText(bytes: Uint8Array): string | null {
 
 /** The size in UTF-8. ASCII text is measured without encoding it. */
 export const utf8Length = (text: string): number =>
-  (/[\u0080-\uffff]/.test(text) ? new TextEncoder().encode(text).length : text.length);
+  /[\u0080-\uffff]/.test(text) ? new TextEncoder().encode(text).length : text.length;

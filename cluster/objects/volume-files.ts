@@ -8,10 +8,12 @@ export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20
 const pageBytes = 4_096;
 
 /** Each file and directory takes whole pages, and at least one. */
-export function spaceFor(files: readonly { readonly path: string; readonly data: string; readonly encoding: string }[]): number {
+export function spaceFor(
+  files: readonly { readonly path: string; readonly data: string; readonly encoding: string }[],
+): number {
   let pages = 0;
   for (const { path, data, encoding } of files) {
-    const bytes = encoding === 'base64' ? data.length * 3 / 4 : data.length;
+    const bytes = encoding === 'base64' ? (data.length * 3) / 4 : data.length;
     pages += Math.max(1, Math.ceil(bytes / pageBytes)) + path.split('/').length - 1;
   }
   return pages * pageBytes;

@@ -63,7 +63,11 @@ export interface MoveTask extends TaskBase {
 
 export type VolumeTask = BackupTask | RestoreTask | MoveTask;
 
-export interface ClaimReference { readonly namespace: string; readonly name: string; readonly uid: string }
+export interface ClaimReference {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+}
 
 export interface Repository {
   readonly location: string;
@@ -92,7 +96,9 @@ export interface Saved {
 
 /** The variables that restic's backends read. Others, such as PATH or a password command, would run programs as root. */
 export const isRepositoryVariable = (name: string): boolean =>
-  /^((AWS|AZURE|B2|GOOGLE|OS|ST|RESTIC_REST|RESTIC_AWS)_\w+|RESTIC_(CACERT|TLS_CLIENT_CERT|COMPRESSION|PACK_SIZE))$/.test(name);
+  /^((AWS|AZURE|B2|GOOGLE|OS|ST|RESTIC_REST|RESTIC_AWS)_\w+|RESTIC_(CACERT|TLS_CLIENT_CERT|COMPRESSION|PACK_SIZE))$/.test(
+    name,
+  );
 
 /** Without the user name and password that a URL may hold. */
 export const withoutCredentials = (text: string): string => text.replace(/\/\/[^/\s]*@/g, '//');
@@ -103,7 +109,10 @@ export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => pha
 
 export function finished<Task extends VolumeTask>(task: Task, problem: string | null, nowWallMs: number): Task {
   return {
-    ...task, ...task.action !== 'move' && { repository: null },
-    phase: problem === null ? 'done' : 'failed', message: problem ?? '', finishedAt: rfc3339(nowWallMs),
+    ...task,
+    ...(task.action !== 'move' && { repository: null }),
+    phase: problem === null ? 'done' : 'failed',
+    message: problem ?? '',
+    finishedAt: rfc3339(nowWallMs),
   };
 }

@@ -12,13 +12,18 @@ export interface VolumeSources {
   readonly hostPath: { readonly path: string; readonly type?: string };
   readonly persistentVolumeClaim: { readonly claimName: string; readonly readOnly?: boolean };
   readonly csi: {
-    readonly driver: string; readonly fsType?: string; readonly readOnly?: boolean;
-    readonly volumeAttributes?: Readonly<Record<string, string>>; readonly nodePublishSecretRef?: { readonly name: string };
+    readonly driver: string;
+    readonly fsType?: string;
+    readonly readOnly?: boolean;
+    readonly volumeAttributes?: Readonly<Record<string, string>>;
+    readonly nodePublishSecretRef?: { readonly name: string };
   };
   readonly ephemeral: { readonly volumeClaimTemplate?: { readonly metadata?: object; readonly spec: object } };
 }
 
-interface DefaultMode { readonly defaultMode?: number }
+interface DefaultMode {
+  readonly defaultMode?: number;
+}
 
 export interface Projection {
   readonly configMap?: KeyProjection;
@@ -33,7 +38,9 @@ export interface KeyProjection {
   readonly optional?: boolean;
 }
 
-export interface DownwardProjection { readonly items?: readonly DownwardFile[] }
+export interface DownwardProjection {
+  readonly items?: readonly DownwardFile[];
+}
 
 export interface DownwardFile {
   readonly path: string;

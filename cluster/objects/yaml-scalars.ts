@@ -10,12 +10,18 @@ export function scalarValue({ source = '', type, tag }: Scalar): Primitive | und
   if (tag === undefined) return type === undefined || type === 'PLAIN' ? plainValue(source) : source;
   const value = plainValue(source);
   switch (tag.replace('tag:yaml.org,2002:', '')) {
-    case 'binary': return binaryValue(source);
-    case 'null': return value === null ? null : undefined;
-    case 'bool': return typeof value === 'boolean' ? value : undefined;
-    case 'int': return Number.isInteger(value) ? value : undefined;
-    case 'float': return typeof value === 'number' ? value : undefined;
-    default: return source;
+    case 'binary':
+      return binaryValue(source);
+    case 'null':
+      return value === null ? null : undefined;
+    case 'bool':
+      return typeof value === 'boolean' ? value : undefined;
+    case 'int':
+      return Number.isInteger(value) ? value : undefined;
+    case 'float':
+      return typeof value === 'number' ? value : undefined;
+    default:
+      return source;
   }
 }
 

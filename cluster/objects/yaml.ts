@@ -14,9 +14,16 @@ import { scalarValue } from './yaml-scalars.ts';
 export type YamlPath = readonly (string | number)[];
 
 /** Lines and columns count from 1. */
-export interface YamlError { readonly error: string; readonly line: number; readonly column: number }
+export interface YamlError {
+  readonly error: string;
+  readonly line: number;
+  readonly column: number;
+}
 
-export interface DuplicateKey { readonly path: YamlPath; readonly line: number }
+export interface DuplicateKey {
+  readonly path: YamlPath;
+  readonly line: number;
+}
 
 export interface YamlDocument {
   readonly value: Json;
@@ -56,7 +63,10 @@ class Unreadable extends Error {
   }
 }
 
-interface Source { readonly lines: LineCounter; aliasedSize: number }
+interface Source {
+  readonly lines: LineCounter;
+  aliasedSize: number;
+}
 
 interface Reading {
   readonly source: Source;

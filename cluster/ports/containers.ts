@@ -70,7 +70,11 @@ export interface ImageFact {
   readonly usedAtMs: number;
 }
 
-export interface PodIdentity { readonly namespace: string; readonly name: string; readonly uid: string }
+export interface PodIdentity {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+}
 
 export interface SandboxSpec {
   readonly pod: PodIdentity;
@@ -90,9 +94,12 @@ export interface SandboxSpec {
   readonly userNamespace?: true;
   /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */
   readonly sysctls?: Readonly<Record<string, string>>;
-  readonly ports: readonly { readonly containerPort: number; readonly hostPort: number;
+  readonly ports: readonly {
+    readonly containerPort: number;
+    readonly hostPort: number;
     readonly protocol: 'TCP' | 'UDP';
-    readonly hostIP: string }[];
+    readonly hostIP: string;
+  }[];
 }
 
 export interface ContainerSpec {
@@ -166,7 +173,9 @@ export interface ContainerDevice {
 /** What is left out is as the image and the runtime have it. */
 export interface ContainerSecurity {
   /** As whom it runs, by number, and the groups that it is in besides its own. */
-  readonly user?: number; readonly group?: number; readonly groups?: readonly number[];
+  readonly user?: number;
+  readonly group?: number;
+  readonly groups?: readonly number[];
   /** It is refused where it would run as root. */
   readonly nonRoot?: true;
   /** Linux capabilities beyond those that every container has, and those that it has not; without `CAP_`. */
@@ -186,19 +195,30 @@ export interface ContainerSecurity {
 }
 
 export interface SandboxFact {
-  readonly id: string; readonly pod: PodIdentity; readonly attempt: number; readonly ip: string;
-  readonly running: boolean; readonly createdAtMs: number;
+  readonly id: string;
+  readonly pod: PodIdentity;
+  readonly attempt: number;
+  readonly ip: string;
+  readonly running: boolean;
+  readonly createdAtMs: number;
 }
 
 export interface ContainerFact {
-  readonly id: string; readonly sandbox: string; readonly pod: PodIdentity; readonly name: string;
-  readonly attempt: number; readonly image: string; readonly imageId: string;
+  readonly id: string;
+  readonly sandbox: string;
+  readonly pod: PodIdentity;
+  readonly name: string;
+  readonly attempt: number;
+  readonly image: string;
+  readonly imageId: string;
   /** `HOST/NAME@sha256:DIGEST`, by which the image can be pulled. Absent for an image that came from no registry. */
   readonly imageRef?: string;
   readonly state: 'created' | 'running' | 'exited';
-  readonly exitCode: number; readonly oomKilled: boolean;
+  readonly exitCode: number;
+  readonly oomKilled: boolean;
   /** Wall-clock milliseconds; 0 while it has not happened. */
-  readonly startedAtMs: number; readonly finishedAtMs: number;
+  readonly startedAtMs: number;
+  readonly finishedAtMs: number;
   /** What the container wrote to its termination message file, or the runtime's start error. */
   readonly message: string;
   /** What is in force now. Without it, the container can't be resized. */
@@ -208,29 +228,42 @@ export interface ContainerFact {
 }
 
 export interface LogOptions {
-  readonly follow: boolean; readonly timestamps: boolean; readonly tailLines: number | null;
+  readonly follow: boolean;
+  readonly timestamps: boolean;
+  readonly tailLines: number | null;
   readonly sinceMs: number | null;
 }
 
 /** Why a call failed, in the runtime's own words. `reason` is what goes into `state.waiting.reason`. */
 export interface RuntimeFailure {
-  readonly reason: 'ErrImagePull' | 'InvalidImageName' | 'ErrImageNeverPull' | 'CreateContainerError'
+  readonly reason:
+    | 'ErrImagePull'
+    | 'InvalidImageName'
+    | 'ErrImageNeverPull'
+    | 'CreateContainerError'
     | 'CreateContainerConfigError'
-    | 'RunContainerError' | 'CreatePodSandboxError' | 'NotFound' | 'RuntimeUnavailable';
+    | 'RunContainerError'
+    | 'CreatePodSandboxError'
+    | 'NotFound'
+    | 'RuntimeUnavailable';
   readonly message: string;
   readonly retry: boolean;
 }
 
 export type ContainersEvent =
-  | { readonly type: 'runtime-done'; readonly op: string; readonly value: string;
+  | {
+      readonly type: 'runtime-done';
+      readonly op: string;
+      readonly value: string;
       /** For what makes, starts or stops a sandbox, and start-container: the fact as it stands now. */
-      readonly sandbox?: SandboxFact; readonly container?: ContainerFact;
-      readonly list?: { readonly sandboxes: readonly SandboxFact[];
-        readonly containers: readonly ContainerFact[] };
+      readonly sandbox?: SandboxFact;
+      readonly container?: ContainerFact;
+      readonly list?: { readonly sandboxes: readonly SandboxFact[]; readonly containers: readonly ContainerFact[] };
       readonly images?: readonly ImageFact[];
       /** For a pull that succeeded without its registry: what the pod's owner should know. */
       readonly warning?: string;
-      readonly usage?: RuntimeUsage }
+      readonly usage?: RuntimeUsage;
+    }
   | { readonly type: 'runtime-failed'; readonly op: string; readonly failure: RuntimeFailure }
   /** A container started, exited or went away; may be repeated; may be missed (then `list` tells). */
   | { readonly type: 'container-changed'; readonly container: ContainerFact }
@@ -241,7 +274,6 @@ export type ContainersEvent =
   | { readonly type: 'runtime-health'; readonly up: boolean; readonly message: string }
   | { readonly type: 'log-chunk'; readonly stream: string; readonly data: Uint8Array }
   | { readonly type: 'log-end'; readonly stream: string; readonly error: string | null }
-  | { readonly type: 'flow-output'; readonly flow: string; readonly channel: FlowChannel;
-      readonly data: Uint8Array }
+  | { readonly type: 'flow-output'; readonly flow: string; readonly channel: FlowChannel; readonly data: Uint8Array }
   | { readonly type: 'flow-taken'; readonly flow: string; readonly bytes: number }
   | { readonly type: 'flow-end'; readonly flow: string; readonly end: FlowEnd };

@@ -53,7 +53,12 @@ export interface ExpandCall {
 
 /** CSI's VolumeCapability. */
 export interface CsiAccess {
-  readonly mode: 'SINGLE_NODE_WRITER' | 'MULTI_NODE_READER_ONLY' | 'MULTI_NODE_MULTI_WRITER' | 'SINGLE_NODE_SINGLE_WRITER' | 'SINGLE_NODE_MULTI_WRITER';
+  readonly mode:
+    | 'SINGLE_NODE_WRITER'
+    | 'MULTI_NODE_READER_ONLY'
+    | 'MULTI_NODE_MULTI_WRITER'
+    | 'SINGLE_NODE_SINGLE_WRITER'
+    | 'SINGLE_NODE_MULTI_WRITER';
   /** Null for a raw block device. */
   readonly fileSystem: { readonly type: string; readonly options: readonly string[]; readonly group: string } | null;
 }
@@ -67,7 +72,11 @@ export interface CsiMount extends CsiMountId {
   readonly isIntact: boolean;
 }
 
-export type CsiCapability = 'STAGE_UNSTAGE_VOLUME' | 'EXPAND_VOLUME' | 'SINGLE_NODE_MULTI_WRITER' | 'VOLUME_MOUNT_GROUP';
+export type CsiCapability =
+  | 'STAGE_UNSTAGE_VOLUME'
+  | 'EXPAND_VOLUME'
+  | 'SINGLE_NODE_MULTI_WRITER'
+  | 'VOLUME_MOUNT_GROUP';
 
 export interface RegisteredDriver {
   readonly name: string;
@@ -84,9 +93,13 @@ export interface CsiResult {
 }
 
 /** `code` is the gRPC status, if the call reached a driver. */
-export type CsiReply = (CsiResult & { readonly ok: true }) | { readonly ok: false; readonly message: string; readonly code?: string };
+export type CsiReply =
+  | (CsiResult & { readonly ok: true })
+  | { readonly ok: false; readonly message: string; readonly code?: string };
 
 /** A driver registered or went away. It lists all that are registered now, sorted by name. */
-export interface CsiDriversChanged { readonly registered: readonly RegisteredDriver[] }
+export interface CsiDriversChanged {
+  readonly registered: readonly RegisteredDriver[];
+}
 
 export type CsiEvent = CsiReply | CsiDriversChanged;

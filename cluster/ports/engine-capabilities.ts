@@ -25,18 +25,30 @@ export type EngineFeature = 'CDI' | 'PodLevelResources' | 'RecursiveReadOnlyMoun
 export const engineFeaturesAnnotation = 'shoal.dev/runtime-features';
 
 const containerEngine: EngineCapabilities = {
-  images: true, hostPrograms: false, isolation: true, runtimeHandlers: true, pidLimits: true, cgroupsById: true,
+  images: true,
+  hostPrograms: false,
+  isolation: true,
+  runtimeHandlers: true,
+  pidLimits: true,
+  cgroupsById: true,
 };
 const unrestricted: EngineCapabilities = { ...containerEngine, hostPrograms: true };
 
-const declared = new Map<string | undefined, EngineCapabilities>(Object.entries({
-  docker: containerEngine,
-  containerd: containerEngine,
-  process: {
-    images: false, hostPrograms: true, isolation: false, runtimeHandlers: false, pidLimits: false, cgroupsById: false,
-  },
-  simulated: unrestricted,
-} satisfies Record<ContainersPort['name'], EngineCapabilities>));
+const declared = new Map<string | undefined, EngineCapabilities>(
+  Object.entries({
+    docker: containerEngine,
+    containerd: containerEngine,
+    process: {
+      images: false,
+      hostPrograms: true,
+      isolation: false,
+      runtimeHandlers: false,
+      pidLimits: false,
+      cgroupsById: false,
+    },
+    simulated: unrestricted,
+  } satisfies Record<ContainersPort['name'], EngineCapabilities>),
+);
 
 /** An unknown engine, such as one of a later release, is offered every pod. Its own node refuses what it can't run. */
 export function capabilitiesOf(engine: string | undefined): EngineCapabilities {

@@ -11,7 +11,11 @@ export interface NetworkMember {
 }
 
 /** Two processes used one member's identity: the addresses of the one that was kept and the one that was refused. */
-export interface DuplicateMember { readonly id: PeerId; readonly kept: string; readonly refused: string }
+export interface DuplicateMember {
+  readonly id: PeerId;
+  readonly kept: string;
+  readonly refused: string;
+}
 
 /**
  * Messages between peers over an encrypted, mutually authenticated channel: `from` is proved, not claimed.
@@ -66,7 +70,6 @@ export type NetworkEvent =
   | { readonly type: 'worker-message'; readonly from: PeerId; readonly frame: Uint8Array }
   | { readonly type: 'feed'; readonly frame: Uint8Array }
   | { readonly type: 'join-message'; readonly from: PeerId; readonly frame: Uint8Array }
-  | { readonly type: 'dialled'; readonly address: string; readonly peer: PeerId | null;
-    readonly error: string | null }
+  | { readonly type: 'dialled'; readonly address: string; readonly peer: PeerId | null; readonly error: string | null }
   /** A hint only: gossip decides who is alive. */
   | { readonly type: 'disconnected'; readonly peer: PeerId };

@@ -27,12 +27,18 @@ export interface OutboundPort {
 export type OutboundEvent = OutboundDone | OutboundStreamEvent;
 
 export interface OutboundDone {
-  readonly type: 'outbound-done'; readonly id: string; readonly result: OutboundResult;
+  readonly type: 'outbound-done';
+  readonly id: string;
+  readonly result: OutboundResult;
 }
 
 export type OutboundStreamEvent =
-  | { readonly type: 'outbound-head'; readonly id: string; readonly status: number;
-      readonly headers: Readonly<Record<string, string>> }
+  | {
+      readonly type: 'outbound-head';
+      readonly id: string;
+      readonly status: number;
+      readonly headers: Readonly<Record<string, string>>;
+    }
   | { readonly type: 'outbound-chunk'; readonly id: string; readonly data: Uint8Array }
   /** Null: all of the answer has come. */
   | { readonly type: 'outbound-end'; readonly id: string; readonly failure: OutboundFailure | null };

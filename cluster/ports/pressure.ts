@@ -8,8 +8,12 @@ export interface PressurePort {
 
 /** Kubernetes' eviction signals. `nodefs` holds the peer's directory and `imagefs` the runtime's. */
 export type PressureSignal =
-  | 'memory.available' | 'pid.available'
-  | 'nodefs.available' | 'nodefs.inodesFree' | 'imagefs.available' | 'imagefs.inodesFree';
+  | 'memory.available'
+  | 'pid.available'
+  | 'nodefs.available'
+  | 'nodefs.inodesFree'
+  | 'imagefs.available'
+  | 'imagefs.inodesFree';
 
 /** An amount, a share of the capacity, or the smaller of the two. */
 export interface Threshold {

@@ -87,7 +87,12 @@ export type ResyncRanges =
 
 export type WriterCall =
   /** Kills any other writer, and starts one on these stores. It reads from the first. It is never restarted. */
-  | { readonly call: 'start-writer'; readonly epoch: number; readonly key: string; readonly stores: readonly StoreTarget[] }
+  | {
+      readonly call: 'start-writer';
+      readonly epoch: number;
+      readonly key: string;
+      readonly stores: readonly StoreTarget[];
+    }
   /** Kills the writer. The front must see no error. */
   | { readonly call: 'stop-writer' };
 
@@ -111,7 +116,11 @@ export type DeviceCall =
    */
   | { readonly call: 'detach'; readonly force: boolean };
 
-export interface StoreTarget { readonly node: string; readonly address: StoreAddress; readonly export: string }
+export interface StoreTarget {
+  readonly node: string;
+  readonly address: StoreAddress;
+  readonly export: string;
+}
 
 /** A part is null if it doesn't run. A front that has died stays, as failed, until `detach` has cleaned up after it. */
 export interface StorageStatus {
@@ -167,6 +176,8 @@ export interface StorageFailure {
 export type StorageReply = (StorageResult & { readonly ok: true }) | StorageFailure;
 
 /** Delivered without an op when a process ends or a store reports an error. The peer also polls, so it is only a hint. */
-export interface StorageChanged { readonly changed: string }
+export interface StorageChanged {
+  readonly changed: string;
+}
 
 export type StorageEvent = StorageReply | StorageChanged;

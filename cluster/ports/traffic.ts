@@ -3,7 +3,9 @@
 import type { Subnet } from '../objects/ipv4.ts';
 
 /** Carries connections to Services to their endpoints on this machine. `apply` replaces the whole table. */
-export interface TrafficPort { apply(routes: readonly Route[]): void }
+export interface TrafficPort {
+  apply(routes: readonly Route[]): void;
+}
 
 export interface Route {
   /** namespace/name:port, for people. */

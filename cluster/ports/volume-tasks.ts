@@ -17,13 +17,21 @@ export interface CaptureCall {
   readonly repository: Repository;
   readonly source:
     /** The containers are paused while the directory is copied. With a limit of 0 it is neither paused nor copied. */
-    | { readonly kind: 'local'; readonly handle: string; readonly containers: readonly string[]; readonly pauseMsMax: number }
+    | {
+        readonly kind: 'local';
+        readonly handle: string;
+        readonly containers: readonly string[];
+        readonly pauseMsMax: number;
+      }
     /** This node's copy, whose store is running. */
     | { readonly kind: 'replicated'; readonly handle: string };
 }
 
 /** Sends the session's snapshot to its repository. Replies with `saved`. */
-export interface UploadCall { readonly call: 'upload'; readonly claim: string }
+export interface UploadCall {
+  readonly call: 'upload';
+  readonly claim: string;
+}
 
 /** Replaces all that the target holds. It is verified and durable before the reply. */
 export interface RestoreCall {
@@ -34,6 +42,12 @@ export interface RestoreCall {
 }
 
 /** Replaces all that `path` holds with a local volume's files. They are verified and durable before the reply. */
-export interface CopyCall { readonly call: 'copy'; readonly handle: string; readonly path: string }
+export interface CopyCall {
+  readonly call: 'copy';
+  readonly handle: string;
+  readonly path: string;
+}
 
-export type TaskReply = { readonly ok: true; readonly saved?: Saved } | { readonly ok: false; readonly message: string };
+export type TaskReply =
+  | { readonly ok: true; readonly saved?: Saved }
+  | { readonly ok: false; readonly message: string };

@@ -53,15 +53,38 @@ export interface Use {
   readonly diskBytes: number | null;
 }
 
-export interface NodeUse extends Use { readonly name: string; readonly diskCapacityBytes: number | null }
-export interface PodUse extends Use { readonly namespace: string; readonly name: string }
+export interface NodeUse extends Use {
+  readonly name: string;
+  readonly diskCapacityBytes: number | null;
+}
+export interface PodUse extends Use {
+  readonly namespace: string;
+  readonly name: string;
+}
 
-export interface UsageView { readonly nodes: readonly NodeUse[]; readonly pods: readonly PodUse[] }
+export interface UsageView {
+  readonly nodes: readonly NodeUse[];
+  readonly pods: readonly PodUse[];
+}
 
 export interface TimelineEntry {
   readonly atMs: number;
-  readonly kind: 'started' | 'elected' | 'leader-lost' | 'quorum-lost' | 'quorum-restored' | 'recovered'
-    | 'suspect' | 'dead' | 'alive' | 'joined' | 'left' | 'promoted' | 'demoted' | 'not-ready' | 'ready';
+  readonly kind:
+    | 'started'
+    | 'elected'
+    | 'leader-lost'
+    | 'quorum-lost'
+    | 'quorum-restored'
+    | 'recovered'
+    | 'suspect'
+    | 'dead'
+    | 'alive'
+    | 'joined'
+    | 'left'
+    | 'promoted'
+    | 'demoted'
+    | 'not-ready'
+    | 'ready';
   /** Empty if the entry is about the whole cluster. */
   readonly node: string;
   readonly term?: number;
@@ -119,7 +142,11 @@ export interface PodView {
 }
 
 /** `cause` says why it needs attention, and is otherwise empty. */
-export interface Listed { readonly namespace: string; readonly name: string; readonly cause: string }
+export interface Listed {
+  readonly namespace: string;
+  readonly name: string;
+  readonly cause: string;
+}
 
 export interface ServiceView extends Listed {
   readonly type: 'ClusterIP' | 'Headless' | 'NodePort' | 'LoadBalancer' | 'ExternalName';
@@ -139,7 +166,12 @@ export interface IngressView extends Listed {
 }
 
 /** An empty host or path matches all. `cause` says why the route leads nowhere. */
-export interface RouteView { readonly host: string; readonly path: string; readonly backend: string; readonly cause: string }
+export interface RouteView {
+  readonly host: string;
+  readonly path: string;
+  readonly backend: string;
+  readonly cause: string;
+}
 
 export interface ClaimView extends Listed {
   /** `Unused`: it gets a volume once a pod needs it. `Bound`: its volume's health is up to a driver. */
@@ -189,7 +221,11 @@ export interface ChartState {
 }
 
 /** `event` and `guard` are empty if the transition has none. */
-export interface ChartTransition { readonly event: string; readonly guard: string; readonly target: string }
+export interface ChartTransition {
+  readonly event: string;
+  readonly guard: string;
+  readonly target: string;
+}
 
 /** The state of the rehearsal that `shoal dashboard` runs on request. */
 export interface RehearsalRun {

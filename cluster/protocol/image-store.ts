@@ -17,7 +17,8 @@ export const imageApi = '/apis/images.shoal.dev/v1/';
 export const repositoryPath = (repository: string): string => `${imageApi}images/${encodeURIComponent(repository)}`;
 
 /** The body of such a request stays unread until it is authorized, and then streams to disk. */
-export const isBlobUpload = (target: string): boolean => target.startsWith(`${imageApi}images/`) && target.includes('?blob=');
+export const isBlobUpload = (target: string): boolean =>
+  target.startsWith(`${imageApi}images/`) && target.includes('?blob=');
 
 /** Holds fingerprints of the credentials that a pod could pull with. Unlike the query, it stays out of the audit log. */
 export const credentialsHeader = 'x-shoal-credentials';
@@ -34,7 +35,10 @@ export interface MissingBlobs {
   readonly missing: readonly ImageBlob[];
 }
 
-export interface NewImage { readonly builds: readonly Build[]; readonly uploadedTo: readonly string[] }
+export interface NewImage {
+  readonly builds: readonly Build[];
+  readonly uploadedTo: readonly string[];
+}
 
 export interface ImageSummary {
   readonly digest: string;
@@ -57,4 +61,6 @@ export interface PushedImage extends ImageSummary {
   readonly copiesPossible: number;
 }
 
-export interface ImageList { readonly items: readonly ImageSummary[] }
+export interface ImageList {
+  readonly items: readonly ImageSummary[];
+}

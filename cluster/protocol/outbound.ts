@@ -21,11 +21,18 @@ export interface OutboundRequest {
   readonly timeoutMs: number;
 }
 
-export interface OutboundAddress { readonly host: string; readonly port: number }
+export interface OutboundAddress {
+  readonly host: string;
+  readonly port: number;
+}
 
 export type OutboundResult =
-  | { readonly ok: true; readonly status: number; readonly headers: Readonly<Record<string, string>>;
-      readonly body: Uint8Array }
+  | {
+      readonly ok: true;
+      readonly status: number;
+      readonly headers: Readonly<Record<string, string>>;
+      readonly body: Uint8Array;
+    }
   | { readonly ok: false; readonly failure: OutboundFailure };
 
 export interface OutboundFailure {
@@ -33,8 +40,7 @@ export interface OutboundFailure {
    * `refused`, `unreachable`, `unknown-host`: it was not reached; `untrusted`: it is not who it should be.
    * None of these was sent a byte of the request. The others may have been.
    */
-  readonly reason: 'refused' | 'unreachable' | 'unknown-host' | 'untrusted' | 'timeout' | 'too-large'
-    | 'broken';
+  readonly reason: 'refused' | 'unreachable' | 'unknown-host' | 'untrusted' | 'timeout' | 'too-large' | 'broken';
   readonly address: OutboundAddress;
   readonly detail: string;
 }

@@ -10,7 +10,10 @@ import type { Liveness } from './gossip.ts';
 import type { LogMember } from './log.ts';
 
 /** Where a worker's objects stand in the cluster's history. `shoal recover` starts an epoch, and may reuse revisions. */
-export interface Cursor { readonly epoch: number; readonly revision: Revision }
+export interface Cursor {
+  readonly epoch: number;
+  readonly revision: Revision;
+}
 
 export type DoorMessage =
   /** An encoded message of the join handshake, in either direction. */
@@ -18,15 +21,22 @@ export type DoorMessage =
   | { readonly type: 'admitted'; readonly members: readonly LogMember[] }
   /** With `resumes`, the member leaves out what the worker held at its cursor. */
   | {
-    readonly type: 'attach'; readonly session: string; readonly name: string; readonly cursor: Cursor;
-    readonly resumes: boolean; readonly levels: LevelRange;
-  }
+      readonly type: 'attach';
+      readonly session: string;
+      readonly name: string;
+      readonly cursor: Cursor;
+      readonly resumes: boolean;
+      readonly levels: LevelRange;
+    }
   | { readonly type: 'attached'; readonly session: string }
   | { readonly type: 'declined'; readonly session: string; readonly reason: string }
   /** The peer is no worker, by a state that the leader has just confirmed. */
   | { readonly type: 'removed'; readonly session: string; readonly epoch: number };
 
-export interface Readiness { readonly ready: boolean; readonly reason: string }
+export interface Readiness {
+  readonly ready: boolean;
+  readonly reason: string;
+}
 
 export interface TokenRequest {
   readonly pod: ObjectKey;
@@ -44,43 +54,72 @@ export type WorkerRequest =
   | { readonly what: 'certificate'; readonly text: string };
 
 /** A frame of the members' own protocol for logs, exec and metrics, to or from `peer`. */
-interface Relayed { readonly type: 'relayed'; readonly peer: PeerId; readonly frame: Uint8Array }
+interface Relayed {
+  readonly type: 'relayed';
+  readonly peer: PeerId;
+  readonly frame: Uint8Array;
+}
 
 export type FromWorker =
   | ({ readonly type: 'heartbeat'; readonly session: string } & Readiness)
   /** The worker has this many frames of the update, counted from the first. */
   | { readonly type: 'ack'; readonly session: string; readonly sequence: number; readonly frames: number }
   /** The worker no longer waits for any request below `oldest`. */
-  | { readonly type: 'request'; readonly session: string; readonly id: number; readonly oldest: number; readonly request: WorkerRequest }
+  | {
+      readonly type: 'request';
+      readonly session: string;
+      readonly id: number;
+      readonly oldest: number;
+      readonly request: WorkerRequest;
+    }
   | Relayed;
 
 /** `head` is an `UpdateHead` as JSON. The others are lines of objects: see `cluster/workers/lines.ts`. */
-export interface Piece { readonly section: 'head' | 'own' | 'shared'; readonly data: Uint8Array }
+export interface Piece {
+  readonly section: 'head' | 'own' | 'shared';
+  readonly data: Uint8Array;
+}
 
 export interface UpdateFrame {
-  readonly type: 'update'; readonly session: string; readonly sequence: number;
-  readonly index: number; readonly last: boolean; readonly pieces: readonly Piece[];
+  readonly type: 'update';
+  readonly session: string;
+  readonly sequence: number;
+  readonly index: number;
+  readonly last: boolean;
+  readonly pieces: readonly Piece[];
 }
 
 export type ToWorker =
   /** Answers a heartbeat, and repeats its readiness. `workers` is how many the member serves. */
-  | ({ readonly type: 'alive'; readonly session: string; readonly workers: number } & Readiness)
-  | UpdateFrame
-  | Relayed;
+  ({ readonly type: 'alive'; readonly session: string; readonly workers: number } & Readiness) | UpdateFrame | Relayed;
 
-export interface IssuedToken extends TokenRequest { readonly token: string; readonly accountUid: string; readonly keyId: string }
+export interface IssuedToken extends TokenRequest {
+  readonly token: string;
+  readonly accountUid: string;
+  readonly keyId: string;
+}
 
-export type CertificateResult = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly message: string };
+export type CertificateResult =
+  | { readonly ok: true; readonly text: string }
+  | { readonly ok: false; readonly message: string };
 
-export type WriteOutcome = Outcome | {
-  readonly ok: false;
-  readonly refusal: { readonly reason: 'Unavailable'; readonly message: string; readonly uncertain?: true };
-};
+export type WriteOutcome =
+  | Outcome
+  | {
+      readonly ok: false;
+      readonly refusal: { readonly reason: 'Unavailable'; readonly message: string; readonly uncertain?: true };
+    };
 
 /** A token comes in `UpdateHead.tokens`, so that it is stored. Its reply only says whether there is one. */
-export interface Reply { readonly id: number; readonly result: WriteOutcome | CertificateResult }
+export interface Reply {
+  readonly id: number;
+  readonly result: WriteOutcome | CertificateResult;
+}
 
-export interface PeerHealth extends Readiness { readonly peer: PeerId; readonly status: Liveness }
+export interface PeerHealth extends Readiness {
+  readonly peer: PeerId;
+  readonly status: Liveness;
+}
 
 /** A worker applies an update whole or not at all. Its replies never come before the objects that they changed. */
 export interface UpdateHead extends Cursor {
@@ -98,11 +137,20 @@ export interface UpdateHead extends Cursor {
 }
 
 /** `lost`: its connection broke or fell silent. `released`: the member let it go for reasons of its own. */
-export interface Claim extends Readiness { readonly worker: PeerId; readonly state: 'attached' | 'lost' | 'released' }
+export interface Claim extends Readiness {
+  readonly worker: PeerId;
+  readonly state: 'attached' | 'lost' | 'released';
+}
 
 export type AmongMembers =
   /** Takes the sender's list of the workers that it serves from one version to another. From 0, it is the whole list. */
-  | { readonly type: 'report'; readonly run: number; readonly from: number; readonly to: number; readonly claims: readonly Claim[] }
+  | {
+      readonly type: 'report';
+      readonly run: number;
+      readonly from: number;
+      readonly to: number;
+      readonly claims: readonly Claim[];
+    }
   | { readonly type: 'report-ask' }
   | { readonly type: 'to-worker' | 'from-worker'; readonly worker: PeerId; readonly frame: Uint8Array };
 

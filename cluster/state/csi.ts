@@ -13,7 +13,8 @@ import type { State } from './state.ts';
 export const driverSpecOf = (state: State, driver: string): NonNullable<CsiDriver['spec']> =>
   get<CsiDriver>(state, csiDriverKey(driver))?.spec ?? {};
 
-export const needsAttachment = (state: State, driver: string): boolean => driverSpecOf(state, driver).attachRequired !== false;
+export const needsAttachment = (state: State, driver: string): boolean =>
+  driverSpecOf(state, driver).attachRequired !== false;
 
 /** The volumes that the pod's claims are bound to. */
 export function boundVolumesOf(state: State, pod: Pod): PersistentVolume[] {
@@ -26,10 +27,17 @@ export function boundVolumesOf(state: State, pod: Pod): PersistentVolume[] {
 }
 
 const index = memoize((all: readonly VolumeAttachment[]) => {
-  const byNode = new Map<string, VolumeAttachment[]>(), byVolume = new Map<string, VolumeAttachment[]>();
+  const byNode = new Map<string, VolumeAttachment[]>(),
+    byVolume = new Map<string, VolumeAttachment[]>();
   for (const attachment of all) {
-    const { nodeName, source: { persistentVolumeName = '' } } = attachment.spec;
-    for (const [map, key] of [[byNode, nodeName], [byVolume, persistentVolumeName]] as const) {
+    const {
+      nodeName,
+      source: { persistentVolumeName = '' },
+    } = attachment.spec;
+    for (const [map, key] of [
+      [byNode, nodeName],
+      [byVolume, persistentVolumeName],
+    ] as const) {
       const known = map.get(key);
       if (known === undefined) map.set(key, [attachment]);
       else known.push(attachment);
@@ -45,6 +53,9 @@ export const attachmentsOfVolume = (state: State, volume: string): readonly Volu
   index(list(state, csiResources.attachments)).byVolume.get(volume) ?? [];
 
 /** The Secrets that a node passes to the volume's driver. */
-export const nodeSecretsOf = ({ spec: { csi } }: PersistentVolume): { readonly namespace: string; readonly name: string }[] =>
-  [csi?.nodeStageSecretRef, csi?.nodePublishSecretRef, csi?.nodeExpandSecretRef]
-    .flatMap((reference) => reference === undefined ? [] : { namespace: reference.namespace ?? '', name: reference.name ?? '' });
+export const nodeSecretsOf = ({
+  spec: { csi },
+}: PersistentVolume): { readonly namespace: string; readonly name: string }[] =>
+  [csi?.nodeStageSecretRef, csi?.nodePublishSecretRef, csi?.nodeExpandSecretRef].flatMap((reference) =>
+    reference === undefined ? [] : { namespace: reference.namespace ?? '', name: reference.name ?? '' },
+  );

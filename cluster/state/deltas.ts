@@ -23,7 +23,8 @@ export function withDeltas(state: State, ops: readonly Op[]): readonly (Op | Del
     const isFirst = !written.has(op.key);
     written.add(op.key);
     if (op.op !== 'update' || op.expect?.revision === undefined || !isFirst) return op;
-    const { key, object, expect } = op, base = state.objects.get(key);
+    const { key, object, expect } = op,
+      base = state.objects.get(key);
     if (base?.metadata.resourceVersion !== String(expect.revision)) return op;
     return { op: 'delta', key, expect, delta: deltaOf(asJson(base), asJson(object)) ?? {} };
   });
@@ -44,8 +45,11 @@ export function objectAfter(base: KubeObject, { delta }: DeltaOp): KubeObject | 
 export function withoutDeltas(before: State, command: LoggedCommand): Command {
   const ops = command.ops.map((op): Op => {
     if (op.op !== 'delta') return op;
-    const { key, expect } = op, base = before.objects.get(key);
-    return base === undefined ? { op: 'delete', key, expect } : { op: 'update', key, object: objectAfter(base, op) ?? base, expect };
+    const { key, expect } = op,
+      base = before.objects.get(key);
+    return base === undefined
+      ? { op: 'delete', key, expect }
+      : { op: 'update', key, object: objectAfter(base, op) ?? base, expect };
   });
   return { ...command, ops };
 }

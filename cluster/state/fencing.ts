@@ -1,7 +1,11 @@
 // Which pods run under a lease, and which replicated volumes those leases still hold.
 
 import {
-  fenceLeaseKey, fenceLeaseNamespace, leasedVolumesOf, leaseSecondsOf, volumeLeaseSeconds,
+  fenceLeaseKey,
+  fenceLeaseNamespace,
+  leasedVolumesOf,
+  leaseSecondsOf,
+  volumeLeaseSeconds,
 } from '../objects/fencing.ts';
 import type { LeaseTerms } from '../objects/fencing.ts';
 import { resources } from '../objects/objects.ts';
@@ -20,14 +24,17 @@ export function leaseTermsOf(state: State, pod: Pod, electionTimeoutMs?: number)
 
 /** Whether a pod on the node may still use the volume, even one that has been deleted by force. */
 export const isLeased = (state: State, handle: string, nodeName: string): boolean =>
-  list<Lease>(state, resources.leases, fenceLeaseNamespace)
-    .some((lease) => lease.spec?.holderIdentity === nodeName && leasedVolumesOf(lease).includes(handle));
+  list<Lease>(state, resources.leases, fenceLeaseNamespace).some(
+    (lease) => lease.spec?.holderIdentity === nodeName && leasedVolumesOf(lease).includes(handle),
+  );
 
 function replicatedHandlesOf(state: State, pod: Pod): readonly string[] {
   const volumes = persistentVolumesOf(state, pod);
   if (volumes.length === 0) return [];
   // A pod stays fenced even if someone deletes its claim by force.
   const lease = get<Lease>(state, fenceLeaseKey(pod.metadata.uid));
-  const bound = volumes.flatMap((volume) => (volume !== null && isReplicatedVolume(volume) ? volume.metadata.name : []));
-  return [...new Set([...bound, ...lease === null ? [] : leasedVolumesOf(lease)])].sort();
+  const bound = volumes.flatMap((volume) =>
+    volume !== null && isReplicatedVolume(volume) ? volume.metadata.name : [],
+  );
+  return [...new Set([...bound, ...(lease === null ? [] : leasedVolumesOf(lease))])].sort();
 }

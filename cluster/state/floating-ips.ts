@@ -21,7 +21,9 @@ import type { State } from './state.ts';
 import { isWorkerNode } from '../objects/workers.ts';
 
 const unset: FloatingIpSettings = { virtualIP: null, ranges: [] };
-const parsed = memoize((stored: ConfigMap): FloatingIpSettings => parseFloatingIpSettings(parseNetworkConfig(stored) ?? {}));
+const parsed = memoize((stored: ConfigMap): FloatingIpSettings =>
+  parseFloatingIpSettings(parseNetworkConfig(stored) ?? {}),
+);
 
 /** The settings take effect at the feature level at which every member knows them. */
 export function floatingIpSettingsOf(state: State): FloatingIpSettings {
@@ -36,7 +38,8 @@ export function usesFloatingIps(state: State): boolean {
 
 export const floatingIpsOf = (state: State): readonly FloatingIp[] => list<FloatingIp>(state, floatingIps);
 
-export const floatingIpAt = (state: State, ip: string): FloatingIp | null => get<FloatingIp>(state, objectKey(floatingIps, '', ip));
+export const floatingIpAt = (state: State, ip: string): FloatingIp | null =>
+  get<FloatingIp>(state, objectKey(floatingIps, '', ip));
 
 export type AddressUse = 'api' | 'service';
 
@@ -52,12 +55,15 @@ export function isUnreported(node: Node): boolean {
 export function holdingObstacle(node: Node, ip: string, use: AddressUse): string | null {
   if (use === 'api' && isWorkerNode(node)) return 'it is a worker';
   if (isUnreported(node)) return 'it has not reported its networks yet';
-  const { support, lans } = factsOf(node), lan = lans?.find(({ range }) => contains(range, ip));
+  const { support, lans } = factsOf(node),
+    lan = lans?.find(({ range }) => contains(range, ip));
   if (support?.problem !== undefined) return support.problem;
   if (!lan?.address || !contains(lan.range, lan.address)) return 'it is not on that LAN';
   if (!isHostAddress(lan.range, ip)) return 'that is the network or broadcast address of its LAN';
   if (use === 'api') return support?.apiProblem ?? null;
-  return node.metadata.labels?.[excludeFromBalancersLabel] === undefined ? null : `it has the label ${excludeFromBalancersLabel}`;
+  return node.metadata.labels?.[excludeFromBalancersLabel] === undefined
+    ? null
+    : `it has the label ${excludeFromBalancersLabel}`;
 }
 
 export const peerNodes = (state: State): readonly Node[] =>
@@ -66,15 +72,28 @@ export const peerNodes = (state: State): readonly Node[] =>
 /** Such as `a, b: it is not on that LAN; c: arping is missing`. */
 export function describeObstacles(nodes: readonly Node[], ip: string, use: AddressUse): string {
   const { namedNodesMax } = floatingIpLimits;
-  const groups = [...Map.groupBy(nodes, (node) => holdingObstacle(node, ip, use))].filter(([obstacle]) => obstacle !== null);
-  return groups.slice(0, namedNodesMax).map(([obstacle, group]) => {
-    const names = group.slice(0, namedNodesMax).map(({ metadata }) => metadata.name).join(', ');
-    return `${names}${group.length > namedNodesMax ? ` and ${group.length - namedNodesMax} more` : ''}: ${obstacle}`;
-  }).join('; ');
+  const groups = [...Map.groupBy(nodes, (node) => holdingObstacle(node, ip, use))].filter(
+    ([obstacle]) => obstacle !== null,
+  );
+  return groups
+    .slice(0, namedNodesMax)
+    .map(([obstacle, group]) => {
+      const names = group
+        .slice(0, namedNodesMax)
+        .map(({ metadata }) => metadata.name)
+        .join(', ');
+      return `${names}${group.length > namedNodesMax ? ` and ${group.length - namedNodesMax} more` : ''}: ${obstacle}`;
+    })
+    .join('; ');
 }
 
 /** From each address that a node has to its name. A node that is down wouldn't answer a check for duplicates. */
 export function nodeAddresses(nodes: readonly Node[]): ReadonlyMap<string, string> {
-  return new Map(nodes.flatMap((node) => [internalAddress(node), ...factsOf(node).lans?.map(({ address }) => address) ?? []]
-    .flatMap((address) => (address === null ? [] : [[address, node.metadata.name] as const]))));
+  return new Map(
+    nodes.flatMap((node) =>
+      [internalAddress(node), ...(factsOf(node).lans?.map(({ address }) => address) ?? [])].flatMap((address) =>
+        address === null ? [] : [[address, node.metadata.name] as const],
+      ),
+    ),
+  );
 }

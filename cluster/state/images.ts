@@ -40,7 +40,11 @@ export const storeNodes = (state: State): readonly Node[] =>
 export const isReachable = (node: Node): boolean => conditionOf(node.status?.conditions, 'Ready')?.status !== 'Unknown';
 
 export const reachableNodes = (state: State): ReadonlySet<string> =>
-  new Set(storeNodes(state).filter(isReachable).map(({ metadata }) => metadata.name));
+  new Set(
+    storeNodes(state)
+      .filter(isReachable)
+      .map(({ metadata }) => metadata.name),
+  );
 
 export const copiesWanted = (nodeCount: number): number => Math.max(1, Math.min(imageStoreLimits.copies, nodeCount));
 
@@ -53,56 +57,80 @@ export function holdersOf(state: State, blob: ImageBlob): readonly string[] {
   if (holders === undefined) {
     const found = new Map<string, ReadonlySet<string>>();
     for (const { builds, copies } of images) {
-      for (const id of blobsOf(builds).map(blobId)) found.set(id, new Set([...found.get(id) ?? [], ...copies]));
+      for (const id of blobsOf(builds).map(blobId)) found.set(id, new Set([...(found.get(id) ?? []), ...copies]));
     }
-    holdersCache.set(images, holders = found);
+    holdersCache.set(images, (holders = found));
   }
-  return [...holders.get(blobId(blob)) ?? []];
+  return [...(holders.get(blobId(blob)) ?? [])];
 }
 
 /** Where `self` can fetch one of an image's blobs. Reachable nodes come first, in an order that spreads the load. */
 export function sourcesOf(state: State, image: StoredImage, blob: ImageBlob, self: string): readonly string[] {
-  const reachable = reachableNodes(state), turnOf = (node: string): number => hash32(hashText(self), hashText(node));
-  return [...new Set([...holdersOf(state, blob), ...image.uploadedTo])].filter((node) => node !== self)
+  const reachable = reachableNodes(state),
+    turnOf = (node: string): number => hash32(hashText(self), hashText(node));
+  return [...new Set([...holdersOf(state, blob), ...image.uploadedTo])]
+    .filter((node) => node !== self)
     .sort((a, b) => Number(reachable.has(b)) - Number(reachable.has(a)) || turnOf(a) - turnOf(b));
 }
 
 /** The reachable nodes that may have pulled this image for the same architecture. Those that run it come first. */
 export function likelyLenders(state: State, name: string, architecture: string): readonly string[] {
   const repository = parseImageName(name)?.repository;
-  const running = new Set(usesByPods(state).filter((use) => use.name.repository === repository)
-    .filter(({ user }) => (user as Pod).status?.phase === 'Running').map(({ user }) => (user as Pod).spec.nodeName));
-  return storeNodes(state).filter((node) => isReachable(node) && node.status?.nodeInfo?.['architecture'] === architecture)
-    .map(({ metadata }) => metadata.name).sort((a, b) => Number(running.has(b)) - Number(running.has(a)));
+  const running = new Set(
+    usesByPods(state)
+      .filter((use) => use.name.repository === repository)
+      .filter(({ user }) => (user as Pod).status?.phase === 'Running')
+      .map(({ user }) => (user as Pod).spec.nodeName),
+  );
+  return storeNodes(state)
+    .filter((node) => isReachable(node) && node.status?.nodeInfo?.['architecture'] === architecture)
+    .map(({ metadata }) => metadata.name)
+    .sort((a, b) => Number(running.has(b)) - Number(running.has(a)));
 }
 
-export interface ImageUse { readonly user: KubeObject; readonly name: ImageName }
+export interface ImageUse {
+  readonly user: KubeObject;
+  readonly name: ImageName;
+}
 
 /** Revisions count, so that `kubectl rollout undo` finds its image. */
 const podSpecPaths = [
-  [resources.deployments, 'spec.template.spec'], [resources.replicaSets, 'spec.template.spec'],
-  [resourceName('apps/statefulsets'), 'spec.template.spec'], [resourceName('apps/daemonsets'), 'spec.template.spec'],
+  [resources.deployments, 'spec.template.spec'],
+  [resources.replicaSets, 'spec.template.spec'],
+  [resourceName('apps/statefulsets'), 'spec.template.spec'],
+  [resourceName('apps/daemonsets'), 'spec.template.spec'],
   [resourceName('apps/controllerrevisions'), 'data.spec.template.spec'],
   [resourceName('core/replicationcontrollers'), 'spec.template.spec'],
-  [resources.jobs, 'spec.template.spec'], [resources.cronJobs, 'spec.jobTemplate.spec.template.spec'],
+  [resources.jobs, 'spec.template.spec'],
+  [resources.cronJobs, 'spec.jobTemplate.spec.template.spec'],
 ] as const;
 
 /** The images of the pods that haven't ended. */
 export function usesByPods(state: State): ImageUse[] {
-  return list<Pod>(state, resources.pods).filter((pod) => !isEnded(pod)).flatMap((pod) => usesIn(pod, 'spec'));
+  return list<Pod>(state, resources.pods)
+    .filter((pod) => !isEnded(pod))
+    .flatMap((pod) => usesIn(pod, 'spec'));
 }
 
 export function usesOnNode(state: State, node: string): ImageUse[] {
-  return podsOnNode(state, node).filter((pod) => !isEnded(pod)).flatMap((pod) => usesIn(pod, 'spec'));
+  return podsOnNode(state, node)
+    .filter((pod) => !isEnded(pod))
+    .flatMap((pod) => usesIn(pod, 'spec'));
 }
 
 export function usesByWorkloads(state: State): ImageUse[] {
-  return podSpecPaths.flatMap(([resource, path]) => list(state, resource).flatMap((workload) => usesIn(workload, path)));
+  return podSpecPaths.flatMap(([resource, path]) =>
+    list(state, resource).flatMap((workload) => usesIn(workload, path)),
+  );
 }
 
 function usesIn(user: KubeObject, path: string): ImageUse[] {
   const spec = at(user, path);
   const containers = ['initContainers', 'containers', 'ephemeralContainers'].flatMap((field) => listAt(spec, field));
-  return [...containers.map((each) => textAt(each, 'image')), ...listAt(spec, 'volumes').map((each) => textAt(each, 'image.reference'))]
-    .flatMap((image) => parseImageName(image) ?? []).map((name) => ({ user, name }));
+  return [
+    ...containers.map((each) => textAt(each, 'image')),
+    ...listAt(spec, 'volumes').map((each) => textAt(each, 'image.reference')),
+  ]
+    .flatMap((image) => parseImageName(image) ?? [])
+    .map((name) => ({ user, name }));
 }

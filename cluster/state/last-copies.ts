@@ -13,7 +13,8 @@ import { allVolumeHealth, volumesRelyingOn } from './replicated-volumes.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 import type { State } from './state.ts';
 
-export const volumeText = ({ claim, name }: VolumeHealth): string => (claim === null ? `volume ${name}` : `claim ${claim}`);
+export const volumeText = ({ claim, name }: VolumeHealth): string =>
+  claim === null ? `volume ${name}` : `claim ${claim}`;
 
 /** Says which volumes have no good copy but the one on this node; null if there are none. */
 export function lastCopyProblem(state: State, node: string): string | null {
@@ -34,11 +35,14 @@ export interface LeaveObstacle {
  */
 export function leaveObstacle(state: State, name: string): LeaveObstacle | null {
   const nodeNamed = (each: string): Node | null => get<Node>(state, objectKey(resources.nodes, '', each));
-  const node = nodeNamed(name), isUp = node !== null && isReadyNode(node);
+  const node = nodeNamed(name),
+    isUp = node !== null && isReadyNode(node);
   const obstacles = allVolumeHealth(state).flatMap((volume): LeaveObstacle[] => {
     const own = volume.copies.find((copy) => copy.node === name);
     if (own?.current !== true) return [];
-    const good = volume.copies.filter((copy) => copy !== own && copy.state === 'InSync').flatMap((copy) => nodeNamed(copy.node) ?? []);
+    const good = volume.copies
+      .filter((copy) => copy !== own && copy.state === 'InSync')
+      .flatMap((copy) => nodeNamed(copy.node) ?? []);
     const isLast = good.every(isHandingOver);
     if (!isLast && (!isUp || good.length >= volume.requiredCopies)) return [];
     const message = isLast
@@ -58,7 +62,8 @@ export function cordonBeforeLeaving(state: State, name: string): Op | null {
 
 function canTakeCopy(state: State, volume: VolumeHealth, leaving: string): boolean {
   return list<Node>(state, resources.nodes).some((node) => {
-    const { name } = node.metadata, copy = volume.copies.find((each) => each.node === name);
+    const { name } = node.metadata,
+      copy = volume.copies.find((each) => each.node === name);
     if (name === leaving || !isReadyNode(node) || isHandingOver(node)) return false;
     if (copy !== undefined) return ['Creating', 'Resyncing', 'Stale'].includes(copy.state);
     const report = get<StorageNode>(state, storageNodeKey(name));

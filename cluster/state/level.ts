@@ -19,14 +19,19 @@ export const levelIndexOf = (state: State): number => contentsOf(state).levelInd
 /** The names of the nodes that run the early build of 0.1.0, or can still return to it. */
 export function earlyBuildNodes(state: State): string[] {
   if (levelOf(state) > featureLevels.initial) return [];
-  return list<Node>(state, resources.nodes).filter(isFromEarlyBuild).map(({ metadata }) => metadata.name);
+  return list<Node>(state, resources.nodes)
+    .filter(isFromEarlyBuild)
+    .map(({ metadata }) => metadata.name);
 }
 
 /** When the next level turns on, once every member supports it: after a delay, not at all, or at once. */
 export const upgradeModes = ['auto', 'hold', 'now'] as const;
 export type UpgradeMode = (typeof upgradeModes)[number];
 
-interface UpgradeSetting extends KubeObject { readonly mode: UpgradeMode; readonly atLevel: number }
+interface UpgradeSetting extends KubeObject {
+  readonly mode: UpgradeMode;
+  readonly atLevel: number;
+}
 
 /** No path of the API leads to this resource. */
 const settings = resourceName('_shoal/settings');

@@ -25,14 +25,18 @@ export function persistentVolumesOf(state: State, pod: Pod): readonly (Persisten
 
 function isLocal(volume: PersistentVolume): boolean {
   const required = volume.spec.nodeAffinity?.required;
-  return volume.spec.local !== undefined || localVolumeOf(volume) !== null
-    || (required !== undefined && namesOneNode(required));
+  return (
+    volume.spec.local !== undefined ||
+    localVolumeOf(volume) !== null ||
+    (required !== undefined && namesOneNode(required))
+  );
 }
 
 function namesOneNode({ nodeSelectorTerms = [] }: NodeSelector): boolean {
   const names = nodeSelectorTerms.flatMap(({ matchExpressions = [], matchFields = [] }): readonly (string | null)[] => {
-    const byName = [...matchExpressions, ...matchFields].find(({ key, operator }) =>
-      operator === 'In' && (key === 'kubernetes.io/hostname' || key === 'metadata.name'));
+    const byName = [...matchExpressions, ...matchFields].find(
+      ({ key, operator }) => operator === 'In' && (key === 'kubernetes.io/hostname' || key === 'metadata.name'),
+    );
     return byName?.values ?? [null];
   });
   return new Set(names).size === 1 && !names.includes(null);

@@ -4,7 +4,13 @@ import { overlaps, parseSubnet } from '../objects/ipv4.ts';
 import type { Subnet } from '../objects/ipv4.ts';
 import { parseNetworkAccess } from '../objects/network-access.ts';
 import type { NetworkAccess } from '../objects/network-access.ts';
-import { networkConfigKey, parseClusterCidrs, parseNetworkConfig, podRanges, usesWireguard } from '../objects/network-config.ts';
+import {
+  networkConfigKey,
+  parseClusterCidrs,
+  parseNetworkConfig,
+  podRanges,
+  usesWireguard,
+} from '../objects/network-config.ts';
 import type { NetworkBackend } from '../objects/network-config.ts';
 import { podSubnet } from '../objects/node-network.ts';
 import { wireguardOf } from '../objects/node-wireguard.ts';
@@ -26,8 +32,10 @@ const clusterCidrOf = (state: State): string => get<ConfigMap>(state, networkCon
 
 /** Why a node gets no subnet, and what to do about it. */
 export function subnetShortage(state: State): string {
-  const text = clusterCidrOf(state), ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
-  return typeof ranges === 'string' ? `clusterCIDR in ${networkSettingsName} ${ranges}.`
+  const text = clusterCidrOf(state),
+    ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
+  return typeof ranges === 'string'
+    ? `clusterCIDR in ${networkSettingsName} ${ranges}.`
     : `Every subnet of ${text} is taken. Append a further range, after a comma, to clusterCIDR in ${networkSettingsName}.`;
 }
 
@@ -42,7 +50,7 @@ export function backendOf(state: State): NetworkBackend {
 /** The ranges of cluster IPs and pods, including the subnets that nodes kept when the pod range was changed. */
 export function internalRanges(state: State): readonly Subnet[] {
   const services = parseSubnet(contentsOf(state).serviceCidr);
-  const ranges = [...services === null ? [] : [services], ...podRanges(clusterCidrOf(state))];
+  const ranges = [...(services === null ? [] : [services]), ...podRanges(clusterCidrOf(state))];
   const subnets = list<Node>(state, resources.nodes).flatMap((node) => podSubnet(node) ?? []);
   return [...ranges, ...subnets.filter((subnet) => !ranges.some((range) => overlaps(range, subnet)))];
 }

@@ -9,7 +9,8 @@ import { list } from './query.ts';
 import type { State } from './state.ts';
 
 /** Built by the first lookup after a Node changes. Simulated peers share the list, and so the indexes. */
-const byPeer = memoize((nodes: readonly Node[]) => Map.groupBy(nodes, owningPeer)), bySubnet = memoize(indexSubnets);
+const byPeer = memoize((nodes: readonly Node[]) => Map.groupBy(nodes, owningPeer)),
+  bySubnet = memoize(indexSubnets);
 
 /** Usually one. */
 export function nodesOfPeer(state: State, peer: string): readonly Node[] {

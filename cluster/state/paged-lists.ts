@@ -18,16 +18,27 @@ export interface PagedList {
 /** By state, oldest first. */
 const kept = new WeakMap<State, readonly { readonly list: PagedList; readonly ageMs: number }[]>();
 
-export function findPagedList(state: State, prefix: string, revision: Revision, after: string): readonly KubeObject[] | undefined {
-  return kept.get(state)?.find(({ list }) => list.prefix === prefix && list.revision === revision && list.after <= after)?.list.objects;
+export function findPagedList(
+  state: State,
+  prefix: string,
+  revision: Revision,
+  after: string,
+): readonly KubeObject[] | undefined {
+  return kept
+    .get(state)
+    ?.find(({ list }) => list.prefix === prefix && list.revision === revision && list.after <= after)?.list.objects;
 }
 
 export function keepPagedList(state: State, list: PagedList): void {
   if (list.objects.length < memoryLimits.pagedListObjectsMin) return;
-  kept.set(state, [...kept.get(state) ?? [], { list, ageMs: 0 }].slice(-memoryLimits.pagedListsMax));
+  kept.set(state, [...(kept.get(state) ?? []), { list, ageMs: 0 }].slice(-memoryLimits.pagedListsMax));
 }
 
 export function agePagedLists(state: State, elapsedMs: number): void {
   const older = kept.get(state)?.map(({ list, ageMs }) => ({ list, ageMs: ageMs + elapsedMs }));
-  if (older !== undefined) kept.set(state, older.filter(({ ageMs }) => ageMs <= memoryLimits.pagedListKeptMs));
+  if (older !== undefined)
+    kept.set(
+      state,
+      older.filter(({ ageMs }) => ageMs <= memoryLimits.pagedListKeptMs),
+    );
 }

@@ -48,7 +48,8 @@ const cache = new WeakMap<readonly Node[], PodPaths>();
 export function podPathsIn(state: State): PodPaths | null {
   const backend = backendOf(state);
   if (backend !== 'adaptive' && backend !== 'wireguard') return null;
-  const nodes = list<Node>(state, resources.nodes), known = cache.get(nodes);
+  const nodes = list<Node>(state, resources.nodes),
+    known = cache.get(nodes);
   if (known?.backend === backend) return known;
   const paths = podPathsOf(backend, nodes);
   cache.set(nodes, paths);
@@ -62,36 +63,64 @@ export function pathInputs(node: Node): unknown {
 }
 
 export function podPathsOf(backend: PodPaths['backend'], nodes: readonly Node[]): PodPaths {
-  const ends = endsOf(nodes), relays = relaysAmong(ends), relayed = relayedAmong(ends);
+  const ends = endsOf(nodes),
+    relays = relaysAmong(ends),
+    relayed = relayedAmong(ends);
 
   /** A relay forwards only from tunnel to tunnel, even on a LAN. */
   const servesAsRelay = (relay: PathEnd, other: PathEnd): boolean =>
     relayed.has(other.name) && other.publicKey !== null && relays.includes(relay);
 
   function relayBetween(a: PathEnd, b: PathEnd): PathEnd | null {
-    const fit = relays.filter((relay) => [a, b].every((end) =>
-      end !== relay && canMeet(end, relay) && detourBetween(end, relay).via !== 'relay'));
+    const fit = relays.filter((relay) =>
+      [a, b].every((end) => end !== relay && canMeet(end, relay) && detourBetween(end, relay).via !== 'relay'),
+    );
     const ready = fit.filter(({ node }) => isReadyNode(node));
-    const pair = [a.name, b.name].sort().join(' '), weight = ({ name }: PathEnd): number => hashText(`${name} ${pair}`);
+    const pair = [a.name, b.name].sort().join(' '),
+      weight = ({ name }: PathEnd): number => hashText(`${name} ${pair}`);
     return (ready.length > 0 ? ready : fit).toSorted((x, y) => weight(x) - weight(y))[0] ?? null;
   }
 
   function between(a: PathEnd, b: PathEnd): ChosenPath {
-    const { via, mtu: narrowed } = detourBetween(a, b), hasKeys = a.publicKey !== null && b.publicKey !== null;
-    const mayBeDirect = backend === 'adaptive' && canMeet(a, b) && !servesAsRelay(a, b) && !servesAsRelay(b, a)
-      && (mayShareLan(a, b) || needsNoRoute(a, b));
+    const { via, mtu: narrowed } = detourBetween(a, b),
+      hasKeys = a.publicKey !== null && b.publicKey !== null;
+    const mayBeDirect =
+      backend === 'adaptive' &&
+      canMeet(a, b) &&
+      !servesAsRelay(a, b) &&
+      !servesAsRelay(b, a) &&
+      (mayShareLan(a, b) || needsNoRoute(a, b));
     const trial = narrowed === null ? null : 'mtu';
     if (mayBeDirect && (via === null || !hasKeys)) {
-      return { way: 'direct', relay: null, mtu: narrowed, trial, fallback: hasKeys && !needsNoRoute(a, b) ? 'wireguard' : null };
+      return {
+        way: 'direct',
+        relay: null,
+        mtu: narrowed,
+        trial,
+        fallback: hasKeys && !needsNoRoute(a, b) ? 'wireguard' : null,
+      };
     }
     if (!hasKeys) return blocked;
     const relay = relayBetween(a, b);
-    const mtuOver = (...all: readonly PathEnd[]): number | null => lowest([narrowed, ...all.map(({ wireguard }) => wireguard?.mtu)]);
+    const mtuOver = (...all: readonly PathEnd[]): number | null =>
+      lowest([narrowed, ...all.map(({ wireguard }) => wireguard?.mtu)]);
     if (relay !== null && (via === 'relay' || !canMeet(a, b))) {
-      return { way: 'relay', relay: relay.name, mtu: mtuOver(a, b, relay), trial: via === 'relay' ? 'wireguard' : trial, fallback: null };
+      return {
+        way: 'relay',
+        relay: relay.name,
+        mtu: mtuOver(a, b, relay),
+        trial: via === 'relay' ? 'wireguard' : trial,
+        fallback: null,
+      };
     }
     if (!canMeet(a, b)) return blocked;
-    return { way: 'wireguard', relay: null, mtu: mtuOver(a, b), trial: mayBeDirect ? 'direct' : trial, fallback: relay && 'relay' };
+    return {
+      way: 'wireguard',
+      relay: null,
+      mtu: mtuOver(a, b),
+      trial: mayBeDirect ? 'direct' : trial,
+      fallback: relay && 'relay',
+    };
   }
 
   return { backend, ends: new Map(ends.map((end) => [end.name, end])), between };
@@ -108,7 +137,8 @@ function mayShareLan(a: PathEnd, b: PathEnd): boolean {
 }
 
 /** Pods that are processes talk over their hosts' addresses. */
-const needsNoRoute = (a: PathEnd, b: PathEnd): boolean => a.nat === b.nat && runsProcesses(a.node) && runsProcesses(b.node);
+const needsNoRoute = (a: PathEnd, b: PathEnd): boolean =>
+  a.nat === b.nat && runsProcesses(a.node) && runsProcesses(b.node);
 
 /** The worse of what the two ends have found. */
 function detourBetween(a: PathEnd, b: PathEnd): { readonly via: Detour['via'] | null; readonly mtu: number | null } {
@@ -127,12 +157,15 @@ function lowest(values: readonly (number | null | undefined)[]): number | null {
 /** A node that copies another's key counts as having none. It would take over that one's entry in every list of peers. */
 function endsOf(nodes: readonly Node[]): readonly PathEnd[] {
   const ends = nodes.map(endOf).filter((end) => end !== null);
-  const owners = new Map<string | null, PathEnd>(), createdAt = ({ node }: PathEnd): string => node.metadata.creationTimestamp ?? '';
+  const owners = new Map<string | null, PathEnd>(),
+    createdAt = ({ node }: PathEnd): string => node.metadata.creationTimestamp ?? '';
   for (const end of ends) {
     const owner = owners.get(end.publicKey);
     if (owner === undefined || createdAt(end) < createdAt(owner)) owners.set(end.publicKey, end);
   }
-  return ends.map((end) => (end.publicKey === null || owners.get(end.publicKey) === end ? end : { ...end, publicKey: null }));
+  return ends.map((end) =>
+    end.publicKey === null || owners.get(end.publicKey) === end ? end : { ...end, publicKey: null },
+  );
 }
 
 const endCache = new WeakMap<Node, PathEnd | null>();
@@ -140,9 +173,20 @@ const endCache = new WeakMap<Node, PathEnd | null>();
 function endOf(node: Node): PathEnd | null {
   const known = endCache.get(node);
   if (known !== undefined) return known;
-  const address = internalAddress(node), wireguard = wireguardOf(node);
-  const end = address === null || isLoopback(address) || owningPeer(node) === null || podSubnet(node) === null ? null
-    : { name: node.metadata.name, node, address, lans: lansOf(node), nat: natAddress(node), publicKey: wireguard?.publicKey ?? null, wireguard };
+  const address = internalAddress(node),
+    wireguard = wireguardOf(node);
+  const end =
+    address === null || isLoopback(address) || owningPeer(node) === null || podSubnet(node) === null
+      ? null
+      : {
+          name: node.metadata.name,
+          node,
+          address,
+          lans: lansOf(node),
+          nat: natAddress(node),
+          publicKey: wireguard?.publicKey ?? null,
+          wireguard,
+        };
   endCache.set(node, end);
   return end;
 }
@@ -150,16 +194,23 @@ function endOf(node: Node): PathEnd | null {
 /** A relay sees the traffic that it forwards, so only members are chosen. */
 function relaysAmong(ends: readonly PathEnd[]): readonly PathEnd[] {
   const rank = ({ nat, node }: PathEnd): number => (nat === null ? 0 : 2) + (isReadyNode(node) ? 0 : 1);
-  return ends.filter(({ node, publicKey, wireguard }) =>
-    publicKey !== null && wireguard?.problem === null && !isWorkerNode(node))
-    .sort((a, b) => rank(a) - rank(b)).slice(0, wireguardLimits.relaysMax);
+  return ends
+    .filter(
+      ({ node, publicKey, wireguard }) => publicKey !== null && wireguard?.problem === null && !isWorkerNode(node),
+    )
+    .sort((a, b) => rank(a) - rank(b))
+    .slice(0, wireguardLimits.relaysMax);
 }
 
 /** The names of the nodes that reach some other node only through a relay. */
 function relayedAmong(ends: readonly PathEnd[]): ReadonlySet<string> {
-  const behindNat = ends.filter(({ nat }) => nat !== null), siteCount = new Set(behindNat.map(({ nat }) => nat)).size;
+  const behindNat = ends.filter(({ nat }) => nat !== null),
+    siteCount = new Set(behindNat.map(({ nat }) => nat)).size;
   return new Set([
-    ...siteCount > 1 ? behindNat.map(({ name }) => name) : [],
-    ...ends.flatMap(({ name, wireguard }) => wireguard?.detours.flatMap(({ node, via }) => (via === 'relay' ? [name, node] : [])) ?? []),
+    ...(siteCount > 1 ? behindNat.map(({ name }) => name) : []),
+    ...ends.flatMap(
+      ({ name, wireguard }) =>
+        wireguard?.detours.flatMap(({ node, via }) => (via === 'relay' ? [name, node] : [])) ?? [],
+    ),
   ]);
 }

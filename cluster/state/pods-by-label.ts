@@ -24,17 +24,23 @@ interface Index {
 const indexes = new WeakMap<State, Index>();
 
 /** Sorted by name. */
-export function podsMatching(state: State, namespace: string, selector: LabelSelector | undefined | null): readonly Pod[] {
+export function podsMatching(
+  state: State,
+  namespace: string,
+  selector: LabelSelector | undefined | null,
+): readonly Pod[] {
   if (selector === undefined || selector === null) return [];
   const required = [
     ...Object.entries(selector.matchLabels ?? {}).map(([key, value]) => ({ key, values: [value] })),
-    ...selector.matchExpressions?.filter(({ operator }) => operator === 'In') ?? [],
+    ...(selector.matchExpressions?.filter(({ operator }) => operator === 'In') ?? []),
   ];
   const sizeOf = (groups: readonly Tree<Pod>[]): number => groups.reduce((sum, { size }) => sum + size, 0);
-  const [smallest] = required.flatMap(({ key, values }) => {
-    const byValue = indexOf(state, namespace, key);
-    return byValue === null ? [] : [[...new Set(values)].flatMap((value) => byValue.get(value) ?? [])];
-  }).sort((a, b) => sizeOf(a) - sizeOf(b));
+  const [smallest] = required
+    .flatMap(({ key, values }) => {
+      const byValue = indexOf(state, namespace, key);
+      return byValue === null ? [] : [[...new Set(values)].flatMap((value) => byValue.get(value) ?? [])];
+    })
+    .sort((a, b) => sizeOf(a) - sizeOf(b));
   const candidates = smallest?.flatMap((group) => group.values()) ?? list<Pod>(state, resources.pods, namespace);
   const found = candidates.filter(({ metadata }) => matchesSelector(selector, metadata.labels));
   return (smallest?.length ?? 0) > 1 ? found.sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1)) : found;
@@ -46,7 +52,8 @@ export function refreshPodLabels(state: State): void {
   if (index === undefined) return;
   const pods = podTree(state);
   for (const [key, before, after] of pods.changesFrom(index.pods)) {
-    const { namespace } = splitKey(key as ObjectKey), labels = index.namespaces.get(namespace);
+    const { namespace } = splitKey(key as ObjectKey),
+      labels = index.namespaces.get(namespace);
     if (labels === undefined) continue;
     for (const [label, byValue] of labels) {
       move(byValue, key, label, before, after);
@@ -64,23 +71,27 @@ function indexOf(state: State, namespace: string, label: string): ByValue | null
   refreshPodLabels(state);
   const index: Index = indexes.get(state) ?? { pods: podTree(state), namespaces: new Map() };
   indexes.set(state, index);
-  const labels = index.namespaces.get(namespace) ?? new Map<string, ByValue>(), known = labels.get(label);
+  const labels = index.namespaces.get(namespace) ?? new Map<string, ByValue>(),
+    known = labels.get(label);
   if (known !== undefined) return known;
   if (labels.size >= podNetworkLimits.indexedLabelsMax) return null;
   const byValue: ByValue = new Map();
-  for (const pod of list<Pod>(state, resources.pods, namespace)) move(byValue, keyOf(resources.pods, pod), label, undefined, pod);
+  for (const pod of list<Pod>(state, resources.pods, namespace))
+    move(byValue, keyOf(resources.pods, pod), label, undefined, pod);
   if (byValue.size > 0) index.namespaces.set(namespace, labels.set(label, byValue));
   return byValue;
 }
 
 function move(byValue: ByValue, key: string, label: string, before: Pod | undefined, after: Pod | undefined): void {
-  const from = valueOf(before, label), to = valueOf(after, label);
+  const from = valueOf(before, label),
+    to = valueOf(after, label);
   if (from !== undefined && from !== to) {
     const rest = byValue.get(from)?.without(key);
     if (rest === undefined || rest.size === 0) byValue.delete(from);
     else byValue.set(from, rest);
   }
-  if (after !== undefined && to !== undefined) byValue.set(to, (byValue.get(to) ?? Tree.empty as Tree<Pod>).with(key, after));
+  if (after !== undefined && to !== undefined)
+    byValue.set(to, (byValue.get(to) ?? (Tree.empty as Tree<Pod>)).with(key, after));
 }
 
 function valueOf(pod: Pod | undefined, label: string): string | undefined {

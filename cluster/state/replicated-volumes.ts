@@ -13,7 +13,8 @@ import type { Node, Pod } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 
-export const recordOf = (state: State, volume: string): VolumeRecord | null => get<VolumeRecord>(state, recordKey(volume));
+export const recordOf = (state: State, volume: string): VolumeRecord | null =>
+  get<VolumeRecord>(state, recordKey(volume));
 
 /** A claim without a volume is judged by its class. */
 export function isReplicatedClaim(state: State, claim: PersistentVolumeClaim): boolean {
@@ -23,7 +24,8 @@ export function isReplicatedClaim(state: State, claim: PersistentVolumeClaim): b
 }
 
 export const replicatedClaimsOf = (state: State, pod: Pod): readonly PersistentVolumeClaim[] =>
-  claimNamesOf(pod).flatMap((name) => get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name)) ?? [])
+  claimNamesOf(pod)
+    .flatMap((name) => get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name)) ?? [])
     .filter((claim) => isReplicatedClaim(state, claim));
 
 export const usesReplicatedClaim = (state: State, pod: Pod): boolean => replicatedClaimsOf(state, pod).length > 0;
@@ -56,23 +58,54 @@ export interface CopyHealth {
 }
 
 export const allVolumeHealth = (state: State): readonly VolumeHealth[] =>
-  list<VolumeRecord>(state, volumeRecords).filter(({ phase }) => phase !== 'deleted').map((record) => volumeHealth(state, record));
+  list<VolumeRecord>(state, volumeRecords)
+    .filter(({ phase }) => phase !== 'deleted')
+    .map((record) => volumeHealth(state, record));
 
 export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
-  const { metadata: { name }, sizeBytes, wantedCopies, requiredCopies, epoch, primary, comparison } = record;
+  const {
+    metadata: { name },
+    sizeBytes,
+    wantedCopies,
+    requiredCopies,
+    epoch,
+    primary,
+    comparison,
+  } = record;
   const reference = get<PersistentVolume>(state, volumeKey(name))?.spec.claimRef;
   const copies = record.copies.map((copy) => copyHealth(state, copy));
   const goodCopies = copies.filter((copy) => copy.state === 'InSync').length;
-  const health = goodCopies === 0 ? 'Unavailable' : goodCopies < requiredCopies ? 'Blocked'
-    : goodCopies < wantedCopies ? 'Degraded' : 'Healthy';
+  const health =
+    goodCopies === 0
+      ? 'Unavailable'
+      : goodCopies < requiredCopies
+        ? 'Blocked'
+        : goodCopies < wantedCopies
+          ? 'Degraded'
+          : 'Healthy';
   return {
-    name, claim: reference === undefined ? null : `${reference.namespace}/${reference.name}`, health, sizeBytes,
-    wantedCopies, requiredCopies, goodCopies, epoch, primary, attachedTo: record.attachment?.node ?? null, copies, comparison,
+    name,
+    claim: reference === undefined ? null : `${reference.namespace}/${reference.name}`,
+    health,
+    sizeBytes,
+    wantedCopies,
+    requiredCopies,
+    goodCopies,
+    epoch,
+    primary,
+    attachedTo: record.attachment?.node ?? null,
+    copies,
+    comparison,
   };
 }
 
 function copyHealth(state: State, { node: name, inSync, role, report, fault }: Copy): CopyHealth {
-  const is = (found: CopyHealth['state'], message = ''): CopyHealth => ({ node: name, state: found, current: inSync, message });
+  const is = (found: CopyHealth['state'], message = ''): CopyHealth => ({
+    node: name,
+    state: found,
+    current: inSync,
+    message,
+  });
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node === null) return is('Offline', 'its node has left the cluster');
   if (!isReadyNode(node) && !(isRestarting(node) && role === 'member')) return is('Offline', 'its node is not ready');
@@ -84,6 +117,13 @@ function copyHealth(state: State, { node: name, inSync, role, report, fault }: C
 }
 
 /** The volumes that have a copy on this node, and would be left with fewer than `count` good ones without it. */
-export const volumesRelyingOn = (state: State, node: string, count: (volume: VolumeHealth) => number): readonly VolumeHealth[] =>
-  allVolumeHealth(state).filter((volume) => volume.copies.some((copy) => copy.node === node && copy.current)
-    && volume.copies.filter((copy) => copy.node !== node && copy.state === 'InSync').length < count(volume));
+export const volumesRelyingOn = (
+  state: State,
+  node: string,
+  count: (volume: VolumeHealth) => number,
+): readonly VolumeHealth[] =>
+  allVolumeHealth(state).filter(
+    (volume) =>
+      volume.copies.some((copy) => copy.node === node && copy.current) &&
+      volume.copies.filter((copy) => copy.node !== node && copy.state === 'InSync').length < count(volume),
+  );

@@ -23,12 +23,15 @@ export const awaitedNode = (state: State, name: string): AwaitedNode | null =>
   get<AwaitedNode>(state, objectKey(awaitedNodes, '', name));
 
 /** A new Node with the labels and taints that it had in the backup. Its own labels take precedence. */
-export function withRestoredSettings<T extends { metadata: { name: string; labels: object } }>(state: State, node: T): T {
+export function withRestoredSettings<T extends { metadata: { name: string; labels: object } }>(
+  state: State,
+  node: T,
+): T {
   const awaited = awaitedNode(state, node.metadata.name);
   if (awaited === null) return node;
   const { labels, taints } = awaited;
   const metadata = { ...node.metadata, labels: { ...labels, ...node.metadata.labels } };
-  return { ...node, metadata, ...taints.length === 0 ? {} : { spec: { taints } } };
+  return { ...node, metadata, ...(taints.length === 0 ? {} : { spec: { taints } }) };
 }
 
 /** Its `creationTimestamp` is the time of the restore. */
@@ -39,8 +42,10 @@ export function isSpreadingAfterRestore(state: State, nowWallMs: number): boolea
   const restoredMs = parseTime(get(state, restoreMarkKey)?.metadata.creationTimestamp);
   if (restoredMs === null || nowWallMs > restoredMs + backupLimits.rejoinMsMax) return false;
   const nodes = list<Node>(state, resources.nodes);
-  return nodes.length > 1
-    && nodes.some(({ metadata }) => nowWallMs < (parseTime(metadata.creationTimestamp) ?? 0) + backupLimits.spreadMs);
+  return (
+    nodes.length > 1 &&
+    nodes.some(({ metadata }) => nowWallMs < (parseTime(metadata.creationTimestamp) ?? 0) + backupLimits.spreadMs)
+  );
 }
 
 /**

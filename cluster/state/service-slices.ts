@@ -8,10 +8,16 @@ import type { State } from './state.ts';
 
 /** The Service's slices of one address type, sorted by name. */
 export function slicesOfService(state: State, { metadata }: Service, addressType = 'IPv4'): readonly EndpointSlice[] {
-  return slicesNaming(state, metadata.namespace ?? '', metadata.name).filter((slice) => slice.addressType === addressType);
+  return slicesNaming(state, metadata.namespace ?? '', metadata.name).filter(
+    (slice) => slice.addressType === addressType,
+  );
 }
 
 /** The slices whose label names this Service, whether or not it exists. Sorted by name. */
 export function slicesNaming(state: State, namespace: string, service: string): readonly EndpointSlice[] {
-  return contentsOf(state).slicesByService.get(objectKey(resources.services, namespace, service))?.values() ?? [];
+  return (
+    contentsOf(state)
+      .slicesByService.get(objectKey(resources.services, namespace, service))
+      ?.values() ?? []
+  );
 }

@@ -26,9 +26,10 @@ function shared(value: unknown, previous: unknown, similar: unknown): unknown {
 }
 
 function sharedList(list: unknown[], previous: readonly unknown[] | null, similar: readonly unknown[] | null): unknown {
-  let isPrevious = previous?.length === list.length, isSimilar = similar?.length === list.length;
+  let isPrevious = previous?.length === list.length,
+    isSimilar = similar?.length === list.length;
   for (let at = 0; at < list.length; at++) {
-    const item = list[at] = shared(list[at], previous?.[at], similar?.[at]);
+    const item = (list[at] = shared(list[at], previous?.[at], similar?.[at]));
     isPrevious &&= item === previous?.[at];
     isSimilar &&= item === similar?.[at];
   }
@@ -36,13 +37,16 @@ function sharedList(list: unknown[], previous: readonly unknown[] | null, simila
 }
 
 function sharedObject(object: Parts, previous: Parts, similar: Parts): unknown {
-  let isPrevious = true, isSimilar = true, isEmpty = true;
+  let isPrevious = true,
+    isSimilar = true,
+    isEmpty = true;
   for (const name in object) {
     isEmpty = false;
     // Where the others lack this field, they would answer with their prototype.
     if (name === '__proto__') return object;
-    const before = previous[name], beside = similar[name];
-    const field = object[name] = shared(object[name], before, beside);
+    const before = previous[name],
+      beside = similar[name];
+    const field = (object[name] = shared(object[name], before, beside));
     isPrevious &&= field === before;
     isSimilar &&= field === beside;
   }
@@ -52,10 +56,11 @@ function sharedObject(object: Parts, previous: Parts, similar: Parts): unknown {
 }
 
 function hasSameNames(a: Parts, b: Parts): boolean {
-  const names = Object.keys(a), others = Object.keys(b);
+  const names = Object.keys(a),
+    others = Object.keys(b);
   return names.length === others.length && names.every((name, at) => name === others[at]);
 }
 
 const listIn = (value: unknown): readonly unknown[] | null => (Array.isArray(value) ? value : null);
 const objectIn = (value: unknown): Parts =>
-  (typeof value === 'object' && value !== null && !Array.isArray(value) ? value as Parts : emptyObject);
+  typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Parts) : emptyObject;

@@ -54,7 +54,8 @@ export const isTimingsConfigMap = (object: ConfigMap): boolean => keyOf(resource
 
 /** Why the API rejects this entry of the ConfigMap, or null if it is valid. */
 export function timingError(key: string, value: string): string | null {
-  if (!Object.hasOwn(defaultTimings, key)) return `unknown timing; use one of ${Object.keys(defaultTimings).join(', ')}`;
+  if (!Object.hasOwn(defaultTimings, key))
+    return `unknown timing; use one of ${Object.keys(defaultTimings).join(', ')}`;
   if (/^\d+$/.test(value) && Number(value) <= timingSecondsMax) return null;
   return `must be a whole number of seconds from 0 to ${timingSecondsMax}`;
 }

@@ -23,4 +23,10 @@ export type TaskSummary = Omit<BackupTask, 'repository'> | Omit<RestoreTask, 're
 /** `claim` is `namespace/name`. */
 export type TaskRequest =
   | { readonly action: 'backup'; readonly claim: string; readonly repository: Repository; readonly pauseMsMax: number }
-  | { readonly action: 'move'; readonly claim: string; readonly className?: string; readonly size?: string; readonly dryRun?: boolean };
+  | {
+      readonly action: 'move';
+      readonly claim: string;
+      readonly className?: string;
+      readonly size?: string;
+      readonly dryRun?: boolean;
+    };

@@ -17,17 +17,22 @@ import type { State } from './state.ts';
 
 export function volumeSummaries(state: State): readonly VolumeSummary[] {
   return list<PersistentVolume>(state, storage.volumes).flatMap((volume): VolumeSummary[] => {
-    const local = localVolumeOf(volume), record = recordOf(state, volume.metadata.name);
+    const local = localVolumeOf(volume),
+      record = recordOf(state, volume.metadata.name);
     if ((local === null && !isReplicatedVolume(volume)) || record?.phase === 'deleted') return [];
     const { namespace, name = '', uid } = volume.spec.claimRef ?? {};
-    const found = get(state, claimKey(namespace, name)), claim = found?.metadata.uid === uid ? found : null;
-    return [{
-      ...local === null && record !== null ? volumeHealth(state, record) : withoutRecord(state, volume),
-      claim: claim === null ? null : `${namespace}/${name}`,
-      type: local === null ? 'replicated' : 'local',
-      storageClass: classNameOf(volume),
-      temporary: claim === null || controllerOf(claim)?.kind === 'Pod' || claim.metadata.labels?.[taskLabel] !== undefined,
-    }];
+    const found = get(state, claimKey(namespace, name)),
+      claim = found?.metadata.uid === uid ? found : null;
+    return [
+      {
+        ...(local === null && record !== null ? volumeHealth(state, record) : withoutRecord(state, volume)),
+        claim: claim === null ? null : `${namespace}/${name}`,
+        type: local === null ? 'replicated' : 'local',
+        storageClass: classNameOf(volume),
+        temporary:
+          claim === null || controllerOf(claim)?.kind === 'Pod' || claim.metadata.labels?.[taskLabel] !== undefined,
+      },
+    ];
   });
 }
 
@@ -37,14 +42,28 @@ function withoutRecord(state: State, volume: PersistentVolume): VolumeHealth {
   const copies = home === null ? [] : [localCopy(state, home)];
   const goodCopies = copies.filter((copy) => copy.state === 'InSync').length;
   return {
-    name: volume.metadata.name, claim: null, health: goodCopies === 0 ? 'Unavailable' : 'Healthy',
-    sizeBytes: quantityValue(volumeSize(volume)) ?? 0, wantedCopies: 1, requiredCopies: 1, goodCopies,
-    epoch: 0, primary: home, attachedTo: null, copies, comparison: null,
+    name: volume.metadata.name,
+    claim: null,
+    health: goodCopies === 0 ? 'Unavailable' : 'Healthy',
+    sizeBytes: quantityValue(volumeSize(volume)) ?? 0,
+    wantedCopies: 1,
+    requiredCopies: 1,
+    goodCopies,
+    epoch: 0,
+    primary: home,
+    attachedTo: null,
+    copies,
+    comparison: null,
   };
 }
 
 function localCopy(state: State, name: string): CopyHealth {
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node !== null && isReadyNode(node)) return { node: name, state: 'InSync', current: true, message: '' };
-  return { node: name, state: 'Offline', current: true, message: node === null ? 'its node is not in the cluster' : 'its node is not ready' };
+  return {
+    node: name,
+    state: 'Offline',
+    current: true,
+    message: node === null ? 'its node is not in the cluster' : 'its node is not ready',
+  };
 }

@@ -13,20 +13,25 @@ import type { State } from './state.ts';
 export const allTasks = (state: State): readonly VolumeTask[] => list<VolumeTask>(state, volumeTasks);
 
 /** Null if the claim is gone, even if another has its name. */
-export function claimOfTask(state: State, { claim: { namespace, name, uid } }: VolumeTask): PersistentVolumeClaim | null {
+export function claimOfTask(
+  state: State,
+  { claim: { namespace, name, uid } }: VolumeTask,
+): PersistentVolumeClaim | null {
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
   return claim?.metadata.uid === uid ? claim : null;
 }
 
 export const boundVolumeOf = (state: State, claim: PersistentVolumeClaim | null): PersistentVolume | null =>
-  (claim !== null && isClaimBound(claim) ? get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? '')) : null);
+  claim !== null && isClaimBound(claim) ? get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? '')) : null;
 
 export const podsUsing = (state: State, { namespace, name }: ClaimReference): readonly Pod[] =>
   list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod) && claimNamesOf(pod).includes(name));
 
 /** Where a move keeps its new volume until the data has been verified. Its helper pod has the same name. */
-export const moveTargetOf = ({ metadata }: MoveTask): Omit<ClaimReference, 'uid'> =>
-  ({ namespace: 'kube-system', name: `shoal-move-${metadata.uid}` });
+export const moveTargetOf = ({ metadata }: MoveTask): Omit<ClaimReference, 'uid'> => ({
+  namespace: 'kube-system',
+  name: `shoal-move-${metadata.uid}`,
+});
 
 export function moveTargetClaim(state: State, task: MoveTask): PersistentVolumeClaim | null {
   const { namespace, name } = moveTargetOf(task);

@@ -10,9 +10,11 @@ import type { State } from './state.ts';
 /** The same array until a worker joins, leaves or is promoted. */
 export const workersIn = (state: State): readonly WorkerRecord[] => list<WorkerRecord>(state, workerRecords);
 
-export const workerNamed = (state: State, name: string): WorkerRecord | null => get<WorkerRecord>(state, workerKey(name));
+export const workerNamed = (state: State, name: string): WorkerRecord | null =>
+  get<WorkerRecord>(state, workerKey(name));
 
 const byPeer = memoize((records: readonly WorkerRecord[]) => new Map(records.map((record) => [record.peer, record])));
 
 /** The first call after a change of the workers indexes them all. */
-export const workerById = (state: State, peer: PeerId): WorkerRecord | null => byPeer(workersIn(state)).get(peer) ?? null;
+export const workerById = (state: State, peer: PeerId): WorkerRecord | null =>
+  byPeer(workersIn(state)).get(peer) ?? null;

@@ -3,12 +3,17 @@
 import { assert } from '../assert.ts';
 
 /** From `fromMs` until just before `untilMs`, local time is `offsetMs` ahead of UTC. */
-export interface Period { readonly fromMs: number; readonly untilMs: number; readonly offsetMs: number }
+export interface Period {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly offsetMs: number;
+}
 
 /** Gives the period that contains an instant. */
 export type TimeZone = (ms: number) => Period;
 
-const hourMs = 3_600_000, dayMs = 24 * hourMs;
+const hourMs = 3_600_000,
+  dayMs = 24 * hourMs;
 
 export function parseRule(rule: string): TimeZone {
   const [offsets = '', start, end] = rule.split(',');
@@ -17,20 +22,26 @@ export function parseRule(rule: string): TimeZone {
   const standardMs = 0 - clockMs(standard);
   if (start === undefined || end === undefined) return fixedZone(standardMs);
   const daylightMs = daylight === '' ? standardMs + hourMs : 0 - clockMs(daylight);
-  const startIn = parseDate(start), endIn = parseDate(end);
+  const startIn = parseDate(start),
+    endIn = parseDate(end);
   return (ms) => {
     const year = new Date(ms).getUTCFullYear();
-    const changes = [year - 1, year, year + 1].flatMap((each) => [
-      { fromMs: startIn(each) - standardMs, offsetMs: daylightMs },
-      { fromMs: endIn(each) - daylightMs, offsetMs: standardMs },
-    ]).sort((a, b) => a.fromMs - b.fromMs);
-    const last = changes.findLast(({ fromMs }) => fromMs <= ms), next = changes.find(({ fromMs }) => fromMs > ms);
+    const changes = [year - 1, year, year + 1]
+      .flatMap((each) => [
+        { fromMs: startIn(each) - standardMs, offsetMs: daylightMs },
+        { fromMs: endIn(each) - daylightMs, offsetMs: standardMs },
+      ])
+      .sort((a, b) => a.fromMs - b.fromMs);
+    const last = changes.findLast(({ fromMs }) => fromMs <= ms),
+      next = changes.find(({ fromMs }) => fromMs > ms);
     assert(last !== undefined && next !== undefined, `${rule} changes twice a year`);
     return { ...last, untilMs: next.fromMs };
   };
 }
 
-export const fixedZone = (offsetMs: number): TimeZone => () => ({ fromMs: -Infinity, untilMs: Infinity, offsetMs });
+export const fixedZone =
+  (offsetMs: number): TimeZone =>
+  () => ({ fromMs: -Infinity, untilMs: Infinity, offsetMs });
 
 /** Parses `[-]h[:mm[:ss]]`. */
 function clockMs(text: string): number {
@@ -45,6 +56,6 @@ function parseDate(text: string): (year: number) => number {
   const [month = 1, week = 1, weekday = 0] = date.split('.').map(Number);
   return (year) => {
     const weekMs = week === 5 ? Date.UTC(year, month, -6) : Date.UTC(year, month - 1, 7 * week - 6);
-    return weekMs + (weekday - new Date(weekMs).getUTCDay() + 7) % 7 * dayMs + clockMs(time);
+    return weekMs + ((weekday - new Date(weekMs).getUTCDay() + 7) % 7) * dayMs + clockMs(time);
   };
 }

@@ -26,7 +26,8 @@ export function timeZoneNamed(name: string): TimeZone | null {
  */
 function decode(entry: string): TimeZone {
   const [ruleText = '', offsetsText = '', periodsText = ''] = entry.split('|');
-  const rule = parseRule(ruleText), offsets = offsetsText.split(' ');
+  const rule = parseRule(ruleText),
+    offsets = offsetsText.split(' ');
   const periods: Period[] = [];
   for (const word of periodsText.match(/\S+/g) ?? []) {
     const fromMs = periods.at(-1)?.untilMs;

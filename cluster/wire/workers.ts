@@ -16,8 +16,22 @@ const tag = 127;
 
 /** Positions are the numbers on the wire: add at the end only. */
 const types = [
-  'handshake', 'admitted', 'attach', 'attached', 'declined', 'removed', 'heartbeat', 'ack', 'request', 'relayed', 'alive',
-  'update', 'report', 'report-ask', 'to-worker', 'from-worker',
+  'handshake',
+  'admitted',
+  'attach',
+  'attached',
+  'declined',
+  'removed',
+  'heartbeat',
+  'ack',
+  'request',
+  'relayed',
+  'alive',
+  'update',
+  'report',
+  'report-ask',
+  'to-worker',
+  'from-worker',
 ] as const satisfies readonly WorkerMessage['type'][];
 const requests = ['write', 'token', 'certificate'] as const satisfies readonly WorkerRequest['what'][];
 const sections = ['head', 'own', 'shared'] as const satisfies readonly Piece['section'][];
@@ -44,87 +58,167 @@ export function decodeWorkerMessage(frame: Uint8Array): WorkerMessage | WireRefu
 
 function fieldsOf(m: WorkerMessage): readonly Plain[] {
   switch (m.type) {
-    case 'handshake': return [m.frame];
-    case 'admitted': return [packMembers(m.members)];
-    case 'attach': return [m.session, m.name, m.cursor.epoch, m.cursor.revision, m.resumes, m.levels.minLevel, m.levels.maxLevel];
-    case 'attached': return [m.session];
-    case 'declined': return [m.session, cut(m.reason)];
-    case 'removed': return [m.session, m.epoch];
-    case 'heartbeat': return [m.session, m.ready, m.reason];
-    case 'ack': return [m.session, m.sequence, m.frames];
-    case 'request': return [m.session, m.id, m.oldest, requests.indexOf(m.request.what), ...requestFields(m.request)];
-    case 'relayed': return [m.peer, m.frame];
-    case 'alive': return [m.session, m.workers, m.ready, m.reason];
+    case 'handshake':
+      return [m.frame];
+    case 'admitted':
+      return [packMembers(m.members)];
+    case 'attach':
+      return [m.session, m.name, m.cursor.epoch, m.cursor.revision, m.resumes, m.levels.minLevel, m.levels.maxLevel];
+    case 'attached':
+      return [m.session];
+    case 'declined':
+      return [m.session, cut(m.reason)];
+    case 'removed':
+      return [m.session, m.epoch];
+    case 'heartbeat':
+      return [m.session, m.ready, m.reason];
+    case 'ack':
+      return [m.session, m.sequence, m.frames];
+    case 'request':
+      return [m.session, m.id, m.oldest, requests.indexOf(m.request.what), ...requestFields(m.request)];
+    case 'relayed':
+      return [m.peer, m.frame];
+    case 'alive':
+      return [m.session, m.workers, m.ready, m.reason];
     case 'update':
-      return [m.session, m.sequence, m.index, m.last, m.pieces.flatMap(({ section, data }) => [sections.indexOf(section), data])];
+      return [
+        m.session,
+        m.sequence,
+        m.index,
+        m.last,
+        m.pieces.flatMap(({ section, data }) => [sections.indexOf(section), data]),
+      ];
     case 'report':
-      return [m.run, m.from, m.to, m.claims.flatMap((each) => [each.worker, claimStates.indexOf(each.state), each.ready, each.reason])];
-    case 'report-ask': return [];
-    case 'to-worker': case 'from-worker': return [m.worker, m.frame];
-    default: return unreachable(m);
+      return [
+        m.run,
+        m.from,
+        m.to,
+        m.claims.flatMap((each) => [each.worker, claimStates.indexOf(each.state), each.ready, each.reason]),
+      ];
+    case 'report-ask':
+      return [];
+    case 'to-worker':
+    case 'from-worker':
+      return [m.worker, m.frame];
+    default:
+      return unreachable(m);
   }
 }
 
 function requestFields(request: WorkerRequest): readonly Plain[] {
   switch (request.what) {
-    case 'write': return [request.command];
-    case 'token': return [request.pod, request.podUid, request.audience, request.expirationSeconds, request.askedWallMs];
-    case 'certificate': return [request.text];
-    default: return unreachable(request);
+    case 'write':
+      return [request.command];
+    case 'token':
+      return [request.pod, request.podUid, request.audience, request.expirationSeconds, request.askedWallMs];
+    case 'certificate':
+      return [request.text];
+    default:
+      return unreachable(request);
   }
 }
 
 function readMessage(f: Fields): WorkerMessage {
   const type = f.word('type', types);
   switch (type) {
-    case 'handshake': return { type, frame: readFrame(f) };
-    case 'admitted': return { type, members: readMembers(f) };
+    case 'handshake':
+      return { type, frame: readFrame(f) };
+    case 'admitted':
+      return { type, members: readMembers(f) };
     case 'attach':
       return {
-        type, session: readSession(f), name: f.text('name', limits.nodeNameLengthMax),
-        cursor: { epoch: f.integer('epoch'), revision: revision(f.integer('revision')) }, resumes: f.flag('resumes'),
+        type,
+        session: readSession(f),
+        name: f.text('name', limits.nodeNameLengthMax),
+        cursor: { epoch: f.integer('epoch'), revision: revision(f.integer('revision')) },
+        resumes: f.flag('resumes'),
         levels: { minLevel: f.integer('minLevel'), maxLevel: f.integer('maxLevel') },
       };
-    case 'attached': return { type, session: readSession(f) };
-    case 'declined': return { type, session: readSession(f), reason: f.text('reason', limits.reasonLengthMax) };
-    case 'removed': return { type, session: readSession(f), epoch: f.integer('epoch') };
-    case 'heartbeat': return { type, session: readSession(f), ...readReadiness(f) };
-    case 'ack': return { type, session: readSession(f), sequence: f.integer('sequence'), frames: f.integer('frames') };
-    case 'request': return { type, session: readSession(f), id: f.integer('id'), oldest: f.integer('oldest'), request: readRequest(f) };
-    case 'relayed': return { type, peer: f.peer('peer'), frame: readFrame(f) };
-    case 'alive': return { type, session: readSession(f), workers: f.integer('workers', workerLimits.workersMax), ...readReadiness(f) };
+    case 'attached':
+      return { type, session: readSession(f) };
+    case 'declined':
+      return { type, session: readSession(f), reason: f.text('reason', limits.reasonLengthMax) };
+    case 'removed':
+      return { type, session: readSession(f), epoch: f.integer('epoch') };
+    case 'heartbeat':
+      return { type, session: readSession(f), ...readReadiness(f) };
+    case 'ack':
+      return { type, session: readSession(f), sequence: f.integer('sequence'), frames: f.integer('frames') };
+    case 'request':
+      return {
+        type,
+        session: readSession(f),
+        id: f.integer('id'),
+        oldest: f.integer('oldest'),
+        request: readRequest(f),
+      };
+    case 'relayed':
+      return { type, peer: f.peer('peer'), frame: readFrame(f) };
+    case 'alive':
+      return {
+        type,
+        session: readSession(f),
+        workers: f.integer('workers', workerLimits.workersMax),
+        ...readReadiness(f),
+      };
     case 'update':
       return {
-        type, session: readSession(f), sequence: f.integer('sequence'), index: f.integer('index'), last: f.flag('last'),
-        pieces: f.list('pieces', workerLimits.chunkBytes, (items) => ({ section: items.word('section', sections), data: readFrame(items) })),
+        type,
+        session: readSession(f),
+        sequence: f.integer('sequence'),
+        index: f.integer('index'),
+        last: f.flag('last'),
+        pieces: f.list('pieces', workerLimits.chunkBytes, (items) => ({
+          section: items.word('section', sections),
+          data: readFrame(items),
+        })),
       };
     case 'report':
       return {
-        type, run: f.integer('run'), from: f.integer('from'), to: f.integer('to'),
-        claims: f.list('claims', 2 * workerLimits.workersMax, (items) =>
-          ({ worker: items.peer('worker'), state: items.word('state', claimStates), ...readReadiness(items) })),
+        type,
+        run: f.integer('run'),
+        from: f.integer('from'),
+        to: f.integer('to'),
+        claims: f.list('claims', 2 * workerLimits.workersMax, (items) => ({
+          worker: items.peer('worker'),
+          state: items.word('state', claimStates),
+          ...readReadiness(items),
+        })),
       };
-    case 'report-ask': return { type };
-    case 'to-worker': case 'from-worker': return { type, worker: f.peer('worker'), frame: readFrame(f) };
-    default: return unreachable(type);
+    case 'report-ask':
+      return { type };
+    case 'to-worker':
+    case 'from-worker':
+      return { type, worker: f.peer('worker'), frame: readFrame(f) };
+    default:
+      return unreachable(type);
   }
 }
 
 function readRequest(f: Fields): WorkerRequest {
   const what = f.word('request', requests);
   switch (what) {
-    case 'write': return { what, command: f.bytes('command', limits.entryBytesMax) };
+    case 'write':
+      return { what, command: f.bytes('command', limits.entryBytesMax) };
     case 'token':
       return {
-        what, pod: f.text('pod', limits.objectKeyLengthMax) as ObjectKey, podUid: f.text('podUid', limits.uidLengthMax),
-        audience: f.text('audience', workerLimits.audienceLengthMax), expirationSeconds: f.integer('expirationSeconds'),
+        what,
+        pod: f.text('pod', limits.objectKeyLengthMax) as ObjectKey,
+        podUid: f.text('podUid', limits.uidLengthMax),
+        audience: f.text('audience', workerLimits.audienceLengthMax),
+        expirationSeconds: f.integer('expirationSeconds'),
         askedWallMs: f.integer('askedWallMs'),
       };
-    case 'certificate': return { what, text: f.text('text', workerLimits.certificateRequestLengthMax) };
-    default: return unreachable(what);
+    case 'certificate':
+      return { what, text: f.text('text', workerLimits.certificateRequestLengthMax) };
+    default:
+      return unreachable(what);
   }
 }
 
 const readSession = (f: Fields): string => f.text('session', limits.uidLengthMax);
 const readFrame = (f: Fields): Uint8Array => f.bytes('frame', limits.messageBytesMax);
-const readReadiness = (f: Fields): Readiness => ({ ready: f.flag('ready'), reason: f.text('reason', workerLimits.reasonLengthMax) });
+const readReadiness = (f: Fields): Readiness => ({
+  ready: f.flag('ready'),
+  reason: f.text('reason', workerLimits.reasonLengthMax),
+});

@@ -28,28 +28,41 @@ export interface HeldSet {
   readonly contents: Contents;
 }
 
-export interface Changed { readonly changes: readonly Change[]; readonly concerns: Concerns }
+export interface Changed {
+  readonly changes: readonly Change[];
+  readonly concerns: Concerns;
+}
 
 const empty = emptyContents(defaultServiceCidr);
 export const nothingHeld: HeldSet = { own: empty, shared: empty, sharedId: '', contents: empty };
 
 /** Null if the update relies on an object that the worker doesn't hold. */
 export function applyUpdate(
-  held: HeldSet, head: UpdateHead, pieces: readonly Piece[], once: OncePort,
+  held: HeldSet,
+  head: UpdateHead,
+  pieces: readonly Piece[],
+  once: OncePort,
 ): { readonly held: HeldSet; readonly changed: readonly Changed[] } | null {
-  const { revision, level, serviceCidr, complete } = head, sharedId = `${head.epoch}.${head.sharedRevision}`;
+  const { revision, level, serviceCidr, complete } = head,
+    sharedId = `${head.epoch}.${head.sharedRevision}`;
   const own = applyLines(held.own, linesIn(pieces, 'own', once), complete.own, revision);
   const hasShared = complete.shared || pieces.some(({ section }) => section === 'shared');
-  const shared = !hasShared ? { contents: held.shared, changes: [], concerns: concernsOf([]) }
+  const shared = !hasShared
+    ? { contents: held.shared, changes: [], concerns: concernsOf([]) }
     : once.named(`${held.sharedId}-${sharedId}`, () => {
-      const step = applyLines(held.shared, linesIn(pieces, 'shared', once), complete.shared, head.sharedRevision);
-      return step && { ...step, contents: once.named(sharedId, () => step.contents), concerns: sharedConcerns(step) };
-    });
+        const step = applyLines(held.shared, linesIn(pieces, 'shared', once), complete.shared, head.sharedRevision);
+        return step && { ...step, contents: once.named(sharedId, () => step.contents), concerns: sharedConcerns(step) };
+      });
   if (own === null || shared === null) return null;
 
   const contents: Contents = {
-    ...own.contents, revision, level, serviceCidr, objects: together(own.contents, shared.contents),
-    slicesByService: shared.contents.slicesByService, allocations: shared.contents.allocations,
+    ...own.contents,
+    revision,
+    level,
+    serviceCidr,
+    objects: together(own.contents, shared.contents),
+    slicesByService: shared.contents.slicesByService,
+    allocations: shared.contents.allocations,
   };
   return {
     held: { own: own.contents, shared: shared.contents, sharedId, contents },
@@ -63,20 +76,29 @@ export function* linesOf(contents: Contents): Generator<Line, void, void> {
 
 function together(own: Contents, shared: Contents): Contents['objects'] {
   const ownPods = shared.objects.count(resources.pods) === 0 ? [] : own.objects.list(resources.pods);
-  return ownPods.reduce((objects, pod) => objects.with(keyOf(resources.pods, pod), pod), shared.objects).beneath(own.objects);
+  return ownPods
+    .reduce((objects, pod) => objects.with(keyOf(resources.pods, pod), pod), shared.objects)
+    .beneath(own.objects);
 }
 
 /** The shared pods name no node, and matter only to policies. Never `nobody`: a worker gets only what some agent needs. */
 function sharedConcerns({ changes, concerns }: Changed): Concerns {
-  return { ...concerns, ...changes.some(({ key }) => key.startsWith(`${resources.pods}/`)) && { networkPolicies: true } };
+  return {
+    ...concerns,
+    ...(changes.some(({ key }) => key.startsWith(`${resources.pods}/`)) && { networkPolicies: true }),
+  };
 }
 
 function applyLines(
-  before: Contents, lines: Iterable<Line>, isComplete: boolean, revision: Revision,
+  before: Contents,
+  lines: Iterable<Line>,
+  isComplete: boolean,
+  revision: Revision,
 ): (Changed & { readonly contents: Contents }) | null {
   const wanted = new Map<ObjectKey, Line[1]>(lines);
   if (isComplete) for (const { key } of inTurn(before)) if (!wanted.has(key)) wanted.set(key, null);
-  const made: Making = { ...before }, changes: Change[] = [];
+  const made: Making = { ...before },
+    changes: Change[] = [];
   for (const [key, object] of wanted) {
     const old = before.objects.get(key) ?? null;
     if (object === 'kept' && old === null) return null;
@@ -87,10 +109,16 @@ function applyLines(
   return { contents: changes.length === 0 ? before : made, changes, concerns: concernsOf(changes) };
 }
 
-function changesBetween(key: ObjectKey, old: KubeObject | null, object: KubeObject | null, revision: Revision): readonly Change[] {
-  if (object !== null && old?.metadata.uid === object.metadata.uid) return [{ type: 'MODIFIED', key, revision, object, previous: old }];
+function changesBetween(
+  key: ObjectKey,
+  old: KubeObject | null,
+  object: KubeObject | null,
+  revision: Revision,
+): readonly Change[] {
+  if (object !== null && old?.metadata.uid === object.metadata.uid)
+    return [{ type: 'MODIFIED', key, revision, object, previous: old }];
   return [
-    ...old === null ? [] : [{ type: 'DELETED', key, revision, object: old, previous: old } as const],
-    ...object === null ? [] : [{ type: 'ADDED', key, revision, object, previous: null } as const],
+    ...(old === null ? [] : [{ type: 'DELETED', key, revision, object: old, previous: old } as const]),
+    ...(object === null ? [] : [{ type: 'ADDED', key, revision, object, previous: null } as const]),
   ];
 }

@@ -18,10 +18,12 @@ export interface Interests {
 }
 
 export function createInterests(initial: State): Interests {
-  const named = new Map<string, Set<ObjectKey>>(), followers = new Map<ObjectKey, Set<string>>();
+  const named = new Map<string, Set<ObjectKey>>(),
+    followers = new Map<ObjectKey, Set<string>>();
   const followed = new Map<string, ReadonlyMap<ObjectKey, unknown>>();
   for (const resource of namingResources) {
-    for (const object of list(initial, resource)) for (const node of nodesNamedBy(resource, object)) add(named, node, keyOf(resource, object));
+    for (const object of list(initial, resource))
+      for (const node of nodesNamedBy(resource, object)) add(named, node, keyOf(resource, object));
   }
 
   function advance(changes: readonly Change[]): ReadonlySet<string> {
@@ -45,14 +47,15 @@ export function createInterests(initial: State): Interests {
   function replace(node: string, now: ReadonlyMap<ObjectKey, unknown>): void {
     const before = followed.get(node);
     for (const key of before?.keys() ?? []) if (!now.has(key)) remove(followers, key, node);
-    for (const key of now.keys()) if (before?.has(key) !== true && !key.startsWith(podPrefix)) add(followers, key, node);
+    for (const key of now.keys())
+      if (before?.has(key) !== true && !key.startsWith(podPrefix)) add(followers, key, node);
     followed.set(node, now);
   }
 
   return {
     advance,
     follow(state, node) {
-      const found = ownSet(state, node, [...named.get(node) ?? [], ...named.get(everyNode) ?? []].sort());
+      const found = ownSet(state, node, [...(named.get(node) ?? []), ...(named.get(everyNode) ?? [])].sort());
       replace(node, found);
       return found;
     },

@@ -22,7 +22,15 @@ import type { VolumeRecord } from '../objects/replicated-volume.ts';
 import { runtimeClassKey } from '../objects/runtime-class.ts';
 import { accountKey, tokenKeysResource } from '../objects/service-account.ts';
 import type { ServiceAccount } from '../objects/service-account.ts';
-import { claimKey, classKey, classNameOf, isClaimBound, localVolumeOf, storage, volumeKey } from '../objects/storage.ts';
+import {
+  claimKey,
+  classKey,
+  classNameOf,
+  isClaimBound,
+  localVolumeOf,
+  storage,
+  volumeKey,
+} from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
 import { imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
 import type { ImageTag } from '../objects/stored-images.ts';
@@ -48,7 +56,10 @@ interface Rule<T extends KubeObject> {
   view?(object: T, node: string, state: State): KubeObject;
 }
 
-const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T> = {}): [ResourceName, Rule<KubeObject>] => [resource, given];
+const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T> = {}): [ResourceName, Rule<KubeObject>] => [
+  resource,
+  given,
+];
 
 const rules = new Map([
   rule(workerRecords),
@@ -60,23 +71,38 @@ const rules = new Map([
   rule(splitKey(runtimeClassKey('')).resource),
   rule(peerSecrets, { view: publicAuthority }),
   rule(tokenKeysResource, { view: publicTokenKeys }),
-  rule<Lease>(resources.leases, { nodes: (lease) => (isFenceLeaseKey(keyOf(resources.leases, lease)) ? [lease.spec?.holderIdentity ?? ''] : []) }),
+  rule<Lease>(resources.leases, {
+    nodes: (lease) => (isFenceLeaseKey(keyOf(resources.leases, lease)) ? [lease.spec?.holderIdentity ?? ''] : []),
+  }),
   rule<FloatingIp>(floatingIps, { nodes: () => [everyNode] }),
   rule<ImageTag>(imageTags, { refers: ({ digest }) => [imageKey(digest)] }),
   rule(storedImages),
   rule(storage.classes),
   rule(storage.claims, { refers: claimReferences }),
-  rule<PersistentVolume>(storage.volumes, { nodes: (volume) => [localVolumeOf(volume)?.node ?? ''], refers: volumeReferences }),
+  rule<PersistentVolume>(storage.volumes, {
+    nodes: (volume) => [localVolumeOf(volume)?.node ?? ''],
+    refers: volumeReferences,
+  }),
   rule(storageNodes),
   rule(csiResources.drivers, { nodes: () => [everyNode] }),
   rule(csiResources.nodes),
   rule<VolumeAttachment>(csiResources.attachments, { nodes: ({ spec }) => [spec.nodeName] }),
-  rule<VolumeRecord>(volumeRecords, { nodes: nodesOfRecord, refers: ({ metadata }) => [volumeKey(metadata.name)], view: recordView }),
+  rule<VolumeRecord>(volumeRecords, {
+    nodes: nodesOfRecord,
+    refers: ({ metadata }) => [volumeKey(metadata.name)],
+    view: recordView,
+  }),
   rule<VolumeTask>(volumeTasks, { nodes: ({ node }) => [node ?? ''], refers: taskReferences, view: taskView }),
 ]);
 
 const startingKeys = (node: string): readonly ObjectKey[] => [
-  workerKey(node), objectKey(resources.nodes, '', node), storageNodeKey(node), networkConfigKey, timingsKey, authorityKey, tokenKeysKey,
+  workerKey(node),
+  objectKey(resources.nodes, '', node),
+  storageNodeKey(node),
+  networkConfigKey,
+  timingsKey,
+  authorityKey,
+  tokenKeysKey,
   csiNodeKey(node),
 ];
 
@@ -84,10 +110,17 @@ const startingKeys = (node: string): readonly ObjectKey[] => [
 export const everyNode = '*';
 
 /** The resources whose objects may name nodes. Pods are found by the state's own index. */
-export const namingResources: readonly ResourceName[] = [...rules].flatMap(([resource, { nodes }]) => (nodes ? resource : []));
+export const namingResources: readonly ResourceName[] = [...rules].flatMap(([resource, { nodes }]) =>
+  nodes ? resource : [],
+);
 
 export function nodesNamedBy(resource: ResourceName, object: KubeObject | null): readonly string[] {
-  return object === null ? [] : rules.get(resource)?.nodes?.(object).filter((node) => node !== '') ?? [];
+  return object === null
+    ? []
+    : (rules
+        .get(resource)
+        ?.nodes?.(object)
+        .filter((node) => node !== '') ?? []);
 }
 
 /**
@@ -98,7 +131,8 @@ export function ownSet(state: State, node: string, named: Iterable<ObjectKey>): 
   const keys = new Set([...startingKeys(node), ...named, ...podsOnNode(state, node).map(keyOfPod)]);
   const found = new Map<ObjectKey, KubeObject | null>();
   for (const key of keys) {
-    const applies = rules.get(splitKey(key).resource), object = get(state, key);
+    const applies = rules.get(splitKey(key).resource),
+      object = get(state, key);
     if (applies === undefined) continue;
     found.set(key, object && withoutManagers(applies.view?.(object, node, state) ?? object));
     if (object !== null) for (const next of applies.refers?.(object, state) ?? []) keys.add(next);
@@ -119,32 +153,54 @@ export const withoutManagers = memoize((object: KubeObject): KubeObject => {
 
 function podReferences(pod: Pod, state: State): readonly ObjectKey[] {
   if (isMirror(pod)) return [];
-  const inherited = pod.spec.imagePullSecrets === undefined ? get<ServiceAccount>(state, accountKey(pod))?.imagePullSecrets ?? [] : [];
-  const ofDrivers = boundVolumesOf(state, pod).flatMap(nodeSecretsOf).map(({ namespace, name }) => objectKey(resources.secrets, namespace, name));
-  return [...namedByPod(pod), ...ofDrivers, ...inherited.map(({ name = '' }) => objectKey(resources.secrets, pod.metadata.namespace ?? '', name))];
+  const inherited =
+    pod.spec.imagePullSecrets === undefined
+      ? (get<ServiceAccount>(state, accountKey(pod))?.imagePullSecrets ?? [])
+      : [];
+  const ofDrivers = boundVolumesOf(state, pod)
+    .flatMap(nodeSecretsOf)
+    .map(({ namespace, name }) => objectKey(resources.secrets, namespace, name));
+  return [
+    ...namedByPod(pod),
+    ...ofDrivers,
+    ...inherited.map(({ name = '' }) => objectKey(resources.secrets, pod.metadata.namespace ?? '', name)),
+  ];
 }
 
 const namedByPod = memoize((pod: Pod): readonly ObjectKey[] => {
-  const { namespace = '' } = pod.metadata, runtimeClass = textAt(pod, 'spec.runtimeClassName');
-  const images = [...containersOf(pod).map(({ image }) => image), ...listAt(pod, 'spec.volumes').map((volume) => textAt(volume, 'image.reference'))];
+  const { namespace = '' } = pod.metadata,
+    runtimeClass = textAt(pod, 'spec.runtimeClassName');
+  const images = [
+    ...containersOf(pod).map(({ image }) => image),
+    ...listAt(pod, 'spec.volumes').map((volume) => textAt(volume, 'image.reference')),
+  ];
   return [
     accountKey(pod),
     ...namesIn(pod, 'secret').map((name) => objectKey(resources.secrets, namespace, name)),
     ...namesIn(pod, 'configMap').map((name) => objectKey(resources.configMaps, namespace, name)),
     ...claimsOf(pod).map((name) => claimKey(namespace, name)),
-    ...runtimeClass === '' ? [] : [runtimeClassKey(runtimeClass)],
-    ...images.flatMap((image) => parseImageName(image ?? '') ?? []).map((name) => (name.digest ? imageKey(name.digest) : tagKey(fullName(name)))),
+    ...(runtimeClass === '' ? [] : [runtimeClassKey(runtimeClass)]),
+    ...images
+      .flatMap((image) => parseImageName(image ?? '') ?? [])
+      .map((name) => (name.digest ? imageKey(name.digest) : tagKey(fullName(name)))),
   ];
 });
 
 /** Anyone can create a claim that names a volume, so only a binding counts. */
 function claimReferences(claim: PersistentVolumeClaim): readonly ObjectKey[] {
   const tasks = (['restore', 'move'] as const).map((action) => taskKey(taskNameFor(action, claim.metadata.uid)));
-  return [classKey(classNameOf(claim)), ...tasks, ...isClaimBound(claim) ? [volumeKey(claim.spec.volumeName ?? '')] : []];
+  return [
+    classKey(classNameOf(claim)),
+    ...tasks,
+    ...(isClaimBound(claim) ? [volumeKey(claim.spec.volumeName ?? '')] : []),
+  ];
 }
 
 function volumeReferences({ metadata, spec: { claimRef } }: PersistentVolume): readonly ObjectKey[] {
-  return [recordKey(metadata.name), ...claimRef === undefined ? [] : [claimKey(claimRef.namespace, claimRef.name ?? '')]];
+  return [
+    recordKey(metadata.name),
+    ...(claimRef === undefined ? [] : [claimKey(claimRef.namespace, claimRef.name ?? '')]),
+  ];
 }
 
 function nodesOfRecord({ copies, retired, attachment }: VolumeRecord): readonly string[] {
@@ -153,11 +209,13 @@ function nodesOfRecord({ copies, retired, attachment }: VolumeRecord): readonly 
 
 /** A node that only waits for the volume, or has yet to delete a retired copy, has no use for the epoch's key. */
 function recordView(record: VolumeRecord, node: string): VolumeRecord {
-  return record.attachment?.node === node || record.copies.some((copy) => copy.node === node) ? record : { ...record, key: '' };
+  return record.attachment?.node === node || record.copies.some((copy) => copy.node === node)
+    ? record
+    : { ...record, key: '' };
 }
 
 function taskReferences(task: VolumeTask): readonly ObjectKey[] {
-  const claims = [task.claim, ...task.action === 'move' ? [moveTargetOf(task)] : []];
+  const claims = [task.claim, ...(task.action === 'move' ? [moveTargetOf(task)] : [])];
   return claims.map(({ namespace, name }) => claimKey(namespace, name));
 }
 

@@ -10,9 +10,14 @@ import type { State } from '../state/state.ts';
 /** Only those that the pod's volumes or their CSI drivers name, so that a worker can't mint tokens for other audiences or lifetimes. */
 export function mayRequestToken(state: State, pod: Pod, { audience, expirationSeconds }: TokenRequest): boolean {
   const { volumes = [] } = pod.spec;
-  const projected = volumes.flatMap((volume) => volume.projected?.sources ?? []).flatMap(({ serviceAccountToken }) => serviceAccountToken ?? []);
-  const ofDrivers = [...volumes.map(({ csi }) => csi), ...boundVolumesOf(state, pod).map(csiVolumeOf)]
-    .flatMap((source) => source ? driverSpecOf(state, source.driver).tokenRequests ?? [] : []);
-  return [...projected, ...ofDrivers].some((token) =>
-    (token.audience ?? '') === audience && (token.expirationSeconds ?? defaultTokenSeconds) === expirationSeconds);
+  const projected = volumes
+    .flatMap((volume) => volume.projected?.sources ?? [])
+    .flatMap(({ serviceAccountToken }) => serviceAccountToken ?? []);
+  const ofDrivers = [...volumes.map(({ csi }) => csi), ...boundVolumesOf(state, pod).map(csiVolumeOf)].flatMap(
+    (source) => (source ? (driverSpecOf(state, source.driver).tokenRequests ?? []) : []),
+  );
+  return [...projected, ...ofDrivers].some(
+    (token) =>
+      (token.audience ?? '') === audience && (token.expirationSeconds ?? defaultTokenSeconds) === expirationSeconds,
+  );
 }

@@ -8,37 +8,74 @@ export type Shape = (value: unknown) => boolean;
 const text: Shape = (value) => typeof value === 'string';
 const count: Shape = (value) => typeof value === 'number' && value >= 0;
 const flag: Shape = (value) => typeof value === 'boolean';
-const oneOf = (...words: readonly unknown[]): Shape => (value) => words.includes(value);
-const orNull = (shape: Shape): Shape => (value) => value === null || shape(value);
-const optional = (shape: Shape): Shape => (value) => value === undefined || shape(value);
-const listOf = (shape: Shape): Shape => (value) => Array.isArray(value) && value.every(shape);
-const having = (fields: Readonly<Record<string, Shape>>): Shape => (value) =>
-  isObject(value as Json) && Object.entries(fields).every(([name, shape]) => shape((value as Record<string, unknown>)[name]));
+const oneOf =
+  (...words: readonly unknown[]): Shape =>
+  (value) =>
+    words.includes(value);
+const orNull =
+  (shape: Shape): Shape =>
+  (value) =>
+    value === null || shape(value);
+const optional =
+  (shape: Shape): Shape =>
+  (value) =>
+    value === undefined || shape(value);
+const listOf =
+  (shape: Shape): Shape =>
+  (value) =>
+    Array.isArray(value) && value.every(shape);
+const having =
+  (fields: Readonly<Record<string, Shape>>): Shape =>
+  (value) =>
+    isObject(value as Json) &&
+    Object.entries(fields).every(([name, shape]) => shape((value as Record<string, unknown>)[name]));
 
-const transfer: Shape = (value) => having({ node: text, export: text })(value) && (
-  having({ outcome: oneOf('synced'), bytes: count })(value)
-  || having({ outcome: oneOf('failed'), blame: oneOf('source', 'target', null), message: text })(value));
+const transfer: Shape = (value) =>
+  having({ node: text, export: text })(value) &&
+  (having({ outcome: oneOf('synced'), bytes: count })(value) ||
+    having({ outcome: oneOf('failed'), blame: oneOf('source', 'target', null), message: text })(value));
 
-export const isCopyReport = orNull(having({
-  store: orNull(having({ run: text, address: having({ host: text, port: count }), lastMark: count })),
-  problem: orNull(having({ missing: flag, message: text })),
-  serving: orNull(text), marks: listOf(count), hashed: orNull(text), outgrown: orNull(count), transfers: listOf(transfer),
-  compared: listOf(having({ node: text, differingBytes: count, skippedBytes: count, id: text, failure: orNull(text) })),
-}));
+export const isCopyReport = orNull(
+  having({
+    store: orNull(having({ run: text, address: having({ host: text, port: count }), lastMark: count })),
+    problem: orNull(having({ missing: flag, message: text })),
+    serving: orNull(text),
+    marks: listOf(count),
+    hashed: orNull(text),
+    outgrown: orNull(count),
+    transfers: listOf(transfer),
+    compared: listOf(
+      having({ node: text, differingBytes: count, skippedBytes: count, id: text, failure: orNull(text) }),
+    ),
+  }),
+);
 
-export const isAttachmentReport = orNull(having({
-  state: oneOf('attaching', 'formatted', 'mounted', 'released', 'failed'), message: text, epoch: count, needsEpoch: flag,
-  faults: listOf(having({ node: text, message: text })), flushed: count,
-}));
+export const isAttachmentReport = orNull(
+  having({
+    state: oneOf('attaching', 'formatted', 'mounted', 'released', 'failed'),
+    message: text,
+    epoch: count,
+    needsEpoch: flag,
+    faults: listOf(having({ node: text, message: text })),
+    flushed: count,
+  }),
+);
 
 export const isStorageReport = having({ problem: orNull(text), freeBytes: count });
 
 export const isAddressCheck = having({ phase: oneOf('active', 'refused'), usedBy: optional(text) });
 
 export const isTaskProgress = having({
-  phase: oneOf('running', 'uploading', 'copied', 'done', 'failed'), attempts: count, message: text, finishedAt: optional(text),
-  saved: optional(having({
-    repositoryId: text, consistency: oneOf('point-in-time', 'file-by-file'), pausedMs: count,
-    snapshot: orNull(having({ id: text, bytes: count, root: having({ uid: count, gid: count, mode: count }) })),
-  })),
+  phase: oneOf('running', 'uploading', 'copied', 'done', 'failed'),
+  attempts: count,
+  message: text,
+  finishedAt: optional(text),
+  saved: optional(
+    having({
+      repositoryId: text,
+      consistency: oneOf('point-in-time', 'file-by-file'),
+      pausedMs: count,
+      snapshot: orNull(having({ id: text, bytes: count, root: having({ uid: count, gid: count, mode: count }) })),
+    }),
+  ),
 });

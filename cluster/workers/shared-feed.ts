@@ -30,20 +30,26 @@ export interface SharedFeed {
 }
 
 export function createSharedFeed(initial: State): SharedFeed {
-  let contents = contentsOf(initial), view = sharedViewOf(contents);
+  let contents = contentsOf(initial),
+    view = sharedViewOf(contents);
   let log: { readonly revision: Revision; readonly key: ObjectKey }[] = [];
-  let knownAfter = contents.revision, resumableFrom = contents.revision;
+  let knownAfter = contents.revision,
+    resumableFrom = contents.revision;
   /** By their first position in the log. All of them lead to its end. */
   const stretches = new Map<number, Iterable<Uint8Array>>();
-  let whole: { readonly revision: Revision; readonly atMs: number; readonly chunks: Iterable<Uint8Array> } | null = null;
+  let whole: { readonly revision: Revision; readonly atMs: number; readonly chunks: Iterable<Uint8Array> } | null =
+    null;
   const revision = (): Revision => log.at(-1)?.revision ?? knownAfter;
 
   function advance(state: State, changes: readonly Change[]): void {
-    const before = view, hadPolicies = contents.objects.count(networkPolicies) > 0, keys = new Set<ObjectKey>();
+    const before = view,
+      hadPolicies = contents.objects.count(networkPolicies) > 0,
+      keys = new Set<ObjectKey>();
     contents = contentsOf(state);
     let selectsAnew = false;
     for (const { type, key, object, previous } of changes) {
-      if (keys.has(key) || sameContent(before(key, previous), before(key, type === 'DELETED' ? null : object))) continue;
+      if (keys.has(key) || sameContent(before(key, previous), before(key, type === 'DELETED' ? null : object)))
+        continue;
       keys.add(key);
       const { resource } = splitKey(key);
       selectsAnew ||= resource === networkPolicies || resource === resources.namespaces;
@@ -75,18 +81,28 @@ export function createSharedFeed(initial: State): SharedFeed {
     if (first === log.length) return [];
     const known = stretches.get(first);
     if (known !== undefined) return known;
-    const keys = new Set(log.slice(first).map(({ key }) => key)), [state, slim] = [contents, view];
-    const stretch = replayable(chunksOf(keys.values().map((key) => [key, slim(key, get(state, key))]), sharedLineText));
+    const keys = new Set(log.slice(first).map(({ key }) => key)),
+      [state, slim] = [contents, view];
+    const stretch = replayable(
+      chunksOf(
+        keys.values().map((key) => [key, slim(key, get(state, key))]),
+        sharedLineText,
+      ),
+    );
     stretches.set(first, stretch);
     return stretch;
   }
 
   function expire(nowMs: number): void {
-    if (whole !== null && (nowMs - whole.atMs > workerLimits.completeSetKeptMs || whole.revision < knownAfter)) whole = null;
+    if (whole !== null && (nowMs - whole.atMs > workerLimits.completeSetKeptMs || whole.revision < knownAfter))
+      whole = null;
   }
 
   return {
-    advance, revision, since, expire,
+    advance,
+    revision,
+    since,
+    expire,
     canResume: (from) => from >= resumableFrom && from >= knownAfter,
     complete(nowMs) {
       expire(nowMs);

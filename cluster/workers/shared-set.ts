@@ -37,7 +37,8 @@ export const sharedResources: readonly ResourceName[] = [...slimForms.keys()];
 export function sharedViewOf(state: State): (key: ObjectKey, object: KubeObject | null) => KubeObject | null {
   const isPeer = policyPeersOf(state);
   return (key, object) => {
-    const { resource } = splitKey(key), slim = slimForms.get(resource);
+    const { resource } = splitKey(key),
+      slim = slimForms.get(resource);
     if (object === null || slim === undefined || (resource === resources.pods && !isPeer(object as Pod))) return null;
     return slim(object as never);
   };
@@ -48,7 +49,9 @@ const nodeText = memoize((node: KubeObject): string => JSON.stringify(node));
 
 export function sharedLineText(line: Line): string {
   const [key, object] = line;
-  return typeof object === 'object' && object?.kind === 'Node' ? `[${JSON.stringify(key)},${nodeText(object)}]` : JSON.stringify(line);
+  return typeof object === 'object' && object?.kind === 'Node'
+    ? `[${JSON.stringify(key)},${nodeText(object)}]`
+    : JSON.stringify(line);
 }
 
 /** `state` must not move on while the lines are read. */
@@ -57,14 +60,22 @@ export function* sharedLines(state: State): Generator<Line, void, void> {
   for (const resource of sharedResources) {
     if (resource === resources.pods && state.objects.count(networkPolicies) === 0) continue;
     for (const object of list(state, resource)) {
-      const key = keyOf(resource, object), slim = view(key, object);
+      const key = keyOf(resource, object),
+        slim = view(key, object);
       if (slim !== null) yield [key, slim];
     }
   }
 }
 
 function slimMetadata({ name, namespace, uid, labels, creationTimestamp }: ObjectMeta): ObjectMeta {
-  return { name, ...namespace !== undefined && { namespace }, uid, resourceVersion: '', creationTimestamp, ...labels && { labels } };
+  return {
+    name,
+    ...(namespace !== undefined && { namespace }),
+    uid,
+    resourceVersion: '',
+    creationTimestamp,
+    ...(labels && { labels }),
+  };
 }
 
 function metadataOnly({ apiVersion, kind, metadata }: KubeObject): KubeObject {
@@ -74,60 +85,95 @@ function metadataOnly({ apiVersion, kind, metadata }: KubeObject): KubeObject {
 function withSlimMetadata<T extends KubeObject>(object: T): T {
   const { annotations = {}, deletionTimestamp } = object.metadata;
   const kept = picked(annotations, (name) => name !== 'kubectl.kubernetes.io/last-applied-configuration');
-  return { ...object, metadata: { ...slimMetadata(object.metadata), annotations: kept, ...deletionTimestamp !== undefined && { deletionTimestamp } } };
+  return {
+    ...object,
+    metadata: {
+      ...slimMetadata(object.metadata),
+      annotations: kept,
+      ...(deletionTimestamp !== undefined && { deletionTimestamp }),
+    },
+  };
 }
 
 function slimSlice(slice: EndpointSlice): EndpointSlice {
-  return { ...slice, metadata: slimMetadata(slice.metadata), endpoints: (slice.endpoints ?? []).map(({ targetRef: _, ...endpoint }) => endpoint) };
+  return {
+    ...slice,
+    metadata: slimMetadata(slice.metadata),
+    endpoints: (slice.endpoints ?? []).map(({ targetRef: _, ...endpoint }) => endpoint),
+  };
 }
 
 function slimNode({ apiVersion, kind, metadata, spec, status }: Node): Node {
   const isOurs = (name: string): boolean => name.startsWith('shoal.dev/');
   const labels = picked(metadata.labels ?? {}, (name) => isOurs(name) || name.startsWith('topology.kubernetes.io/'));
   const conditions = (status?.conditions ?? []).flatMap(({ type, status: value, reason = '', message = '' }) =>
-    (type === pathCondition ? { type, status: value, reason, message } : type === 'Ready' ? { type, status: value } : []));
+    type === pathCondition ? { type, status: value, reason, message } : type === 'Ready' ? { type, status: value } : [],
+  );
   return {
-    apiVersion, kind, metadata: { ...slimMetadata(metadata), labels, annotations: picked(metadata.annotations ?? {}, isOurs) },
+    apiVersion,
+    kind,
+    metadata: { ...slimMetadata(metadata), labels, annotations: picked(metadata.annotations ?? {}, isOurs) },
     spec: spec?.podCIDR === undefined ? {} : { podCIDR: spec.podCIDR },
     status: {
-      addresses: (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP'), conditions,
+      addresses: (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP'),
+      conditions,
       nodeInfo: picked(status?.nodeInfo ?? {}, (name) => name === 'containerRuntimeVersion' || name === 'architecture'),
-      ...status?.daemonEndpoints && { daemonEndpoints: status.daemonEndpoints },
+      ...(status?.daemonEndpoints && { daemonEndpoints: status.daemonEndpoints }),
     },
   };
 }
 
 /** It names no node, so no kubelet takes it for one of its own. */
 function slimPod(pod: Pod): Pod {
-  const ports = containersOf(pod).flatMap((container) => container.ports ?? []).filter(({ name }) => name !== undefined);
-  return { ...metadataOnly(pod), spec: { containers: [{ name: '', image: '', ports }] }, status: { podIP: pod.status?.podIP ?? '' } } as Pod;
+  const ports = containersOf(pod)
+    .flatMap((container) => container.ports ?? [])
+    .filter(({ name }) => name !== undefined);
+  return {
+    ...metadataOnly(pod),
+    spec: { containers: [{ name: '', image: '', ports }] },
+    status: { podIP: pod.status?.podIP ?? '' },
+  } as Pod;
 }
 
 const picked = (map: Readonly<Record<string, string>>, keeps: (name: string) => boolean): Record<string, string> =>
   Object.fromEntries(Object.entries(map).filter(([name]) => keeps(name)));
 
-interface PeerSelector { readonly namespace: string; readonly peer: Pick<PolicyPeer, 'namespaceSelector' | 'podSelector'> }
+interface PeerSelector {
+  readonly namespace: string;
+  readonly peer: Pick<PolicyPeer, 'namespaceSelector' | 'podSelector'>;
+}
 
 /** An egress rule with a named port resolves it on every pod that it may reach, even if it selects by address. */
-const selectorsOf = memoize((policies: readonly NetworkPolicy[]): readonly PeerSelector[] => policies.flatMap(({ metadata, spec }) => {
-  const namespace = metadata.namespace ?? '', { ingress = [], egress = [] } = spec ?? {};
-  const peers = [...ingress, ...egress].flatMap((rule) => rule.from ?? rule.to ?? []).filter(({ ipBlock }) => ipBlock === undefined);
-  const namesPortsAnywhere = egress.some(({ to = [], ports = [] }) =>
-    ports.some(({ port }) => typeof port === 'string') && (to.length === 0 || to.some(({ ipBlock }) => ipBlock !== undefined)));
-  return [...peers, ...namesPortsAnywhere ? [{ namespaceSelector: {} }] : []].map((peer) => ({ namespace, peer }));
-}));
+const selectorsOf = memoize((policies: readonly NetworkPolicy[]): readonly PeerSelector[] =>
+  policies.flatMap(({ metadata, spec }) => {
+    const namespace = metadata.namespace ?? '',
+      { ingress = [], egress = [] } = spec ?? {};
+    const peers = [...ingress, ...egress]
+      .flatMap((rule) => rule.from ?? rule.to ?? [])
+      .filter(({ ipBlock }) => ipBlock === undefined);
+    const namesPortsAnywhere = egress.some(
+      ({ to = [], ports = [] }) =>
+        ports.some(({ port }) => typeof port === 'string') &&
+        (to.length === 0 || to.some(({ ipBlock }) => ipBlock !== undefined)),
+    );
+    return [...peers, ...(namesPortsAnywhere ? [{ namespaceSelector: {} }] : [])].map((peer) => ({ namespace, peer }));
+  }),
+);
 
 function policyPeersOf(state: State): (pod: Pod) => boolean {
-  const selectors = selectorsOf(list<NetworkPolicy>(state, networkPolicies)), { objects } = state;
+  const selectors = selectorsOf(list<NetworkPolicy>(state, networkPolicies)),
+    { objects } = state;
   const byNamespace = new Map<string, readonly PeerSelector[]>();
   function selectorsIn(name: string): readonly PeerSelector[] {
     const labels = objects.get(keyOf(resources.namespaces, { metadata: { name } }))?.metadata.labels;
     return selectors.filter(({ namespace, peer: { namespaceSelector } }) =>
-      (namespaceSelector === undefined ? namespace === name : matchesSelector(namespaceSelector, labels)));
+      namespaceSelector === undefined ? namespace === name : matchesSelector(namespaceSelector, labels),
+    );
   }
   return (pod) => {
     if (selectors.length === 0 || !pod.status?.podIP || pod.spec.hostNetwork === true || isEnded(pod)) return false;
-    const { namespace = '', labels } = pod.metadata, found = byNamespace.get(namespace) ?? selectorsIn(namespace);
+    const { namespace = '', labels } = pod.metadata,
+      found = byNamespace.get(namespace) ?? selectorsIn(namespace);
     byNamespace.set(namespace, found);
     return found.some(({ peer }) => matchesSelector(peer.podSelector ?? {}, labels));
   };

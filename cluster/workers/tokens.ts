@@ -5,10 +5,12 @@ import { secretFromToken, tokenFromSecret } from '../join.ts';
 import type { JoinToken, NewSecret, TokenText } from '../join.ts';
 import type { Secret } from '../objects/types.ts';
 
-const memberUsage = 'usage-bootstrap-authentication', workerUsage = 'usage-bootstrap-worker';
+const memberUsage = 'usage-bootstrap-authentication',
+  workerUsage = 'usage-bootstrap-worker';
 
 export function workerTokenSecret(token: TokenText, expiresAtMs: number): NewSecret {
-  const secret = secretFromToken(token, expiresAtMs), { [memberUsage]: _, ...data } = secret.data;
+  const secret = secretFromToken(token, expiresAtMs),
+    { [memberUsage]: _, ...data } = secret.data;
   const description = encodeBase64('lets workers join this cluster: shoal join');
   return { ...secret, data: { ...data, description, [workerUsage]: encodeBase64('true') } };
 }

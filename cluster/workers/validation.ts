@@ -13,15 +13,19 @@ import { keyOf } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { isProblem } from '../protocol/status.ts';
 
-const kindOf = memoize((name: string) => builtIn.all().find(({ group, resource }) => `${group || 'core'}/${resource}` === name) ?? null);
+const kindOf = memoize(
+  (name: string) => builtIn.all().find(({ group, resource }) => `${group || 'core'}/${resource}` === name) ?? null,
+);
 
 /** Null if the object is valid, or is of one of Shoal's own resources. `old` is null for a new object. */
 export function invalidity(key: ObjectKey, object: KubeObject, old: KubeObject | null): Refusal | null {
   const invalid = (why: string): Refusal => ({ reason: 'Invalid', key, message: `${key} is invalid: ${why}` });
-  const { resource } = splitKey(key), kind = kindOf(resource);
+  const { resource } = splitKey(key),
+    kind = kindOf(resource);
   if (keyOf(resource, object) !== key) return invalid('the object is not that of its key');
   if (kind === null) return null;
-  if (object.kind !== kind.kind || (object.metadata.namespace !== undefined) !== kind.namespaced) return invalid(`it is no ${kind.kind}`);
+  if (object.kind !== kind.kind || (object.metadata.namespace !== undefined) !== kind.namespaced)
+    return invalid(`it is no ${kind.kind}`);
 
   const changed = Object.fromEntries(Object.entries(object).filter(([name, value]) => value !== at(old, name)));
   if (hasNull(changed)) return invalid('a field is null');
@@ -29,7 +33,10 @@ export function invalidity(key: ObjectKey, object: KubeObject, old: KubeObject |
   if (isProblem(conformed)) return invalid(conformed.problem.message ?? 'a field has the wrong type');
   if (conformed.complaints.length > 0) return invalid(conformed.complaints.join(', '));
   const subresource = old !== null && 'status' in changed ? 'status' : '';
-  const [cause] = [...'metadata' in changed ? validateMetadata(object, old, kind) : [], ...kind.validate(object, old, subresource)];
+  const [cause] = [
+    ...('metadata' in changed ? validateMetadata(object, old, kind) : []),
+    ...kind.validate(object, old, subresource),
+  ];
   return cause === undefined ? null : invalid(`${cause.field}: ${cause.message}`);
 }
 

@@ -40,7 +40,11 @@ import { runsTask, viewFor } from './own-set.ts';
 import { isAddressCheck, isAttachmentReport, isCopyReport, isStorageReport, isTaskProgress } from './shapes.ts';
 import { invalidity } from './validation.ts';
 
-interface Writer { readonly state: State; readonly node: string; readonly peer: string }
+interface Writer {
+  readonly state: State;
+  readonly node: string;
+  readonly peer: string;
+}
 
 interface Rule<T extends KubeObject> {
   /** Whether the object, as stored or as it is to be created, is this worker's to write. */
@@ -55,76 +59,130 @@ interface Rule<T extends KubeObject> {
   allows?(object: T, old: T | null, writer: Writer): boolean;
 }
 
-const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T>): [ResourceName, Rule<KubeObject>] => [resource, given];
-const hasOwnName = ({ metadata }: KubeObject, { node }: Writer): boolean => metadata.name === node && metadata.namespace === undefined;
+const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T>): [ResourceName, Rule<KubeObject>] => [
+  resource,
+  given,
+];
+const hasOwnName = ({ metadata }: KubeObject, { node }: Writer): boolean =>
+  metadata.name === node && metadata.namespace === undefined;
 
 const rules = new Map([
   rule<Node>(resources.nodes, {
-    owns: hasOwnName, creates: true, fields: ['metadata.labels', 'metadata.annotations', 'status'], allows: allowsNode,
+    owns: hasOwnName,
+    creates: true,
+    fields: ['metadata.labels', 'metadata.annotations', 'status'],
+    allows: allowsNode,
   }),
   rule<Pod>(resources.pods, {
-    owns: (pod, { node }) => pod.spec.nodeName === node, deletes: true, fields: ['status', 'metadata.deletionGracePeriodSeconds'], allows: allowsPod,
+    owns: (pod, { node }) => pod.spec.nodeName === node,
+    deletes: true,
+    fields: ['status', 'metadata.deletionGracePeriodSeconds'],
+    allows: allowsPod,
   }),
   rule<KubeEvent>(resources.events, { owns: (event, { node }) => event.reportingInstance === node, creates: true }),
   rule<Lease>(resources.leases, {
-    owns: (lease, writer) => leasedPod(lease, writer) !== undefined, creates: true, fields: ['metadata.annotations', 'spec'], allows: allowsLease,
+    owns: (lease, writer) => leasedPod(lease, writer) !== undefined,
+    creates: true,
+    fields: ['metadata.annotations', 'spec'],
+    allows: allowsLease,
   }),
   rule<PersistentVolume>(storage.volumes, {
-    owns: (volume, { node }) => localVolumeOf(volume)?.node === node, fields: ['metadata.annotations', 'metadata.finalizers'], allows: allowsVolume,
+    owns: (volume, { node }) => localVolumeOf(volume)?.node === node,
+    fields: ['metadata.annotations', 'metadata.finalizers'],
+    allows: allowsVolume,
   }),
   rule<PersistentVolumeClaim>(storage.claims, {
-    owns: (claim, writer) => isRestoredBy(claim, writer) || isMountedByDriver(claim, writer), allows: allowsClaim,
+    owns: (claim, writer) => isRestoredBy(claim, writer) || isMountedByDriver(claim, writer),
+    allows: allowsClaim,
     fields: ['metadata.annotations', 'status.capacity', 'status.conditions', 'status.allocatedResourceStatuses'],
   }),
-  rule(csiResources.nodes, { owns: hasOwnName, creates: true, hasOwners: true, fields: ['metadata.ownerReferences', 'spec'], allows: isOwnedByNode }),
+  rule(csiResources.nodes, {
+    owns: hasOwnName,
+    creates: true,
+    hasOwners: true,
+    fields: ['metadata.ownerReferences', 'spec'],
+    allows: isOwnedByNode,
+  }),
   rule(storageNodes, { owns: hasOwnName, creates: true, fields: ['problem', 'freeBytes'], allows: isStorageReport }),
   rule<VolumeRecord>(volumeRecords, {
-    owns: ({ copies, retired, attachment }, { node }) => [...copies, ...retired, attachment].some((each) => each?.node === node),
-    fields: ['copies', 'attachment', 'retired'], allows: allowsRecord,
+    owns: ({ copies, retired, attachment }, { node }) =>
+      [...copies, ...retired, attachment].some((each) => each?.node === node),
+    fields: ['copies', 'attachment', 'retired'],
+    allows: allowsRecord,
   }),
   rule<VolumeTask>(volumeTasks, {
     owns: (task, { node, state }) => runsTask(task, node, state),
-    fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository'], allows: allowsTask,
+    fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository'],
+    allows: allowsTask,
   }),
   rule<FloatingIp>(floatingIps, {
-    owns: ({ phase, holders }, { node }) => phase === 'checking' && holders.includes(node), fields: ['phase', 'usedBy'], allows: isAddressCheck,
+    owns: ({ phase, holders }, { node }) => phase === 'checking' && holders.includes(node),
+    fields: ['phase', 'usedBy'],
+    allows: isAddressCheck,
   }),
 ]);
 
 /** The operation to submit for the worker, or why it is refused. */
 export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Refusal {
-  const writer = { state, node: worker.metadata.name, peer: worker.peer }, { key } = op;
-  const { resource } = splitKey(key), applies = rules.get(resource), stored = get(state, key);
-  const forbidden = (why: string): Refusal =>
-    ({ reason: 'Forbidden', key, message: `worker ${writer.node} may not ${op.op} ${key}: ${why}` });
-  const isOpen = op.op === 'create' ? applies?.creates : op.op === 'delete' ? applies?.deletes : op.op === 'update' && applies?.fields;
+  const writer = { state, node: worker.metadata.name, peer: worker.peer },
+    { key } = op;
+  const { resource } = splitKey(key),
+    applies = rules.get(resource),
+    stored = get(state, key);
+  const forbidden = (why: string): Refusal => ({
+    reason: 'Forbidden',
+    key,
+    message: `worker ${writer.node} may not ${op.op} ${key}: ${why}`,
+  });
+  const isOpen =
+    op.op === 'create'
+      ? applies?.creates
+      : op.op === 'delete'
+        ? applies?.deletes
+        : op.op === 'update' && applies?.fields;
   if (applies === undefined || !isOpen) return forbidden('no node may');
 
   if (op.op === 'create') {
-    const { object } = op, problem = invalidity(key, object, null);
+    const { object } = op,
+      problem = invalidity(key, object, null);
     if (problem !== null) return problem;
     if (!applies.owns(object, writer)) return forbidden('it is not its own');
-    if (!hasPlainMetadata(applies.hasOwners ? withoutAt(object, 'metadata.ownerReferences') : object) || applies.allows?.(object, null, writer) === false) return forbidden('it has a value that is not for a node to set');
+    if (
+      !hasPlainMetadata(applies.hasOwners ? withoutAt(object, 'metadata.ownerReferences') : object) ||
+      applies.allows?.(object, null, writer) === false
+    )
+      return forbidden('it has a value that is not for a node to set');
     if (stored !== null) return alreadyExists(key);
     if (resource === resources.events) return withEarlierEvent(state, object as KubeEvent);
-    return resource === resources.nodes ? { ...op, object: withRestoredSettings(state, object as Node & { metadata: { labels: object } }) } : op;
+    return resource === resources.nodes
+      ? { ...op, object: withRestoredSettings(state, object as Node & { metadata: { labels: object } }) }
+      : op;
   }
 
   if (stored === null) return notFound(key);
   const conflict = unexpected(key, stored, op.expect ?? {});
-  if (!applies.owns(stored, writer)) return conflict === null ? forbidden('it is not its own') : { ...forbidden('it is no longer its own'), reason: 'Conflict' };
+  if (!applies.owns(stored, writer))
+    return conflict === null
+      ? forbidden('it is not its own')
+      : { ...forbidden('it is no longer its own'), reason: 'Conflict' };
   if (conflict !== null) return conflict;
   // A pod never changes its node, nor a lease its pod. Renewals that overtake each other must not conflict.
-  const expect = op.expect?.revision === undefined && (op.op === 'delete' || resource === resources.leases)
-    ? { uid: uid(stored.metadata.uid) } : expectSame(stored);
+  const expect =
+    op.expect?.revision === undefined && (op.op === 'delete' || resource === resources.leases)
+      ? { uid: uid(stored.metadata.uid) }
+      : expectSame(stored);
   if (op.op === 'delete') return { op: 'delete', key, expect };
 
-  const fields = applies.fields ?? [], object = withFields(stored, op.object, fields);
+  const fields = applies.fields ?? [],
+    object = withFields(stored, op.object, fields);
   const given = withAt(op.object, 'metadata.resourceVersion', stored.metadata.resourceVersion);
-  if (!sameContent(withFields(viewFor(key, stored, writer.node, state), given, fields), given)) return forbidden(`it may change only ${fields.join(', ')}`);
+  if (!sameContent(withFields(viewFor(key, stored, writer.node, state), given, fields), given))
+    return forbidden(`it may change only ${fields.join(', ')}`);
   const problem = invalidity(key, object, stored);
   if (problem !== null) return problem;
-  return applies.allows?.(object, stored, writer) === false ? forbidden('it has a value that is not for a node to set') : { op: 'update', key, object, expect };
+  return applies.allows?.(object, stored, writer) === false
+    ? forbidden('it has a value that is not for a node to set')
+    : { op: 'update', key, object, expect };
 }
 
 function withFields(base: KubeObject, from: KubeObject, fields: readonly string[]): KubeObject {
@@ -135,27 +193,45 @@ function withFields(base: KubeObject, from: KubeObject, fields: readonly string[
   }, base);
 }
 
-const plainMetadata: readonly string[] = ['name', 'namespace', 'uid', 'resourceVersion', 'creationTimestamp', 'labels', 'annotations'];
+const plainMetadata: readonly string[] = [
+  'name',
+  'namespace',
+  'uid',
+  'resourceVersion',
+  'creationTimestamp',
+  'labels',
+  'annotations',
+];
 const hasPlainMetadata = ({ metadata }: KubeObject): boolean =>
   metadata.uid.length <= limits.uidLengthMax && Object.keys(metadata).every((name) => plainMetadata.includes(name));
 
 function changesOnly(object: KubeObject, old: KubeObject | null, isOpen: (annotation: string) => boolean): boolean {
-  const now = object.metadata.annotations ?? {}, before = old?.metadata.annotations ?? {};
+  const now = object.metadata.annotations ?? {},
+    before = old?.metadata.annotations ?? {};
   return [...Object.keys(now), ...Object.keys(before)].every((name) => now[name] === before[name] || isOpen(name));
 }
 
 /** With an API port, its address would become an endpoint of the Service `kubernetes`, and get other pods' tokens. */
 function allowsNode(node: Node, old: Node | null, { peer, state }: Writer): boolean {
-  const key = wireguardOf(node)?.publicKey, isNewKey = Boolean(key) && key !== (old && wireguardOf(old)?.publicKey);
-  if (isNewKey && list<Node>(state, resources.nodes).some((other) => wireguardOf(other)?.publicKey === key)) return false;
-  return owningPeer(node) === peer && isWorkerNode(node) && node.metadata.annotations?.['shoal.dev/api-port'] === undefined
-    && forbiddenLabels(node, old).length === 0 && (old !== null || sameContent(node.spec, {}));
+  const key = wireguardOf(node)?.publicKey,
+    isNewKey = Boolean(key) && key !== (old && wireguardOf(old)?.publicKey);
+  if (isNewKey && list<Node>(state, resources.nodes).some((other) => wireguardOf(other)?.publicKey === key))
+    return false;
+  return (
+    owningPeer(node) === peer &&
+    isWorkerNode(node) &&
+    node.metadata.annotations?.['shoal.dev/api-port'] === undefined &&
+    forbiddenLabels(node, old).length === 0 &&
+    (old !== null || sameContent(node.spec, {}))
+  );
 }
 
 function allowsPod(pod: Pod, old: Pod | null): boolean {
   const { deletionGracePeriodSeconds: grace, deletionTimestamp } = pod.metadata;
-  return (grace === old?.metadata.deletionGracePeriodSeconds || (grace === 0 && deletionTimestamp !== undefined))
-    && sameContent(at(pod, 'status.resourceClaimStatuses'), at(old, 'status.resourceClaimStatuses'));
+  return (
+    (grace === old?.metadata.deletionGracePeriodSeconds || (grace === 0 && deletionTimestamp !== undefined)) &&
+    sameContent(at(pod, 'status.resourceClaimStatuses'), at(old, 'status.resourceClaimStatuses'))
+  );
 }
 
 function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
@@ -165,17 +241,32 @@ function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
 
 /** A lease holds up the failover of its pod and volumes, so it names only the worker's own, and for a bounded time. */
 function allowsLease(lease: Lease, old: Lease | null, writer: Writer): boolean {
-  const pod = leasedPod(lease, writer), terms = pod && leaseTermsOf(writer.state, pod);
-  return pod !== undefined && lease.spec?.holderIdentity === writer.node
-    && lease.metadata.annotations?.[fencedPodAnnotation] === `${pod.metadata.namespace}/${pod.metadata.name}`
-    && leasedVolumesOf(lease).every((volume) => terms?.volumes.includes(volume) === true || (old !== null && leasedVolumesOf(old).includes(volume)))
-    && (lease.spec.leaseDurationSeconds ?? 0) <= fencingLimits.leaseSecondsMax;
+  const pod = leasedPod(lease, writer),
+    terms = pod && leaseTermsOf(writer.state, pod);
+  return (
+    pod !== undefined &&
+    lease.spec?.holderIdentity === writer.node &&
+    lease.metadata.annotations?.[fencedPodAnnotation] === `${pod.metadata.namespace}/${pod.metadata.name}` &&
+    leasedVolumesOf(lease).every(
+      (volume) => terms?.volumes.includes(volume) === true || (old !== null && leasedVolumesOf(old).includes(volume)),
+    ) &&
+    (lease.spec.leaseDurationSeconds ?? 0) <= fencingLimits.leaseSecondsMax
+  );
 }
 
 function allowsVolume(volume: PersistentVolume, old: PersistentVolume | null): boolean {
-  const before = old?.metadata.finalizers ?? [], now = volume.metadata.finalizers ?? [];
-  return changesOnly(volume, old, (name) => [dataAnnotation, usedBytesAnnotation, 'shoal.dev/deleting-data-since'].includes(name))
-    && (sameContent(now, before) || sameContent(now, before.filter((name) => name !== localDataFinalizer)));
+  const before = old?.metadata.finalizers ?? [],
+    now = volume.metadata.finalizers ?? [];
+  return (
+    changesOnly(volume, old, (name) =>
+      [dataAnnotation, usedBytesAnnotation, 'shoal.dev/deleting-data-since'].includes(name),
+    ) &&
+    (sameContent(now, before) ||
+      sameContent(
+        now,
+        before.filter((name) => name !== localDataFinalizer),
+      ))
+  );
 }
 
 function isRestoredBy(claim: PersistentVolumeClaim, { state, node }: Writer): boolean {
@@ -184,32 +275,55 @@ function isRestoredBy(claim: PersistentVolumeClaim, { state, node }: Writer): bo
 }
 
 function isMountedByDriver({ metadata: { uid: claim } }: PersistentVolumeClaim, { state, node }: Writer): boolean {
-  return podsOnNode(state, node).flatMap((pod) => boundVolumesOf(state, pod)).some((volume) => volume.spec.claimRef?.uid === claim && csiVolumeOf(volume) !== null);
+  return podsOnNode(state, node)
+    .flatMap((pod) => boundVolumesOf(state, pod))
+    .some((volume) => volume.spec.claimRef?.uid === claim && csiVolumeOf(volume) !== null);
 }
 
 /** The mark of a restore, or the outcome of an expansion. */
 function allowsClaim(claim: PersistentVolumeClaim, old: PersistentVolumeClaim | null, writer: Writer): boolean {
-  return changesOnly(claim, old, (name) => name === 'shoal.dev/restored-at' && isRestoredBy(claim, writer))
-    && (sameContent(claim.status, old?.status) || isMountedByDriver(claim, writer));
+  return (
+    changesOnly(claim, old, (name) => name === 'shoal.dev/restored-at' && isRestoredBy(claim, writer)) &&
+    (sameContent(claim.status, old?.status) || isMountedByDriver(claim, writer))
+  );
 }
 
 function isOwnedByNode({ metadata }: KubeObject, _: KubeObject | null, { state, node }: Writer): boolean {
-  const owner = { apiVersion: 'v1', kind: 'Node', name: node, uid: get(state, objectKey(resources.nodes, '', node))?.metadata.uid };
+  const owner = {
+    apiVersion: 'v1',
+    kind: 'Node',
+    name: node,
+    uid: get(state, objectKey(resources.nodes, '', node))?.metadata.uid,
+  };
   return sameContent(metadata.ownerReferences, [owner]);
 }
 
 /** Its own reports, and the removal of its own retired copies. */
 function allowsRecord(record: VolumeRecord, old: VolumeRecord | null, { node }: Writer): boolean {
   if (old === null || !Array.isArray(record.copies) || !Array.isArray(record.retired)) return false;
-  const copies = old.copies.map((copy, index) => (copy.node === node ? { ...copy, report: at(record.copies[index], 'report') ?? null } : copy));
-  const attachment = old.attachment?.node === node ? { ...old.attachment, report: at(record.attachment, 'report') ?? null } : old.attachment;
-  const retired = old.retired.filter((copy) => copy.node !== node || record.retired.some((kept) => sameContent(kept, copy)));
-  return sameContent([record.copies, record.attachment, record.retired], [copies, attachment, retired])
-    && copies.every((copy) => copy.node !== node || isCopyReport(copy.report)) && (attachment?.node !== node || isAttachmentReport(attachment.report));
+  const copies = old.copies.map((copy, index) =>
+    copy.node === node ? { ...copy, report: at(record.copies[index], 'report') ?? null } : copy,
+  );
+  const attachment =
+    old.attachment?.node === node
+      ? { ...old.attachment, report: at(record.attachment, 'report') ?? null }
+      : old.attachment;
+  const retired = old.retired.filter(
+    (copy) => copy.node !== node || record.retired.some((kept) => sameContent(kept, copy)),
+  );
+  return (
+    sameContent([record.copies, record.attachment, record.retired], [copies, attachment, retired]) &&
+    copies.every((copy) => copy.node !== node || isCopyReport(copy.report)) &&
+    (attachment?.node !== node || isAttachmentReport(attachment.report))
+  );
 }
 
 function allowsTask(task: VolumeTask, old: VolumeTask | null, { node }: Writer): boolean {
   const repository = at(task, 'repository');
-  return (old?.phase === 'running' || old?.phase === 'uploading') && isTaskProgress(task) && task.node === node
-    && (sameContent(repository, at(old, 'repository')) || (repository === null && isFinished(task)));
+  return (
+    (old?.phase === 'running' || old?.phase === 'uploading') &&
+    isTaskProgress(task) &&
+    task.node === node &&
+    (sameContent(repository, at(old, 'repository')) || (repository === null && isFinished(task)))
+  );
 }

@@ -12,7 +12,11 @@ export async function abandonedContainers(docker: Dockerode): Promise<ReadonlyMa
   if (!isLinuxRoot()) return abandoned;
   const containers = await docker.listContainers({ all: true, filters: { label: [label.owner] } });
   for (const [owner, owned] of Map.groupBy(containers, ({ Labels }) => Labels[label.owner] ?? '')) {
-    if (/^\w+$/.test(owner) && await isAbandoned(tableName(owner))) abandoned.set(owner, owned.map(({ Id }) => Id));
+    if (/^\w+$/.test(owner) && (await isAbandoned(tableName(owner))))
+      abandoned.set(
+        owner,
+        owned.map(({ Id }) => Id),
+      );
   }
   return abandoned;
 }
@@ -21,7 +25,9 @@ export async function abandonedContainers(docker: Dockerode): Promise<ReadonlyMa
 export async function reportAbandoned(docker: Dockerode, self: string, log: (line: string) => void): Promise<void> {
   for (const [owner, ids] of await abandonedContainers(docker)) {
     if (owner === self) continue;
-    log(`warning: an earlier peer left ${ids.length} containers on this machine; remove them with: `
-      + `docker rm -fv $(docker ps -aq --filter label=${label.owner}=${owner})`);
+    log(
+      `warning: an earlier peer left ${ids.length} containers on this machine; remove them with: ` +
+        `docker rm -fv $(docker ps -aq --filter label=${label.owner}=${owner})`,
+    );
   }
 }

@@ -11,7 +11,10 @@ export type Detected = { readonly runtime: RuntimeChoice } | { readonly problem:
 /** A runtime that was chosen, or that has run this node's pods, stays. */
 export async function chooseRuntime({ runtime, engine, membership, runtimeEndpoint }: Settings): Promise<Detected> {
   if (runtime !== 'auto' || engine !== null || membership === 'member') return { runtime };
-  const docker = await findEngine([undefined, ...process.env['DOCKER_HOST'] ? [] : otherSockets(process.env, homedir())]);
+  const docker = await findEngine([
+    undefined,
+    ...(process.env['DOCKER_HOST'] ? [] : otherSockets(process.env, homedir())),
+  ]);
   if ('version' in docker) return { runtime: 'docker' };
   // Docker brings a containerd of its own, which says nothing about what the operator wants.
   if (docker.isSlow === true || (await runTool('dockerd', ['--version'])).ok) {
@@ -19,6 +22,9 @@ export async function chooseRuntime({ runtime, engine, membership, runtimeEndpoi
   }
   const { version } = await (await import('../engines/containerd/check.ts')).checkContainerd(runtimeEndpoint);
   if (version !== null) return { runtime: 'containerd' };
-  return { problem: `${docker.problem}, and containerd does not answer; install one of them, `
-    + 'or pass --runtime process to run pods without isolation' };
+  return {
+    problem:
+      `${docker.problem}, and containerd does not answer; install one of them, ` +
+      'or pass --runtime process to run pods without isolation',
+  };
 }

@@ -18,8 +18,12 @@ export async function resolveRuntime(choice: RuntimeChoice): Promise<DevRuntime>
   if (choice !== 'auto') return { runtime: choice };
   const found = await findEngine([undefined]);
   if ('version' in found) return { runtime: 'docker' };
-  if (found.isSlow === true) throw new Error(`${found.problem}; try again once \`docker info\` answers, or use --runtime process`);
-  return { runtime: 'process', notice: `Pods run as processes, without isolation, because Docker can't be used (${found.problem}).` };
+  if (found.isSlow === true)
+    throw new Error(`${found.problem}; try again once \`docker info\` answers, or use --runtime process`);
+  return {
+    runtime: 'process',
+    notice: `Pods run as processes, without isolation, because Docker can't be used (${found.problem}).`,
+  };
 }
 
 /** What limits Services on this machine, or null if nothing does. */
@@ -32,5 +36,7 @@ export function refuseForeignDevFiles(dir: string, homes: readonly string[]): vo
   for (const home of homes) refuseForeignFiles(home);
   const path = join(dir, 'kubeconfig');
   if (!existsSync(path) || /\bname: peer-1$/m.test(readFileSync(path, 'utf8'))) return;
-  throw new Error(`${path} was not written by \`shoal dev\`, which needs that name; move it away, or choose another --dir`);
+  throw new Error(
+    `${path} was not written by \`shoal dev\`, which needs that name; move it away, or choose another --dir`,
+  );
 }

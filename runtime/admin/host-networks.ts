@@ -4,4 +4,5 @@ import { overlappingNetwork } from '../network/podnetwork/cluster-cidr.ts';
 import { isForeignRoute, readRoutes } from '../network/podnetwork/host.ts';
 
 /** Null if the range overlaps none. */
-export const hostNetworkIn = (range: string): string | null => overlappingNetwork(range, readRoutes().filter(isForeignRoute));
+export const hostNetworkIn = (range: string): string | null =>
+  overlappingNetwork(range, readRoutes().filter(isForeignRoute));

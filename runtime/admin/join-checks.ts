@@ -22,16 +22,22 @@ export async function refuseApiPort(address: string): Promise<void> {
   const socket = connect({ host: hostOf(address), port: Number(address.split(':').at(-1)), rejectUnauthorized: false });
   socket.on('error', () => undefined);
   const signal = AbortSignal.timeout(limits.dialTimeoutMs);
-  const isHttps = await once(socket, 'secureConnect', { signal }).then(() => true, () => false);
+  const isHttps = await once(socket, 'secureConnect', { signal }).then(
+    () => true,
+    () => false,
+  );
   socket.destroy();
   if (!isHttps) return;
-  throw new Error(`${address} is the API's port; peers listen on ${peerPortDefault} by default, `
-    + `so try ${address.replace(/\d+$/, String(peerPortDefault))}`);
+  throw new Error(
+    `${address} is the API's port; peers listen on ${peerPortDefault} by default, ` +
+      `so try ${address.replace(/\d+$/, String(peerPortDefault))}`,
+  );
 }
 
 /** Throws if the members surely can't reach this machine at its node address, and warns if they may not. */
 export async function refuseUnreachable(member: string, settings: Settings): Promise<void> {
-  const finding = await checkReachable(member, settings), text = `${finding?.message}; ${finding?.fix}`;
+  const finding = await checkReachable(member, settings),
+    text = `${finding?.message}; ${finding?.fix}`;
   if (finding?.status === 'fail') throw new Error(text);
   if (finding?.status === 'warn') createLog(settings.name, settings)(`warning: ${text}`);
 }
@@ -41,8 +47,9 @@ export async function wasGivenUp(dir: string, settings: Settings, address: strin
   const { encryptionKeyFile: keyFile } = settings;
   const disk = await openDisk(dir, () => undefined, keyFile === null ? {} : { keyFile });
   await disk.close();
-  const { hard } = disk.recovery.log, members = lastMembers(disk.recovery.log).map(({ id }) => id);
-  return members.length > 1 && await epochWithoutUs(dir, address, members) > epochOf(hard.term);
+  const { hard } = disk.recovery.log,
+    members = lastMembers(disk.recovery.log).map(({ id }) => id);
+  return members.length > 1 && (await epochWithoutUs(dir, address, members)) > epochOf(hard.term);
 }
 
 /** Returns 0 unless one of `members` answers there, and reports a recovery that left this peer out. */

@@ -2,13 +2,24 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerLinksLayout, kubeletDirMarker, kubeletRootLayout, ownKubeletLayout, podLogsLayout } from '../host/data-layout.ts';
+import {
+  containerLinksLayout,
+  kubeletDirMarker,
+  kubeletRootLayout,
+  ownKubeletLayout,
+  podLogsLayout,
+} from '../host/data-layout.ts';
 import { markedDirs, markedDirsFile, ownKubeletDirs } from '../host/kubelet-dirs.ts';
 import { eraseFile, eraseFolder, eraseIf, removeIfEmpty } from '../host/ownership.ts';
 import { unmountKubeletRoot } from '../storage/volumes/kubelet-root.ts';
 import { mountsWithin } from '../storage/volumes/mounts.ts';
 
-const layouts = { root: kubeletRootLayout, podLogs: podLogsLayout, containerLogs: containerLinksLayout, own: ownKubeletLayout } as const;
+const layouts = {
+  root: kubeletRootLayout,
+  podLogs: podLogsLayout,
+  containerLogs: containerLinksLayout,
+  own: ownKubeletLayout,
+} as const;
 
 /** Resolves to false if something is left. Deletes nothing in a directory that still has a mount in it. */
 export async function releaseKubeletDirs(dir: string, log: (line: string) => void): Promise<boolean> {

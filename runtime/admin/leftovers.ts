@@ -7,8 +7,11 @@ import { isAbandoned, removeAbandoned } from '../network/podnetwork/cleanup.ts';
 import { tableName } from '../network/podnetwork/names.ts';
 import { abandonedContainers, reportAbandoned } from './abandoned.ts';
 
-export async function removeLeftovers(containerdSocket: string | undefined, report: (line: string) => void): Promise<void> {
-  if ('version' in await findEngine([undefined])) {
+export async function removeLeftovers(
+  containerdSocket: string | undefined,
+  report: (line: string) => void,
+): Promise<void> {
+  if ('version' in (await findEngine([undefined]))) {
     const docker = withApiVersion(dockerClient());
     const ids = [...(await abandonedContainers(docker)).values()].flat();
     for (const id of ids) await docker.getContainer(id).remove({ force: true, v: true });

@@ -31,17 +31,18 @@ export async function chooseAddress(stored: NodeAddress | null, request: Address
   // Earlier releases stored 0.0.0.0 if it was given.
   const given = (request.given ?? stored?.hostIP) === '0.0.0.0' ? 'auto' : request.given;
   if (given !== undefined && given !== 'auto') {
-    if (floatingAddresses().includes(given)) throw new Error(`${given} is a floating address of the cluster; choose another --node-ip`);
+    if (floatingAddresses().includes(given))
+      throw new Error(`${given} is a floating address of the cluster; choose another --node-ip`);
     const wasLocal = stored?.hostIP === given && stored.hostIPSource === 'given';
-    return { hostIP: given, hostIPSource: wasLocal || await isOwnAddress(given) ? 'given' : 'external' };
+    return { hostIP: given, hostIPSource: wasLocal || (await isOwnAddress(given)) ? 'given' : 'external' };
   }
-  if (stored === null || given === 'auto') return detected(await leadingToCluster(request) ?? hostAddresses()[0]?.ip);
+  if (stored === null || given === 'auto') return detected((await leadingToCluster(request)) ?? hostAddresses()[0]?.ip);
   const { hostIP, hostIPSource } = stored;
   if (hostIPSource === 'given' || hostIPSource === 'external') return { hostIP, hostIPSource };
   if (await isOwnAddress(hostIP)) return detected(hostIP);
   // Older releases didn't record where the address came from. One that the host lacks may be a NAT's.
   if (hostIPSource === undefined && request.member === undefined) return { hostIP };
-  const next = await leadingToCluster(request) ?? successor(stored);
+  const next = (await leadingToCluster(request)) ?? successor(stored);
   return next === undefined ? { hostIP, hostIPSource: 'detected', hostDevice: stored.hostDevice } : detected(next);
 }
 
@@ -50,13 +51,14 @@ export function watchAddress(address: NodeAddress): AddressWatch {
   const changed = Promise.withResolvers<void>();
   let isGone = false;
   async function check(): Promise<void> {
-    isGone = !await isOwnAddress(hostIP);
+    isGone = !(await isOwnAddress(hostIP));
     if (isGone && hostIPSource === 'detected' && successor(address) !== undefined) changed.resolve();
     else setTimeout(() => void check(), checkMs).unref();
   }
   if (hostIPSource === 'given' || hostIPSource === 'detected') void check();
-  const problem = `the machine no longer has the address ${hostIP}; `
-    + 'restore it, or restart the peer with --node-ip ADDRESS or --node-ip auto';
+  const problem =
+    `the machine no longer has the address ${hostIP}; ` +
+    'restore it, or restart the peer with --node-ip ADDRESS or --node-ip auto';
   return { problem: () => (isGone ? problem : null), changed: changed.promise };
 }
 

@@ -19,13 +19,17 @@ const leavePollMs = 200;
 
 /** `onJoined` runs once the peer has its cluster's state, which can be before its node is Ready. */
 export async function startService(
-  dir: string, name: string, report: (journal: string) => void, onJoined: () => Promise<void>,
+  dir: string,
+  name: string,
+  report: (journal: string) => void,
+  onJoined: () => Promise<void>,
 ): Promise<void> {
   const startedMs = Date.now();
   await systemctl('enable', '--no-reload', serviceName);
   await systemctl('daemon-reload');
   await systemctl('restart', serviceName);
-  const pid = await servicePid(), timeout = AbortSignal.timeout(readyTimeoutMs);
+  const pid = await servicePid(),
+    timeout = AbortSignal.timeout(readyTimeoutMs);
   let hasJoined = false;
   while (pid !== 0 && existsSync(`/proc/${pid}`) && !timeout.aborted) {
     const node = await ownNode(dir, name);
@@ -45,7 +49,7 @@ async function ownNode(dir: string, name: string): Promise<Node | null> {
   try {
     const { status, body, warning } = await openLocalClient(dir).send('GET', `/api/v1/nodes/${name}`);
     // A warning means that the answer comes from stored state, without a quorum.
-    return status === 200 && warning === '' ? JSON.parse(body) as Node : null;
+    return status === 200 && warning === '' ? (JSON.parse(body) as Node) : null;
   } catch {
     return null;
   }
@@ -65,8 +69,11 @@ export async function askPeer<T>(dir: string, method: string, route: string, bod
   try {
     return await openLocalClient(dir).json<T>(method, `/shoal/v1/${route}`, body);
   } catch (error) {
-    throw new Error(`the peer can't leave its cluster: ${(error as Error).message}; `
-      + 'to uninstall anyway, run `systemctl stop shoal` first', { cause: error });
+    throw new Error(
+      `the peer can't leave its cluster: ${(error as Error).message}; ` +
+        'to uninstall anyway, run `systemctl stop shoal` first',
+      { cause: error },
+    );
   }
 }
 

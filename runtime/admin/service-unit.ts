@@ -23,7 +23,9 @@ export function unitText({ command, dir, shutdownGraceMs }: UnitOptions): string
   const words = [...command, 'start', '--config', servicePaths.config, '--dir', dir];
   const unsafe = words.find((word) => /["'\\$%\p{Cc}]/u.test(word));
   if (unsafe !== undefined) {
-    throw new Error(`${JSON.stringify(unsafe)} can't be used in a systemd unit; choose a path without quotes, \\, $ or %`);
+    throw new Error(
+      `${JSON.stringify(unsafe)} can't be used in a systemd unit; choose a path without quotes, \\, $ or %`,
+    );
   }
   return `# Written by \`shoal install\`, which overwrites it. Use \`systemctl edit shoal\` for your own changes.
 
@@ -78,17 +80,22 @@ const inherited = 'DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)|HTTPS_PROXY
 /** The variables that the peer must see as the installer does, as an EnvironmentFile. Empty if none is set. */
 export function environmentText(env: NodeJS.ProcessEnv): string {
   const names = Object.keys(env).filter((name) => new RegExp(`^(${inherited})$`).test(name));
-  return names.sort().map((name) => `${name}="${env[name]?.replace(/["\\$`]/g, '\\$&')}"\n`).join('');
+  return names
+    .sort()
+    .map((name) => `${name}="${env[name]?.replace(/["\\$`]/g, '\\$&')}"\n`)
+    .join('');
 }
 
 /** Whether an EnvironmentFile holds nothing but what `environmentText` writes. */
-export const isInstallersEnvironment = (text: string): boolean =>
-  new RegExp(`^((${inherited})=".*"\\n)+$`).test(text);
+export const isInstallersEnvironment = (text: string): boolean => new RegExp(`^((${inherited})=".*"\\n)+$`).test(text);
 
 /** As `systemd-escape --path --suffix=mount` gives it. */
 function mountUnitOf(path: string): string {
   const hex = (text: string): string => Buffer.from(text).toString('hex').replace(/../g, '\\x$&');
-  return `${path.replace(/^\/+/, '').replace(/^\.|[^\w:./]/gu, hex).replaceAll('/', '-')}.mount`;
+  return `${path
+    .replace(/^\/+/, '')
+    .replace(/^\.|[^\w:./]/gu, hex)
+    .replaceAll('/', '-')}.mount`;
 }
 
-const quoted = (word: string): string => word.includes(' ') ? `"${word}"` : word;
+const quoted = (word: string): string => (word.includes(' ') ? `"${word}"` : word);

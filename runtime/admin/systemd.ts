@@ -29,8 +29,10 @@ export function installedDirectory(): string | null {
   if (!existsSync(servicePaths.unit)) return null;
   const dir = dataDirectoryOf(readFileSync(servicePaths.unit, 'utf8'));
   if (dir !== null) return dir;
-  throw new Error(`${servicePaths.unit} was not written by \`shoal install\`; `
-    + 'run `systemctl disable --now shoal`, move that file away, and try again');
+  throw new Error(
+    `${servicePaths.unit} was not written by \`shoal install\`; ` +
+      'run `systemctl disable --now shoal`, move that file away, and try again',
+  );
 }
 
 /** Makes this process use the same container engine as the service. */

@@ -17,12 +17,16 @@ export interface ChainOptions {
 }
 
 /** Doesn't check host names. Chains with name constraints are left to OpenSSL, and are refused here. */
-export function verifyChain(leaf: X509Certificate, { anchors, intermediates = [], usage, nowMs }: ChainOptions): Verdict {
+export function verifyChain(
+  leaf: X509Certificate,
+  { anchors, intermediates = [], usage, nowMs }: ChainOptions,
+): Verdict {
   let signatureChecks = 0;
 
   function verify(certificate: X509Certificate, below: readonly X509Certificate[]): Verdict {
     const details = detailsOf(certificate);
-    if (details === null || (below.length > 0 && below.length - 1 > details.intermediatesMax)) return 'unknown-authority';
+    if (details === null || (below.length > 0 && below.length - 1 > details.intermediatesMax))
+      return 'unknown-authority';
     if (nowMs < Number(certificate.validFromDate) || nowMs > Number(certificate.validToDate)) return 'expired';
     if (!allows(certificate, usage)) return 'wrong-usage';
     if (anchors.some(({ raw }) => raw.equals(certificate.raw))) return 'trusted';
@@ -55,13 +59,25 @@ function allows({ keyUsage }: X509Certificate, usage: ChainOptions['usage']): bo
 }
 
 const understood: readonly string[] = [
-  asn.id_ce_basicConstraints, asn.id_ce_keyUsage, asn.id_ce_extKeyUsage, asn.id_ce_subjectAltName, asn.id_ce_certificatePolicies,
+  asn.id_ce_basicConstraints,
+  asn.id_ce_keyUsage,
+  asn.id_ce_extKeyUsage,
+  asn.id_ce_subjectAltName,
+  asn.id_ce_certificatePolicies,
 ];
 /** MD2, MD5 and SHA-1 with RSA, and SHA-1 with DSA and ECDSA. */
-const weakSignatures = ['1.2.840.113549.1.1.2', '1.2.840.113549.1.1.4', '1.2.840.113549.1.1.5', '1.2.840.10040.4.3', '1.2.840.10045.4.1'];
+const weakSignatures = [
+  '1.2.840.113549.1.1.2',
+  '1.2.840.113549.1.1.4',
+  '1.2.840.113549.1.1.5',
+  '1.2.840.10040.4.3',
+  '1.2.840.10045.4.1',
+];
 
 /** Null if the certificate has a restriction that is not checked here. */
-function detailsOf({ raw }: X509Certificate): { readonly intermediatesMax: number; readonly isWeaklySigned: boolean } | null {
+function detailsOf({
+  raw,
+}: X509Certificate): { readonly intermediatesMax: number; readonly isWeaklySigned: boolean } | null {
   const { tbsCertificate, signatureAlgorithm } = AsnConvert.parse(raw, asn.Certificate);
   let intermediatesMax = Infinity;
   for (const { extnID, critical, extnValue } of tbsCertificate.extensions ?? []) {

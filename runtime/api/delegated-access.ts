@@ -22,7 +22,9 @@ export function delegatedAccess(client: () => Pick<Client, 'json'>): CheckAccess
 
   return async (request) => {
     const { method, path, user, token } = request;
-    const key = createHash('sha256').update(JSON.stringify([method, path, token ?? user])).digest('base64');
+    const key = createHash('sha256')
+      .update(JSON.stringify([method, path, token ?? user]))
+      .digest('base64');
     if ((allowed.get(key) ?? 0) > performance.now()) return null;
     if (inFlight >= reviewsInFlightMax) return failure(429, 'TooManyRequests', 'too many requests; try again later');
     inFlight += 1;
@@ -40,7 +42,12 @@ export function delegatedAccess(client: () => Pick<Client, 'json'>): CheckAccess
   };
 }
 
-interface Reviewed { readonly username: string; readonly uid?: string | undefined; readonly groups: readonly string[]; readonly extra?: object | undefined }
+interface Reviewed {
+  readonly username: string;
+  readonly uid?: string | undefined;
+  readonly groups: readonly string[];
+  readonly extra?: object | undefined;
+}
 
 async function review(client: Pick<Client, 'json'>, request: Asking): Promise<ApiResponse | null> {
   const create = (group: string, kind: string, spec: object): Promise<unknown> =>
@@ -51,11 +58,18 @@ async function review(client: Pick<Client, 'json'>, request: Asking): Promise<Ap
     if (at(answer, 'status.authenticated') !== true) return failure(401, 'Unauthorized', 'Unauthorized');
     user = at(answer, 'status.user') as Reviewed;
   }
-  const attributes = attributesOf(request, new Map()), { username, uid, groups, extra } = user;
+  const attributes = attributesOf(request, new Map()),
+    { username, uid, groups, extra } = user;
   const answer = await create('authorization.k8s.io', 'SubjectAccessReview', {
-    user: username, uid, groups, extra, [isOfResource(attributes) ? 'resourceAttributes' : 'nonResourceAttributes']: attributes,
+    user: username,
+    uid,
+    groups,
+    extra,
+    [isOfResource(attributes) ? 'resourceAttributes' : 'nonResourceAttributes']: attributes,
   });
   if (at(answer, 'status.allowed') === true) return null;
-  const what = isOfResource(attributes) ? `resource "${attributes.resource}/${attributes.subresource}"` : `path "${attributes.path}"`;
+  const what = isOfResource(attributes)
+    ? `resource "${attributes.resource}/${attributes.subresource}"`
+    : `path "${attributes.path}"`;
   return failure(403, 'Forbidden', `User ${JSON.stringify(username)} cannot ${attributes.verb} ${what}`);
 }

@@ -10,7 +10,11 @@ import type { KubeconfigPeer } from './http/kubeconfig.ts';
 const contextsMax = 50;
 
 export function memberContexts(peer: Pick<Peer, 'id' | 'state' | 'log'>): KubeconfigPeer[] {
-  const names = peer.log().members.filter(({ id }) => id !== peer.id).map(({ name }) => name).sort();
+  const names = peer
+    .log()
+    .members.filter(({ id }) => id !== peer.id)
+    .map(({ name }) => name)
+    .sort();
   return names.slice(0, contextsMax).flatMap((name) => {
     const node = nodeOf(peer.state(), name);
     const host = node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
@@ -21,7 +25,9 @@ export function memberContexts(peer: Pick<Peer, 'id' | 'state' | 'log'>): Kubeco
 
 /** Only once the address is known to be free, so that the context never leads to another host. */
 export function virtualIpContext(peer: Pick<Peer, 'state' | 'log'>): KubeconfigPeer[] {
-  const name = 'virtual-ip', state = peer.state(), { virtualIP } = floatingIpSettingsOf(state);
+  const name = 'virtual-ip',
+    state = peer.state(),
+    { virtualIP } = floatingIpSettingsOf(state);
   const record = virtualIP === null ? null : floatingIpAt(state, virtualIP);
   if (record?.phase !== 'active' || peer.log().members.some((member) => member.name === name)) return [];
   const port = nodeOf(state, record.holders[0] ?? '')?.metadata.annotations?.[apiPortKey];

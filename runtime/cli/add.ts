@@ -30,19 +30,28 @@ export interface AddFlags {
 }
 
 /** `given` holds the peer flags, which go to `shoal install` on each machine. */
-export async function add(destinations: readonly string[], flags: AddFlags, given: ReadonlyMap<Option, readonly string[]>): Promise<void> {
+export async function add(
+  destinations: readonly string[],
+  flags: AddFlags,
+  given: ReadonlyMap<Option, readonly string[]>,
+): Promise<void> {
   const typed = new Map([...given].map(([option, args]) => [option.name(), args]));
   const peerArguments = [...given].flatMap(([{ long, required, optional }, args]) =>
-    args.map((arg) => required || optional ? `${long}=${arg}` : `${long}`));
+    args.map((arg) => (required || optional ? `${long}=${arg}` : `${long}`)),
+  );
   refuseWrongCall(destinations, flags, typed);
-  const { cluster, sudoPasswordFile } = flags, kubeconfig = resolve(flags.kubeconfig ?? kubeconfigPath(cluster));
-  const password = sudoPasswordFile === undefined ? null : readTextFile(sudoPasswordFile).split(/\r?\n/)[0] ?? '';
+  const { cluster, sudoPasswordFile } = flags,
+    kubeconfig = resolve(flags.kubeconfig ?? kubeconfigPath(cluster));
+  const password = sudoPasswordFile === undefined ? null : (readTextFile(sudoPasswordFile).split(/\r?\n/)[0] ?? '');
   async function sudoPassword(destination: string, attempt: number): Promise<string | null> {
     if (password !== null) return attempt === 1 ? password : null;
-    return process.stdin.isTTY ? askSecret(`${attempt > 1 ? 'Try again. ' : ''}Password for sudo on ${destination}: `) : null;
+    return process.stdin.isTTY
+      ? askSecret(`${attempt > 1 ? 'Try again. ' : ''}Password for sudo on ${destination}: `)
+      : null;
   }
   const sshArguments = [
-    ...flags.sshConfig === undefined ? [] : ['-F', flags.sshConfig], ...flags.identity === undefined ? [] : ['-i', flags.identity],
+    ...(flags.sshConfig === undefined ? [] : ['-F', flags.sshConfig]),
+    ...(flags.identity === undefined ? [] : ['-i', flags.identity]),
     ...(flags.sshOption ?? []).flatMap((option) => ['-o', option]),
   ];
   const connections: Connection[] = [];
@@ -54,46 +63,84 @@ export async function add(destinations: readonly string[], flags: AddFlags, give
     });
   }
 
-  printResult(cluster, kubeconfig, await addMachines(destinations, {
-    cluster, kubeconfig, peerArguments, worker: flags.worker === true, openFirewall: flags.openFirewall,
-    runtime: typed.get('runtime')?.at(-1), dir: typed.get('dir')?.at(-1), releases: findReleases(flags.release),
-    print: console.log, runLocally, confirm: async () => flags.yes === true ? undefined : confirm(),
-    async connect(destination) {
-      const connection = await connect(destination, { sshArguments, sudoPassword });
-      connections.push(connection);
-      return connection;
-    },
-  }));
+  printResult(
+    cluster,
+    kubeconfig,
+    await addMachines(destinations, {
+      cluster,
+      kubeconfig,
+      peerArguments,
+      worker: flags.worker === true,
+      openFirewall: flags.openFirewall,
+      runtime: typed.get('runtime')?.at(-1),
+      dir: typed.get('dir')?.at(-1),
+      releases: findReleases(flags.release),
+      print: console.log,
+      runLocally,
+      confirm: async () => (flags.yes === true ? undefined : confirm()),
+      async connect(destination) {
+        const connection = await connect(destination, { sshArguments, sudoPassword });
+        connections.push(connection);
+        return connection;
+      },
+    }),
+  );
 }
 
-function refuseWrongCall(destinations: readonly string[], { cluster }: AddFlags, typed: ReadonlyMap<string, readonly string[]>): void {
+function refuseWrongCall(
+  destinations: readonly string[],
+  { cluster }: AddFlags,
+  typed: ReadonlyMap<string, readonly string[]>,
+): void {
   const wrong = destinations.find((destination) => parseDestination(destination) === null);
-  if (wrong !== undefined) throw new WrongCall(`${JSON.stringify(wrong)} is not a machine; expected user@host or user@host:port`);
-  if (!/^\w[\w.-]*$/.test(cluster)) throw new WrongCall('--cluster takes a name of letters, digits, dots, dashes and underscores');
-  const single = ['name', 'node-ip'].find((name) => typed.has(name) && !(name === 'node-ip' && typed.get(name)?.at(-1) === 'auto'));
-  if (single !== undefined && destinations.length > 1) throw new WrongCall(`--${single} fits one machine only; add them one by one`);
-  if (typed.get('dir')?.at(-1)?.startsWith('/') === false) throw new WrongCall('--dir is a folder on the machines, so it must be an absolute path');
+  if (wrong !== undefined)
+    throw new WrongCall(`${JSON.stringify(wrong)} is not a machine; expected user@host or user@host:port`);
+  if (!/^\w[\w.-]*$/.test(cluster))
+    throw new WrongCall('--cluster takes a name of letters, digits, dots, dashes and underscores');
+  const single = ['name', 'node-ip'].find(
+    (name) => typed.has(name) && !(name === 'node-ip' && typed.get(name)?.at(-1) === 'auto'),
+  );
+  if (single !== undefined && destinations.length > 1)
+    throw new WrongCall(`--${single} fits one machine only; add them one by one`);
+  if (typed.get('dir')?.at(-1)?.startsWith('/') === false)
+    throw new WrongCall('--dir is a folder on the machines, so it must be an absolute path');
 }
 
 async function confirm(): Promise<void> {
   if (!process.stdin.isTTY) throw new WrongCall('nothing was changed: pass --yes to continue without confirmation');
-  if (!await confirmed('Continue?')) throw new Error('nothing was changed');
+  if (!(await confirmed('Continue?'))) throw new Error('nothing was changed');
 }
 
 async function runLocally(args: readonly string[]): Promise<string> {
-  const { code, output, errors } = await runProgram(process.execPath, [...process.execArgv, ...process.argv.slice(1, 2), ...args]);
+  const { code, output, errors } = await runProgram(process.execPath, [
+    ...process.execArgv,
+    ...process.argv.slice(1, 2),
+    ...args,
+  ]);
   if (code !== 0) throw new Error(errors.replace(/^shoal: /, ''));
   return output;
 }
 
 function printResult(cluster: string, kubeconfig: string, { status, isCurrentContext, unreachable }: Added): void {
-  console.log(`\n${status === null ? '' : `${describeRedundancy(status)}\n`}The context "${cluster}" is in ${kubeconfig}.`);
+  console.log(
+    `\n${status === null ? '' : `${describeRedundancy(status)}\n`}The context "${cluster}" is in ${kubeconfig}.`,
+  );
   if (unreachable !== null) {
-    throw new Error(`the machines are set up, but ${unreachable} does not answer from this computer; `
-      + 'allow that port in the firewalls in between, or give the kubeconfig\'s cluster a proxy-url');
+    throw new Error(
+      `the machines are set up, but ${unreachable} does not answer from this computer; ` +
+        "allow that port in the firewalls in between, or give the kubeconfig's cluster a proxy-url",
+    );
   }
-  const searched = (process.env['KUBECONFIG'] || join(homedir(), '.kube', 'config')).split(delimiter).filter((path) => existsSync(path));
+  const searched = (process.env['KUBECONFIG'] || join(homedir(), '.kube', 'config'))
+    .split(delimiter)
+    .filter((path) => existsSync(path));
   const isFound = searched.some((path) => resolve(path) === kubeconfig);
-  console.log(['', ...isFound ? [] : [`export KUBECONFIG=${quote(kubeconfig)}`],
-    ...isCurrentContext && (!isFound || searched.length === 1) ? [] : [`kubectl config use-context ${cluster}`], 'kubectl get nodes'].join('\n  '));
+  console.log(
+    [
+      '',
+      ...(isFound ? [] : [`export KUBECONFIG=${quote(kubeconfig)}`]),
+      ...(isCurrentContext && (!isFound || searched.length === 1) ? [] : [`kubectl config use-context ${cluster}`]),
+      'kubectl get nodes',
+    ].join('\n  '),
+  );
 }

@@ -33,7 +33,9 @@ import { taskPath } from '../client/volume-tasks.ts';
 import { WrongCall } from './arguments.ts';
 import { table } from './status.ts';
 
-export interface KeyFlags { readonly keyFile: string }
+export interface KeyFlags {
+  readonly keyFile: string;
+}
 
 export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
   readonly volumes?: boolean;
@@ -42,7 +44,9 @@ export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
 }
 
 /** `volumes` is false with `--no-volumes`. */
-export interface VerifyFlags extends KeyFlags, RepositoryFlags { readonly volumes?: boolean }
+export interface VerifyFlags extends KeyFlags, RepositoryFlags {
+  readonly volumes?: boolean;
+}
 
 const volumesNote = 'The contents of volumes are not included. See "Volumes" in docs/backup.md.';
 
@@ -51,28 +55,40 @@ export async function save(file: string, flags: SaveFlags): Promise<void> {
   const hasContents = [volumes, repository, claim, maxPause, repositoryPasswordFile].some((flag) => flag !== undefined);
   const contents = hasContents ? await saveClaims(file, flags) : undefined;
   const { objects, revision } = await download(file, flags, contents);
-  const note = contents === undefined ? volumesNote
-    : `The contents of ${contents.claims.length} claim${contents.claims.length === 1 ? '' : 's'} are in `
-      + `${withoutCredentials(contents.location)}. A restore needs both.`;
+  const note =
+    contents === undefined
+      ? volumesNote
+      : `The contents of ${contents.claims.length} claim${contents.claims.length === 1 ? '' : 's'} are in ` +
+        `${withoutCredentials(contents.location)}. A restore needs both.`;
   console.log(`Saved ${objects} objects at revision ${revision} to ${file}.\n${note}`);
 }
 
 async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
   const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
-  if (!location) throw new WrongCall('to include volumes, name a restic repository with --repository or $RESTIC_REPOSITORY');
+  if (!location)
+    throw new WrongCall('to include volumes, name a restic repository with --repository or $RESTIC_REPOSITORY');
   await checkDestination(file);
-  const client = openClient(flags), repository = repositoryAt(location, null, flags, await readKeyFile(flags.keyFile));
+  const client = openClient(flags),
+    repository = repositoryAt(location, null, flags, await readKeyFile(flags.keyFile));
   let running: TaskSummary | null = null;
   for (const signal of ['SIGINT', 'SIGTERM']) {
-    process.once(signal, () => void Promise.allSettled([running && client.send('DELETE', taskPath(running))]).then(() => process.exit(1)));
+    process.once(
+      signal,
+      () => void Promise.allSettled([running && client.send('DELETE', taskPath(running))]).then(() => process.exit(1)),
+    );
   }
   return saveContents(client, {
-    repository, claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)) ?? [],
+    repository,
+    claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)) ?? [],
     pauseMsMax: flags.maxPause ?? volumeTaskLimits.pauseMsDefault,
-    running: (task) => { running = task; },
+    running: (task) => {
+      running = task;
+    },
     saved(claim) {
       const pause = claim.pausedMs > 0 ? `; its pods were paused for ${(claim.pausedMs / 1000).toFixed(1)} s` : '';
-      console.log(`Saved claim ${claimText(claim)}: ${claim.snapshot ? `${mebibytes(claim.snapshot.bytes)}, ${claim.consistency}` : 'empty'}${pause}.`);
+      console.log(
+        `Saved claim ${claimText(claim)}: ${claim.snapshot ? `${mebibytes(claim.snapshot.bytes)}, ${claim.consistency}` : 'empty'}${pause}.`,
+      );
     },
     failed(message) {
       throw new Error(`${message}. No backup was written`);
@@ -83,18 +99,28 @@ async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
 export async function verify(file: string, flags: VerifyFlags): Promise<void> {
   const { backup, contents } = await openBackup(file, flags);
   console.log(describeBackup(file, backup));
-  if (contents !== null) console.log('The repository has every snapshot. To read their data too, run `restic check --read-data`.');
+  if (contents !== null)
+    console.log('The repository has every snapshot. To read their data too, run `restic check --read-data`.');
 }
 
 /** Checks the file, and the repository unless the contents of claims are not wanted. */
-export async function openBackup(file: string, flags: VerifyFlags): Promise<{ backup: Backup; contents: ClaimSources['contents'] }> {
-  const key = await readKeyFile(flags.keyFile), { contents, ...backup } = await readBackup(file, key);
+export async function openBackup(
+  file: string,
+  flags: VerifyFlags,
+): Promise<{ backup: Backup; contents: ClaimSources['contents'] }> {
+  const key = await readKeyFile(flags.keyFile),
+    { contents, ...backup } = await readBackup(file, key);
   if (contents === undefined || flags.volumes === false) return { backup, contents: null };
   const repository = repositoryAt(flags.repository ?? contents.location, contents.repositoryId, flags, key);
   await checkContents(contents, repository).catch((error: Error) => {
-    throw new Error(`${error.message}. If the repository has moved, pass --repository; --no-volumes leaves the contents of claims out`);
+    throw new Error(
+      `${error.message}. If the repository has moved, pass --repository; --no-volumes leaves the contents of claims out`,
+    );
   });
-  return { backup: { ...backup, contents: { ...contents, location: repository.location } }, contents: { ...contents, repository } };
+  return {
+    backup: { ...backup, contents: { ...contents, location: repository.location } },
+    contents: { ...contents, repository },
+  };
 }
 
 export async function keygen(file: string): Promise<void> {
@@ -103,34 +129,65 @@ export async function keygen(file: string): Promise<void> {
 }
 
 async function download(file: string, flags: ClientFlags & KeyFlags, contents?: Contents): Promise<Summary> {
-  return writeBackup(file, await readKeyFile(flags.keyFile), () => openClient(flags).stream('/shoal/v1/backup'), contents);
+  return writeBackup(
+    file,
+    await readKeyFile(flags.keyFile),
+    () => openClient(flags).stream('/shoal/v1/backup'),
+    contents,
+  );
 }
 
 export function describeBackup(file: string, { createdAt, state, contents }: Backup): string {
   const included = new Set(contents?.claims.map(claimText));
-  const rows = localVolumes(state).filter(({ claim }) => !included.has(claim)).map(({ claim, node, directory }) => [claim, node, directory]);
+  const rows = localVolumes(state)
+    .filter(({ claim }) => !included.has(claim))
+    .map(({ claim, node, directory }) => [claim, node, directory]);
   return [
     `${file} is intact: ${state.objects.size} objects at revision ${state.revision}, saved ${rfc3339(createdAt.getTime())}.`,
     contents === undefined ? volumesNote : `The contents of claims are in ${withoutCredentials(contents.location)}.`,
-    ...section('These claims get new volumes on the nodes that run their pods:', ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY'],
+    ...section(
+      'These claims get new volumes on the nodes that run their pods:',
+      ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY'],
       contents?.claims.map((claim) => [
-        claimText(claim), claim.snapshot?.id.slice(0, 8) ?? '-', mebibytes(claim.snapshot?.bytes ?? 0), claim.consistency,
-      ]) ?? []),
-    ...section('These replicated claims come back without data. Their pods wait, unless you restore with --allow-empty-volumes:', ['CLAIM'],
+        claimText(claim),
+        claim.snapshot?.id.slice(0, 8) ?? '-',
+        mebibytes(claim.snapshot?.bytes ?? 0),
+        claim.consistency,
+      ]) ?? [],
+    ),
+    ...section(
+      'These replicated claims come back without data. Their pods wait, unless you restore with --allow-empty-volumes:',
+      ['CLAIM'],
       volumeSummaries(state).flatMap(({ type, claim, temporary }) =>
-        (type === 'replicated' && claim !== null && !temporary && !included.has(claim) ? [[claim]] : []))),
-    ...rows.length === 0 ? [] : [
-      'Each local volume needs a node of the same name, with its data copied into --dir before that node starts:',
-      table(['CLAIM', 'NODE', 'DIRECTORY'], rows),
-    ],
+        type === 'replicated' && claim !== null && !temporary && !included.has(claim) ? [[claim]] : [],
+      ),
+    ),
+    ...(rows.length === 0
+      ? []
+      : [
+          'Each local volume needs a node of the same name, with its data copied into --dir before that node starts:',
+          table(['CLAIM', 'NODE', 'DIRECTORY'], rows),
+        ]),
     ...section('A node that joins under its old name gets these back:', ['NODE', 'LABELS', 'TAINTS'], nodeRows(state)),
-    ...section('These nodes were workers. Reset them, and join them with a token from `shoal token create --worker`:', ['NODE'],
-      list(state, resources.nodes).filter(isWorkerNode).map(({ metadata }) => [metadata.name])),
-    ...section('These pods ran, but will wait until you create what they need:', ['POD', 'MISSING'],
-      obstacles(state).map(({ pod, missing }) => [pod, missing])),
-    ...section('These claims were being deleted while a pod used them. A restore keeps them:', ['CLAIM'],
-      list(state, storage.claims).filter((claim) => isHeldByPod(state, claim))
-        .map(({ metadata }) => [`${metadata.namespace}/${metadata.name}`])),
+    ...section(
+      'These nodes were workers. Reset them, and join them with a token from `shoal token create --worker`:',
+      ['NODE'],
+      list(state, resources.nodes)
+        .filter(isWorkerNode)
+        .map(({ metadata }) => [metadata.name]),
+    ),
+    ...section(
+      'These pods ran, but will wait until you create what they need:',
+      ['POD', 'MISSING'],
+      obstacles(state).map(({ pod, missing }) => [pod, missing]),
+    ),
+    ...section(
+      'These claims were being deleted while a pod used them. A restore keeps them:',
+      ['CLAIM'],
+      list(state, storage.claims)
+        .filter((claim) => isHeldByPod(state, claim))
+        .map(({ metadata }) => [`${metadata.namespace}/${metadata.name}`]),
+    ),
   ].join('\n');
 }
 
@@ -149,29 +206,42 @@ function nodeRows(state: State): string[][] {
 /** `directory` is relative to the peer's. */
 export function localVolumes(state: State): { claim: string; node: string; directory: string }[] {
   return list<PersistentVolume>(state, storage.volumes).flatMap((volume) => {
-    const local = localVolumeOf(volume), { claimRef } = volume.spec;
+    const local = localVolumeOf(volume),
+      { claimRef } = volume.spec;
     const claim = claimRef === undefined ? '-' : `${claimRef.namespace}/${claimRef.name}`;
     return local === null ? [] : [{ claim, node: local.node, directory: `volumes/${local.handle}` }];
   });
 }
 
 /** A claim that fails must not keep the state and the other claims from being saved. The backup still counts as failed. */
-async function saveOnSchedule(path: string, dir: string, { keyFile, repository: location }: BackupSettings): Promise<void> {
+async function saveOnSchedule(
+  path: string,
+  dir: string,
+  { keyFile, repository: location }: BackupSettings,
+): Promise<void> {
   const failures: string[] = [];
-  const contents = location === undefined ? undefined : await saveContents(openClient({ dir }), {
-    repository: repositoryAt(location, null, {}, await readKeyFile(keyFile)), claims: [],
-    pauseMsMax: volumeTaskLimits.pauseMsDefault, failed: (message) => void failures.push(message),
-  });
+  const contents =
+    location === undefined
+      ? undefined
+      : await saveContents(openClient({ dir }), {
+          repository: repositoryAt(location, null, {}, await readKeyFile(keyFile)),
+          claims: [],
+          pauseMsMax: volumeTaskLimits.pauseMsDefault,
+          failed: (message) => void failures.push(message),
+        });
   await download(path, { dir, keyFile }, contents);
   if (failures.length > 0) throw new Error(`${path} is incomplete: ${failures.join('; ')}`);
 }
 
 /** Runs until the process ends. The peer is a client of its own API, so its backups are audited like any other. */
 export function startBackups(
-  settings: BackupSettings, peer: { dir: string; name: string; id: string }, log: (line: string) => void,
+  settings: BackupSettings,
+  peer: { dir: string; name: string; id: string },
+  log: (line: string) => void,
 ): Schedule {
   const schedule = createSchedule({
-    ...settings, log,
+    ...settings,
+    log,
     // With the ID in it, a new and empty cluster on this machine never prunes the backups of the old one.
     prefix: `shoal-${peer.name}-${peer.id.slice(-8)}-`,
     hasContents: settings.repository !== undefined,

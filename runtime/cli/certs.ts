@@ -18,7 +18,8 @@ const overdueMs = 120_000;
 const describe = (flags: ClientFlags): Promise<CertificatesAnswer> => openClient(flags).json('GET', route);
 
 export async function showCertificates(flags: ClientFlags): Promise<void> {
-  const credentials = findCredentials(flags), expiryMs = Number(credentials?.certificate.validToDate ?? Infinity);
+  const credentials = findCredentials(flags),
+    expiryMs = Number(credentials?.certificate.validToDate ?? Infinity);
   if (credentials !== null) console.log(`The certificate in ${credentials.path} is valid until ${rfc3339(expiryMs)}.`);
   const answer = await describe(flags);
   console.log(`The cluster's CA is valid until ${answer.caExpiresAt}.`);
@@ -32,7 +33,8 @@ export async function certificateWarnings(flags: ClientFlags): Promise<readonly 
 }
 
 export function expiryWarnings(answer: CertificatesAnswer | null, ownExpiryMs: number, nowMs: number): string[] {
-  const soonMs = nowMs + certificateLimits.expiryWarningMs, warnings: string[] = [];
+  const soonMs = nowMs + certificateLimits.expiryWarningMs,
+    warnings: string[] = [];
   if (ownExpiryMs < soonMs) {
     warnings.push(`This kubeconfig expires at ${rfc3339(ownExpiryMs)}. Run \`shoal certs renew\`.`);
   }
@@ -40,8 +42,10 @@ export function expiryWarnings(answer: CertificatesAnswer | null, ownExpiryMs: n
     warnings.push(`The cluster's CA expires at ${answer.caExpiresAt}. Run \`shoal certs rotate\`.`);
   }
   if (answer?.rotationEndsAt) {
-    warnings.push(`The cluster's keys are being rotated. Older credentials stop working at ${answer.rotationEndsAt}; `
-      + 'run `shoal certs renew` on each copy of a kubeconfig before then.');
+    warnings.push(
+      `The cluster's keys are being rotated. Older credentials stop working at ${answer.rotationEndsAt}; ` +
+        'run `shoal certs renew` on each copy of a kubeconfig before then.',
+    );
   }
   return warnings;
 }
@@ -59,8 +63,10 @@ export async function rotateCertificates(
   const { rotationEndsAt } = await requestCertificate(flags, 'rotate', { graceSeconds: flags.grace / 1000 });
   console.log(`The new CA and token key are in use. The old ones are trusted until ${rotationEndsAt ?? 'now'}.`);
   for (const { name } of members.filter(({ liveness }) => liveness !== 'alive')) {
-    console.log(`Warning: ${name} is unreachable. It trusts the old keys until it is back, and then gets the new ones. `
-      + `If it is lost, run \`shoal leave ${name}\` and rotate again.`);
+    console.log(
+      `Warning: ${name} is unreachable. It trusts the old keys until it is back, and then gets the new ones. ` +
+        `If it is lost, run \`shoal leave ${name}\` and rotate again.`,
+    );
   }
   if (!flags.wait) return;
   const { caBundle } = await rotationEnded(flags, performance.now() + flags.grace + overdueMs);
@@ -71,7 +77,8 @@ export async function rotateCertificates(
 
 /** The private key is made here and never leaves this machine. */
 async function requestCertificate(flags: ClientFlags, action: string, body: object): Promise<CertificatesAnswer> {
-  const credentials = openCredentials(flags), client = openClient(flags);
+  const credentials = openCredentials(flags),
+    client = openClient(flags);
   if (credentials.managed) return client.json('POST', `${route}/${action}`, body);
   credentials.checkWritable();
   const { publicKey, privateKey } = generateKeyPairSync('ec', {
@@ -79,8 +86,10 @@ async function requestCertificate(flags: ClientFlags, action: string, body: obje
     publicKeyEncoding: { type: 'spki', format: 'der' },
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   });
-  const answer = await client.json<Required<CertificatesAnswer>>('POST', `${route}/${action}`,
-    { ...body, publicKey: publicKey.toString('base64') });
+  const answer = await client.json<Required<CertificatesAnswer>>('POST', `${route}/${action}`, {
+    ...body,
+    publicKey: publicKey.toString('base64'),
+  });
   credentials.replace(answer.caBundle, { cert: answer.certificate, key: privateKey });
   console.log(`Renewed the certificate in ${credentials.path}.`);
   return answer;

@@ -25,27 +25,38 @@ complete -c shoal -f -a '(__shoal_complete)'`,
 };
 
 export function addCompletion(program: Command): void {
-  program.command('completion').description('print a completion script; load it with: source <(shoal completion bash)')
+  program
+    .command('completion')
+    .description('print a completion script; load it with: source <(shoal completion bash)')
     .addArgument(new Argument('<shell>').choices(Object.keys(scripts)))
     .action((shell: string) => console.log(scripts[shell]));
-  program.command('__complete', { hidden: true }).argument('[words...]')
+  program
+    .command('__complete', { hidden: true })
+    .argument('[words...]')
     .action((words: string[]) => console.log(completions(program, words).join('\n')));
 }
 
 /** `words` follow the program's name. The last one is being typed. */
 function completions(program: Command, words: readonly string[]): readonly string[] {
-  const typed = words.at(-1) ?? '', before = words.slice(0, -1);
+  const typed = words.at(-1) ?? '',
+    before = words.slice(0, -1);
   let command = program;
   for (const word of before) command = command.commands.find((child) => child.name() === word) ?? command;
-  const help = command.createHelp(), options = help.visibleOptions(command);
-  const awaitingValue = options.find(({ long, short, required }) => required && [long, short].includes(before.at(-1) ?? ''));
+  const help = command.createHelp(),
+    options = help.visibleOptions(command);
+  const awaitingValue = options.find(
+    ({ long, short, required }) => required && [long, short].includes(before.at(-1) ?? ''),
+  );
   if (awaitingValue !== undefined) return (awaitingValue.argChoices ?? []).filter((choice) => choice.startsWith(typed));
   // A command without even --help passes its arguments to another program.
-  const candidates = options.length === 0 ? wordsInHelp(before) : [
-    ...options.flatMap(({ long }) => long ?? []),
-    ...help.visibleCommands(command).map((child) => child.name()),
-    ...command.registeredArguments.flatMap(({ argChoices = [] }) => argChoices),
-  ];
+  const candidates =
+    options.length === 0
+      ? wordsInHelp(before)
+      : [
+          ...options.flatMap(({ long }) => long ?? []),
+          ...help.visibleCommands(command).map((child) => child.name()),
+          ...command.registeredArguments.flatMap(({ argChoices = [] }) => argChoices),
+        ];
   return candidates.filter((word) => word.startsWith(typed) && word.startsWith('-') === typed.startsWith('-'));
 }
 
@@ -54,6 +65,9 @@ function wordsInHelp(before: readonly string[]): readonly string[] {
   const flagAt = before.findIndex((word) => word.startsWith('-'));
   const names = flagAt < 0 ? before : before.slice(0, flagAt);
   const { stdout } = spawnSync(process.execPath, [process.argv[1] ?? '', ...names, '--help'], { encoding: 'utf8' });
-  const commands = flagAt < 0 ? stdout.split('\nCommands:\n')[1]?.split('\n\n')[0] ?? '' : '';
-  return [...stdout.match(/(?<=^ {2}(-\w, )?)--[\w-]+/gm) ?? [], ...commands.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? []];
+  const commands = flagAt < 0 ? (stdout.split('\nCommands:\n')[1]?.split('\n\n')[0] ?? '') : '';
+  return [
+    ...(stdout.match(/(?<=^ {2}(-\w, )?)--[\w-]+/gm) ?? []),
+    ...(commands.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? []),
+  ];
 }

@@ -58,9 +58,13 @@ export function parseConfig(text: string, path: string, options: readonly Option
   if (!isMap(document.contents)) throw errorAt(offsetOf(document.contents), 'expected lines such as "api-port: 6443"');
 
   const entries = document.contents.items.flatMap(({ key, value }): ConfigEntry[] => {
-    const name = String(key), option = options.find((each) => each.name() === name);
+    const name = String(key),
+      option = options.find((each) => each.name() === name);
     if (option === undefined) {
-      const nearest = closest(name.toLowerCase(), options.map((each) => each.name()));
+      const nearest = closest(
+        name.toLowerCase(),
+        options.map((each) => each.name()),
+      );
       throw errorAt(offsetOf(key), `unknown key ${JSON.stringify(name)}; the nearest is "${nearest}"`);
     }
     if (isBlank(value)) return [];
@@ -87,7 +91,7 @@ export const takesList = (option: Option): boolean =>
 const takesPairs = ({ flags }: Option): boolean => /<list>|=value,/.test(flags);
 
 function argumentsOf(option: Option, value: unknown, document: Document): readonly string[] {
-  const target = (node: unknown): unknown => isAlias(node) ? node.resolve(document) : node;
+  const target = (node: unknown): unknown => (isAlias(node) ? node.resolve(document) : node);
   function textOf(item: unknown): string {
     const scalar = target(item);
     if (!isScalar(scalar)) throw new Error('Expected a single value.');
@@ -114,4 +118,4 @@ function parse(option: Option, arg: string, before: unknown): unknown {
 const isBlank = (node: unknown): boolean =>
   node === null || (isScalar(node) && node.type === 'PLAIN' && plainValue(node.source ?? '') === null);
 
-const offsetOf = (node: unknown): number => isNode(node) ? node.range?.[0] ?? 0 : 0;
+const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0);

@@ -30,12 +30,13 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 export function openCredentials(flags: ClientFlags): Credentials {
   const credentials = findCredentials(flags);
   if (credentials !== null) return credentials;
-  throw new Error('this command needs a kubeconfig with a client certificate, such as the one in a member\'s directory');
+  throw new Error("this command needs a kubeconfig with a client certificate, such as the one in a member's directory");
 }
 
 /** Null if the context signs in another way, such as with a token. */
 export function findCredentials(flags: ClientFlags): Credentials | null {
-  const config = readKubeconfig(findKubeconfigs(flags)), { cluster, user } = config.context(flags.context);
+  const config = readKubeconfig(findKubeconfigs(flags)),
+    { cluster, user } = config.context(flags.context);
   const pem = user && pemOf(user, 'client-certificate');
   if (user === undefined || pem === undefined) return null;
   const path = realpathSync(user.path);
@@ -49,19 +50,24 @@ export function findCredentials(flags: ClientFlags): Credentials | null {
     managed: basename(path) === 'kubeconfig' && existsSync(join(dirname(path), 'identity.key')),
     checkWritable() {
       const documents = readDocuments();
-      const isInline = textAt(cluster.fields, caField) !== ''
-        && documents.get(user.path)?.hasIn(['users', user.index, 'user', 'client-key-data']) === true;
+      const isInline =
+        textAt(cluster.fields, caField) !== '' &&
+        documents.get(user.path)?.hasIn(['users', user.index, 'user', 'client-key-data']) === true;
       for (const [file, { errors }] of documents) {
         accessSync(dirname(realpathSync(file)), constants.W_OK);
-        if (errors.length > 0 || !isInline) throw new Error(`can't edit ${file}; use a copy made with \`kubectl config view --flatten\``);
+        if (errors.length > 0 || !isInline)
+          throw new Error(`can't edit ${file}; use a copy made with \`kubectl config view --flatten\``);
       }
     },
     replace(caBundle, keys) {
       const documents = readDocuments();
-      for (const entry of clusters) documents.get(entry.path)?.setIn(['clusters', entry.index, 'cluster', caField], base64(caBundle));
+      for (const entry of clusters)
+        documents.get(entry.path)?.setIn(['clusters', entry.index, 'cluster', caField], base64(caBundle));
       if (keys !== undefined) {
         documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-certificate-data'], base64(keys.cert));
-        documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-key-data'], base64(kubeconfigKey(keys.key)));
+        documents
+          .get(user.path)
+          ?.setIn(['users', user.index, 'user', 'client-key-data'], base64(kubeconfigKey(keys.key)));
       }
       for (const [file, document] of documents) replaceFile(realpathSync(file), document.toString({ lineWidth: 0 }));
     },

@@ -9,7 +9,10 @@ import { createRehearsals } from '../dashboard/rehearsals.ts';
 import { createUpstream, overviewPath } from '../dashboard/upstream.ts';
 import type { ClientFlags } from '../client/requests.ts';
 
-export interface DashboardFlags extends ClientFlags { readonly port?: number; readonly open?: boolean }
+export interface DashboardFlags extends ClientFlags {
+  readonly port?: number;
+  readonly open?: boolean;
+}
 
 const defaultPort = 6480;
 
@@ -25,13 +28,17 @@ export async function dashboard(flags: DashboardFlags): Promise<void> {
 export async function serveDashboard(flags: DashboardFlags): Promise<Gateway> {
   const upstream = createUpstream(endpointOf(flags));
   const { status } = await upstream(overviewPath);
-  if (status === 401) throw new Error('Unauthorized: the kubeconfig\'s credentials have expired or were revoked');
+  if (status === 401) throw new Error("Unauthorized: the kubeconfig's credentials have expired or were revoked");
   if (status === 403 || status === 404) throw new Error('this cluster has no dashboard; upgrade its peers first');
 
   const rehearsals = createRehearsals([
-    '--disable-warning=ExperimentalWarning', join(import.meta.dirname, `shoal${extname(import.meta.url)}`),
-    'rehearse', '--output=json',
-    ...(['kubeconfig', 'dir', 'context'] as const).flatMap((flag) => (flags[flag] === undefined ? [] : [`--${flag}=${flags[flag]}`])),
+    '--disable-warning=ExperimentalWarning',
+    join(import.meta.dirname, `shoal${extname(import.meta.url)}`),
+    'rehearse',
+    '--output=json',
+    ...(['kubeconfig', 'dir', 'context'] as const).flatMap((flag) =>
+      flags[flag] === undefined ? [] : [`--${flag}=${flags[flag]}`],
+    ),
   ]);
   const listen = (port: number): Promise<Gateway> => startGateway({ port, upstream, rehearsals, printLink });
   const gateway = await listen(flags.port ?? defaultPort).catch(({ code }: NodeJS.ErrnoException) => {

@@ -10,13 +10,17 @@ import { checkReachable } from '../admin/reachable.ts';
 import { merged } from './start.ts';
 import type { StartFlags } from './start.ts';
 
-export async function doctor(member: string | undefined, flags: StartFlags & { readonly output: string }): Promise<void> {
+export async function doctor(
+  member: string | undefined,
+  flags: StartFlags & { readonly output: string },
+): Promise<void> {
   const dir = resolve(flags.dir);
   // As in `shoal join`, the way to the member decides this node's address.
-  const settings = await merged({ ...flags, dir, ...member === undefined ? {} : { peer: [member] } }, null);
-  const findings = [...await examine(dir, settings, member), ...await checkPaths(dir)];
-  if (settings.role === 'worker' && settings.membership === 'member') findings.push(await checkWorker(dir, settings.name));
-  findings.push(...await examineFloatingIps(dir, settings, member !== undefined));
+  const settings = await merged({ ...flags, dir, ...(member === undefined ? {} : { peer: [member] }) }, null);
+  const findings = [...(await examine(dir, settings, member)), ...(await checkPaths(dir))];
+  if (settings.role === 'worker' && settings.membership === 'member')
+    findings.push(await checkWorker(dir, settings.name));
+  findings.push(...(await examineFloatingIps(dir, settings, member !== undefined)));
   // `shoal join` makes this check itself. It needs the peer's port, so it runs after the check of the ports.
   const address = member === undefined ? null : await checkReachable(member, settings);
   if (address !== null) findings.push(address);

@@ -4,11 +4,17 @@ import type { Command } from 'commander';
 import { limits } from '../../cluster/limits.ts';
 import { WrongCall } from './arguments.ts';
 
-export interface ElectionFlags { readonly electionTimeout?: number }
+export interface ElectionFlags {
+  readonly electionTimeout?: number;
+}
 
 export function addElectionFlags(command: Command): Command {
-  return command.option('--election-timeout <duration>', 'how long the leader may be silent before it is replaced; '
-    + `measured delays raise it (default: ${limits.leaderSilenceMs / 1_000}s)`, electionTimeout);
+  return command.option(
+    '--election-timeout <duration>',
+    'how long the leader may be silent before it is replaced; ' +
+      `measured delays raise it (default: ${limits.leaderSilenceMs / 1_000}s)`,
+    electionTimeout,
+  );
 }
 
 /** In milliseconds. */

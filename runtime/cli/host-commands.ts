@@ -12,19 +12,29 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
 
   const add = peerFlags(program.command('add'));
   for (const option of add.options) option.hideHelp();
-  add.description('set up machines over ssh: create a cluster, join them to it, or upgrade them')
+  add
+    .description('set up machines over ssh: create a cluster, join them to it, or upgrade them')
     .argument('<machine...>', 'user@host, user@host:port, or a host of your ssh configuration')
     .option('--worker', 'join new machines as workers, which only run pods')
-    .option('--cluster <name>', 'the cluster\'s name in your kubeconfig', 'shoal')
+    .option('--cluster <name>', "the cluster's name in your kubeconfig", 'shoal')
     .option('--kubeconfig <file>', 'the kubeconfig to use and add to (default: $KUBECONFIG, or ~/.kube/config)')
-    .option('--release <path>', 'a release\'s file or folder (default: the newest in ./release, in . or of this command)')
+    .option(
+      '--release <path>',
+      "a release's file or folder (default: the newest in ./release, in . or of this command)",
+    )
     .option('-i, --identity <file>', 'the private key for ssh')
     .option('-F, --ssh-config <file>', 'the configuration file for ssh')
-    .option('-o, --ssh-option <name=value>', 'an option for ssh; repeatable', (option, others: string[] = []) => [...others, option])
-    .option('--sudo-password-file <file>', 'read sudo\'s password from this file, and do not ask for it')
+    .option('-o, --ssh-option <name=value>', 'an option for ssh; repeatable', (option, others: string[] = []) => [
+      ...others,
+      option,
+    ])
+    .option('--sudo-password-file <file>', "read sudo's password from this file, and do not ask for it")
     .option('--no-open-firewall', 'leave ufw and firewalld as they are')
     .option('-y, --yes', 'do not ask for confirmation')
-    .addHelpText('after', '\nIt also takes the peer flags of `shoal install`, such as --runtime, and applies them to every machine.');
+    .addHelpText(
+      'after',
+      '\nIt also takes the peer flags of `shoal install`, such as --runtime, and applies them to every machine.',
+    );
   const passedOn = recordArguments(add, peerOptions);
   add.action(async (machines: string[]) => (await import('./add.ts')).add(machines, add.opts(), passedOn));
 
@@ -41,7 +51,9 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     await (await import('./install.ts')).install(member, install.opts(), config);
   });
 
-  program.command('uninstall').description('leave the cluster and remove the service, its pods and its data')
+  program
+    .command('uninstall')
+    .description('leave the cluster and remove the service, its pods and its data')
     .option('--keep-data', 'remove only the service; the peer stays a member and its pods keep running')
     .addOption(new Option('--delete-volumes', 'also delete its persistent volumes').conflicts('keepData'))
     .option('-y, --yes', 'do not ask for confirmation')
@@ -62,7 +74,8 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
 
   const foreground = program.commands.filter((command) => ['start', 'join', 'restore'].includes(command.name()));
   for (const command of [...foreground, install, doctor]) {
-    command.option('-c, --config <file>', 'read flags from this YAML file; the command line wins')
+    command
+      .option('-c, --config <file>', 'read flags from this YAML file; the command line wins')
       .hook('preAction', () => applyFile(command, command.getOptionValue('config'), peerOptions));
   }
 }
@@ -71,7 +84,9 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
 function recordArguments(command: Command, options: readonly Option[]): ReadonlyMap<Option, readonly string[]> {
   const typed = new Map<Option, readonly string[]>();
   for (const option of options) {
-    command.on(`option:${option.name()}`, (arg?: string) => typed.set(option, [...typed.get(option) ?? [], arg ?? 'true']));
+    command.on(`option:${option.name()}`, (arg?: string) =>
+      typed.set(option, [...(typed.get(option) ?? []), arg ?? 'true']),
+    );
   }
   return typed;
 }

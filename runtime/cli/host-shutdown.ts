@@ -17,8 +17,10 @@ export function shutdownGrace(settings: Settings): ShutdownGrace | null {
   if (totalMs === 0) return null;
   const criticalMs = settings.shutdownCriticalGraceMs ?? Math.round(totalMs * shutdownLimits.criticalShare);
   if (criticalMs > totalMs) {
-    throw new WrongCall(`--shutdown-grace-period-critical-pods (${criticalMs / 1000}s) is a part of `
-      + `--shutdown-grace-period (${totalMs / 1000}s), so it can't be longer`);
+    throw new WrongCall(
+      `--shutdown-grace-period-critical-pods (${criticalMs / 1000}s) is a part of ` +
+        `--shutdown-grace-period (${totalMs / 1000}s), so it can't be longer`,
+    );
   }
   return { ordinaryMs: totalMs - criticalMs, criticalMs };
 }

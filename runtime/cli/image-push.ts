@@ -20,29 +20,48 @@ import { imageName, megabytes } from './image-words.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
 
-export interface PushFlags extends ClientFlags { readonly as?: string; readonly minCopies?: number }
+export interface PushFlags extends ClientFlags {
+  readonly as?: string;
+  readonly minCopies?: number;
+}
 
 export async function push(sources: readonly string[], flags: PushFlags): Promise<void> {
   if (flags.as !== undefined && sources.length > 1) throw new WrongCall('--as names one image, but several were given');
   const renamed = flags.as === undefined ? null : taggedName(flags.as);
-  const endpoint = endpointOf(flags), progress = createProgress(), tick = throttled(progress);
+  const endpoint = endpointOf(flags),
+    progress = createProgress(),
+    tick = throttled(progress);
   const warn = (text: string): void => progress.note(pc.yellow(`warning: ${text}`));
   for (const argument of sources) {
     const { source, name } = await open(argument, renamed, (bytes) => tick(`reading ${argument}: ${megabytes(bytes)}`));
     try {
-      if (name !== null && source.images.length > 1) throw new WrongCall(`--as names one image, but ${argument} holds ${source.images.length}`);
+      if (name !== null && source.images.length > 1)
+        throw new WrongCall(`--as names one image, but ${argument} holds ${source.images.length}`);
       const nodes = await nodesOf(flags);
       for (const image of source.images) {
-        const [first, ...others] = name === null ? image.names.filter((each) => !each.includes('@')).map(taggedName) : [name];
-        if (first === undefined) throw new WrongCall(`an image in ${argument} has no name; give it one with --as NAME:TAG`);
-        const shown = shortName(fullName(first)), builds = image.builds.filter(({ platform }) => platform.startsWith('linux/'));
-        if (builds.length === 0) throw new Error(`${shown} is for ${platformsOf(image.builds)}, but Shoal runs only Linux images`);
+        const [first, ...others] =
+          name === null ? image.names.filter((each) => !each.includes('@')).map(taggedName) : [name];
+        if (first === undefined)
+          throw new WrongCall(`an image in ${argument} has no name; give it one with --as NAME:TAG`);
+        const shown = shortName(fullName(first)),
+          builds = image.builds.filter(({ platform }) => platform.startsWith('linux/'));
+        if (builds.length === 0)
+          throw new Error(`${shown} is for ${platformsOf(image.builds)}, but Shoal runs only Linux images`);
         checkNodes(shown, builds, nodes, warn);
         const report = (event: PushEvent): void => show(shown, event, progress, tick);
-        const { digest, copies, copiesWanted } = await pushImage(endpoint,
-          { names: [first, ...others], builds, read: source.read, copiesMin: flags.minCopies, report });
-        for (const each of [first, ...others]) progress.done(`pushed ${shortName(fullName(each))}@${digest} to ${copies.join(', ')}`);
-        if (copies.length < copiesWanted) warn(`it has ${copies.length} of ${copiesWanted} copies so far; \`shoal status\` reports it until it has all`);
+        const { digest, copies, copiesWanted } = await pushImage(endpoint, {
+          names: [first, ...others],
+          builds,
+          read: source.read,
+          copiesMin: flags.minCopies,
+          report,
+        });
+        for (const each of [first, ...others])
+          progress.done(`pushed ${shortName(fullName(each))}@${digest} to ${copies.join(', ')}`);
+        if (copies.length < copiesWanted)
+          warn(
+            `it has ${copies.length} of ${copiesWanted} copies so far; \`shoal status\` reports it until it has all`,
+          );
       }
     } finally {
       await source.close();
@@ -51,9 +70,14 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
 }
 
 /** `name` is null if the archive's own names apply. */
-async function open(argument: string, renamed: ImageName | null, onRead: (bytes: number) => void): Promise<{ source: Source; name: ImageName | null }> {
+async function open(
+  argument: string,
+  renamed: ImageName | null,
+  onRead: (bytes: number) => void,
+): Promise<{ source: Source; name: ImageName | null }> {
   if (await isArchive(argument)) return { source: await openArchive(argument, onRead), name: renamed };
-  const isId = /^(sha256:)?[0-9a-f]{12}([0-9a-f]{52})?$/.test(argument), given = isId ? null : imageName(argument);
+  const isId = /^(sha256:)?[0-9a-f]{12}([0-9a-f]{52})?$/.test(argument),
+    given = isId ? null : imageName(argument);
   const name = renamed ?? (given?.digest === null ? given : null);
   if (name === null) throw new WrongCall(`${argument} has no tag; give it one with --as NAME:TAG`);
   // Without a tag, Docker would save every tag of the repository.
@@ -68,22 +92,37 @@ function taggedName(text: string): ImageName {
 
 /** Empty for a user who may only push. */
 const nodesOf = (flags: ClientFlags): Promise<readonly Node[]> =>
-  openClient(flags).json<{ items: Node[] }>('GET', '/api/v1/nodes').then(({ items }) => items, () => []);
+  openClient(flags)
+    .json<{ items: Node[] }>('GET', '/api/v1/nodes')
+    .then(
+      ({ items }) => items,
+      () => [],
+    );
 
 const platformsOf = (builds: readonly Build[]): string => builds.map(({ platform }) => platform).join(', ');
 
 /** A wrong architecture is refused, because moving the tag would break the pods that run it now. */
-function checkNodes(shown: string, builds: readonly Build[], nodes: readonly Node[], warn: (text: string) => void): void {
+function checkNodes(
+  shown: string,
+  builds: readonly Build[],
+  nodes: readonly Node[],
+  warn: (text: string) => void,
+): void {
   const architectureOf = ({ status }: Node): string => status?.nodeInfo?.['architecture'] ?? '';
   const known = nodes.filter((node) => architectureOf(node) !== '');
   const unfit = known.filter((node) => buildFor(builds, architectureOf(node)) === null);
   const lacking = [...new Set(unfit.map((node) => `linux/${architectureOf(node)}`))].join(',');
   if (unfit.length > 0 && unfit.length === known.length) {
-    throw new Error(`${shown} is for ${platformsOf(builds)}, which no node can run; build it with \`docker build --platform ${lacking}\``);
+    throw new Error(
+      `${shown} is for ${platformsOf(builds)}, which no node can run; build it with \`docker build --platform ${lacking}\``,
+    );
   }
-  if (unfit.length > 0) warn(`${shown} has no build for ${lacking}; keep its pods off those nodes with the label kubernetes.io/arch`);
+  if (unfit.length > 0)
+    warn(`${shown} has no build for ${lacking}; keep its pods off those nodes with the label kubernetes.io/arch`);
   if (known.length > 0 && !known.some(({ status }) => capabilitiesOf(runtimeOf(status?.nodeInfo)).images)) {
-    warn(`every node uses the process runtime, which can't run images; pods of ${shown} stay Pending until a node has Docker or containerd`);
+    warn(
+      `every node uses the process runtime, which can't run images; pods of ${shown} stay Pending until a node has Docker or containerd`,
+    );
   }
 }
 
@@ -91,14 +130,19 @@ function show(shown: string, event: PushEvent, progress: Progress, tick: (text: 
   switch (event.type) {
     case 'sending': {
       const { doneBytes, totalBytes } = event;
-      return tick(`sending ${shown}: ${Math.floor(100 * doneBytes / totalBytes)}% of ${megabytes(totalBytes)}`);
+      return tick(`sending ${shown}: ${Math.floor((100 * doneBytes) / totalBytes)}% of ${megabytes(totalBytes)}`);
     }
     case 'sent': {
-      const { layers, ofLayers, wireBytes } = event, rest = layers < ofLayers ? '; the cluster had the others' : '';
-      return progress.done(`sent ${layers} of ${ofLayers} layer${ofLayers === 1 ? '' : 's'} of ${shown} (${megabytes(wireBytes)})${rest}`);
+      const { layers, ofLayers, wireBytes } = event,
+        rest = layers < ofLayers ? '; the cluster had the others' : '';
+      return progress.done(
+        `sent ${layers} of ${ofLayers} layer${ofLayers === 1 ? '' : 's'} of ${shown} (${megabytes(wireBytes)})${rest}`,
+      );
     }
-    case 'copying': return progress.step(`copying ${shown}: on ${event.image.copies.length} of ${event.image.copiesPossible} nodes`);
-    case 'retrying': return progress.note(`${event.reason}; trying again`);
+    case 'copying':
+      return progress.step(`copying ${shown}: on ${event.image.copies.length} of ${event.image.copiesPossible} nodes`);
+    case 'retrying':
+      return progress.note(`${event.reason}; trying again`);
   }
 }
 

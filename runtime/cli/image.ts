@@ -17,19 +17,34 @@ import { table } from './status.ts';
 
 export function addImageCommands(program: Command, clientFlags: (command: Command) => Command): void {
   const image = program.command('image').description('store images in the cluster, so that pods need no registry');
-  clientFlags(image.command('push').description('copy images from Docker or from archives to three nodes')
-    .argument('<image...>', 'an image in your Docker, an archive from `docker save` or in OCI format, or - for standard input')
-    .option('--as <name>', 'the name that pods will use (default: the image\'s own)')
-    .option('--min-copies <n>', 'return once this many nodes have it (default: 3, or all that are up)',
-      (text) => between(text, 1, imageStoreLimits.copies)))
-    .action(async (sources: string[], flags: PushFlags) => (await import('./image-push.ts')).push(sources, flags));
-  clientFlags(image.command('list').alias('ls').description('list the pushed images and the nodes that have them')
-    .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text')))
-    .action(list);
-  clientFlags(image.command('remove').alias('rm').description('remove pushed images and free their space')
-    .argument('<name...>', 'NAME:TAG, or NAME@DIGEST to remove an image with all its tags')
-    .option('-f, --force', 'remove it even if pods use it'))
-    .action(remove);
+  clientFlags(
+    image
+      .command('push')
+      .description('copy images from Docker or from archives to three nodes')
+      .argument(
+        '<image...>',
+        'an image in your Docker, an archive from `docker save` or in OCI format, or - for standard input',
+      )
+      .option('--as <name>', "the name that pods will use (default: the image's own)")
+      .option('--min-copies <n>', 'return once this many nodes have it (default: 3, or all that are up)', (text) =>
+        between(text, 1, imageStoreLimits.copies),
+      ),
+  ).action(async (sources: string[], flags: PushFlags) => (await import('./image-push.ts')).push(sources, flags));
+  clientFlags(
+    image
+      .command('list')
+      .alias('ls')
+      .description('list the pushed images and the nodes that have them')
+      .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text')),
+  ).action(list);
+  clientFlags(
+    image
+      .command('remove')
+      .alias('rm')
+      .description('remove pushed images and free their space')
+      .argument('<name...>', 'NAME:TAG, or NAME@DIGEST to remove an image with all its tags')
+      .option('-f, --force', 'remove it even if pods use it'),
+  ).action(remove);
 }
 
 /** As many hex digits as `docker images` shows. */
@@ -39,12 +54,24 @@ async function list(flags: ClientFlags & { readonly output: 'text' | 'json' }): 
   const found = await openClient(flags).json<ImageList>('GET', `${imageApi}images`);
   if (flags.output === 'json') return console.log(JSON.stringify(found, null, 2));
   if (found.items.length === 0) return console.error('No images have been pushed; see `shoal image push --help`.');
-  const rows = found.items.flatMap(({ tags, repository, digest, createdAt, platforms, sizeBytes, copies, copiesWanted }) =>
-    (tags.length > 0 ? tags : [{ name: `${repository}:<none>`, pushedAt: createdAt }]).map(({ name, pushedAt }) => [
-      shortName(name), shortDigest(digest), platforms.join(','), megabytes(sizeBytes), humanDuration(Date.now() - Date.parse(pushedAt)),
-      `${copies.length}/${copiesWanted}`, copies.join(','),
-    ]));
-  console.log(table(['NAME', 'DIGEST', 'PLATFORM', 'SIZE', 'AGE', 'COPIES', 'NODES'], rows.sort(([a = ''], [b = '']) => (a < b ? -1 : 1))));
+  const rows = found.items.flatMap(
+    ({ tags, repository, digest, createdAt, platforms, sizeBytes, copies, copiesWanted }) =>
+      (tags.length > 0 ? tags : [{ name: `${repository}:<none>`, pushedAt: createdAt }]).map(({ name, pushedAt }) => [
+        shortName(name),
+        shortDigest(digest),
+        platforms.join(','),
+        megabytes(sizeBytes),
+        humanDuration(Date.now() - Date.parse(pushedAt)),
+        `${copies.length}/${copiesWanted}`,
+        copies.join(','),
+      ]),
+  );
+  console.log(
+    table(
+      ['NAME', 'DIGEST', 'PLATFORM', 'SIZE', 'AGE', 'COPIES', 'NODES'],
+      rows.sort(([a = ''], [b = '']) => (a < b ? -1 : 1)),
+    ),
+  );
 }
 
 async function remove(texts: readonly string[], flags: ClientFlags & { readonly force?: boolean }): Promise<void> {
@@ -52,16 +79,21 @@ async function remove(texts: readonly string[], flags: ClientFlags & { readonly 
   /** The list shows digests shortened, so that form is accepted too. */
   async function expand(text: string): Promise<ImageName> {
     const [, name = '', prefix] = /^(.+)@(sha256:[0-9a-f]{12,63})$/.exec(text) ?? [];
-    if (isSha256(text) || /^sha256:[0-9a-f]{12,}$/.test(text)) throw new WrongCall(`name the image too, as in NAME@${text}`);
+    if (isSha256(text) || /^sha256:[0-9a-f]{12,}$/.test(text))
+      throw new WrongCall(`name the image too, as in NAME@${text}`);
     if (prefix === undefined || parseImageName(name) === null) return imageName(text);
     const { items } = await client.json<ImageList>('GET', `${imageApi}images`);
     const [match, other] = items.filter(({ digest }) => digest.startsWith(prefix));
-    if (match === undefined || other !== undefined) throw new Error(`${prefix} is not the digest of exactly one image; see \`shoal image list\``);
+    if (match === undefined || other !== undefined)
+      throw new Error(`${prefix} is not the digest of exactly one image; see \`shoal image list\``);
     return imageName(`${name}@${match.digest}`);
   }
   for (const { repository, tag, digest } of await Promise.all(texts.map(expand))) {
     const query = `${digest === null ? `tag=${tag}` : `digest=${digest}`}${flags.force === true ? '&force' : ''}`;
-    const { untagged, deleted } = await client.json<{ untagged: string[]; deleted: string | null }>('DELETE', `${repositoryPath(repository)}?${query}`);
+    const { untagged, deleted } = await client.json<{ untagged: string[]; deleted: string | null }>(
+      'DELETE',
+      `${repositoryPath(repository)}?${query}`,
+    );
     for (const name of untagged) console.log(`untagged ${shortName(name)}`);
     if (deleted !== null) console.log(`deleted ${deleted}`);
   }

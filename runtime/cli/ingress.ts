@@ -14,23 +14,37 @@ import { addressesOf, install, obstacleOf, uninstall } from './ingress/installat
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
 import { createProgress } from './progress.ts';
 
-interface WaitFlags extends ClientFlags { readonly wait: boolean; readonly timeout: number }
-interface EnableFlags extends WaitFlags { readonly image: string; readonly print?: boolean }
+interface WaitFlags extends ClientFlags {
+  readonly wait: boolean;
+  readonly timeout: number;
+}
+interface EnableFlags extends WaitFlags {
+  readonly image: string;
+  readonly print?: boolean;
+}
 
 const pollMs = 500;
 
 /** Returns the subcommands, which still need the flags that select a cluster. */
 export function addIngress(program: Command): readonly Command[] {
-  const ingress = program.command('ingress').description('serve Ingresses with Traefik on ports 80 and 443 of every node');
-  ingress.command('enable').description('install or update Traefik')
+  const ingress = program
+    .command('ingress')
+    .description('serve Ingresses with Traefik on ports 80 and 443 of every node');
+  ingress
+    .command('enable')
+    .description('install or update Traefik')
     .argument('[traefik-flags...]', 'extra flags for Traefik, after --')
     .option('--image <image>', 'the Traefik 3 image', traefikImage)
     .option('--print', 'print the manifest instead of applying it')
     .action(enable);
   ingress.command('disable').description('remove Traefik, and keep the Ingresses').action(disable);
-  return ingress.commands.map((command) => command
-    .addOption(new Option('--timeout <duration>', 'how long to wait').argParser(duration).default(duration('5m'), '5m'))
-    .option('--no-wait', 'return without waiting for the pods'));
+  return ingress.commands.map((command) =>
+    command
+      .addOption(
+        new Option('--timeout <duration>', 'how long to wait').argParser(duration).default(duration('5m'), '5m'),
+      )
+      .option('--no-wait', 'return without waiting for the pods'),
+  );
 }
 
 async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise<void> {
@@ -39,9 +53,13 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
     const objects = ingressManifest({ ...options, isDefault: true });
     return console.log(objects.map((object) => stringify(object, { aliasDuplicateObjects: false })).join('---\n'));
   }
-  const client = clientFor(flags), className = ingressClass.metadata.name;
-  console.log(await install(client, options) ? `Installed Traefik with the default IngressClass, ${className}.`
-    : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`);
+  const client = clientFor(flags),
+    className = ingressClass.metadata.name;
+  console.log(
+    (await install(client, options))
+      ? `Installed Traefik with the default IngressClass, ${className}.`
+      : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
+  );
   if (!flags.wait) return;
   await waitFor(flags, () => obstacleOf(client), 'Traefik is ready.');
   console.log(`Ingresses are served on ports 80 and 443 of ${(await addressesOf(client)).join(', ')}.`);
@@ -49,15 +67,14 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
 
 async function disable(flags: WaitFlags): Promise<void> {
   const client = clientFor(flags);
-  if (!await uninstall(client)) return console.log('Ingress is not enabled.');
+  if (!(await uninstall(client))) return console.log('Ingress is not enabled.');
   if (!flags.wait) return console.log('Removing Traefik.');
   const obstacle = async (): Promise<string | null> =>
-    await client.get(ingressNamespace) === null ? null : 'the pods have not stopped yet';
+    (await client.get(ingressNamespace)) === null ? null : 'the pods have not stopped yet';
   await waitFor(flags, obstacle, 'Removed Traefik.');
 }
 
-const clientFor = (flags: ClientFlags): Client =>
-  createClient(createHttpTransport(endpointOf(flags)), 'shoal-ingress');
+const clientFor = (flags: ClientFlags): Client => createClient(createHttpTransport(endpointOf(flags)), 'shoal-ingress');
 
 async function waitFor({ timeout }: WaitFlags, look: () => Promise<string | null>, done: string): Promise<void> {
   const progress = createProgress();

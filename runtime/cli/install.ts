@@ -43,21 +43,25 @@ export interface InstallFlags extends StartFlags, TokenFlags {
 
 /** `config` is the new text of the service's configuration file. */
 export async function install(member: string | undefined, given: InstallFlags, config: string): Promise<void> {
-  const dir = resolve(given.dir), flags = { ...given, dir };
+  const dir = resolve(given.dir),
+    flags = { ...given, dir };
   await refuseOtherPeer(dir);
   useServiceEnvironment();
   const environment = environmentText(process.env);
   const through = await joinTarget(member, flags);
-  const wanted = await merged(flags, through), grace = shutdownGrace(wanted);
-  const runtime = await settleRuntime(wanted, flags), settings = { ...wanted, runtime };
+  const wanted = await merged(flags, through),
+    grace = shutdownGrace(wanted);
+  const runtime = await settleRuntime(wanted, flags),
+    settings = { ...wanted, runtime };
   refuseForeignFiles(dir, settings);
   const unit = unitText({
-    command: [process.execPath, ...nodeFlags, ...process.argv.slice(1, 2)], dir,
+    command: [process.execPath, ...nodeFlags, ...process.argv.slice(1, 2)],
+    dir,
     shutdownGraceMs: grace === null ? 0 : grace.ordinaryMs + grace.criticalMs,
   });
   const needs = { ports: neededPorts(settings), podRange: await podRangeOf(dir, settings, through !== null) };
   const opening = await planOpening(needs);
-  const opens = opening !== null && await mayOpen(opening.summary, flags);
+  const opens = opening !== null && (await mayOpen(opening.summary, flags));
   if (flags.skipChecks !== true) await preflight(dir, settings, through?.address, opens && opening.summary.length > 0);
 
   const wasInstalled = existsSync(servicePaths.unit);
@@ -70,27 +74,30 @@ export async function install(member: string | undefined, given: InstallFlags, c
     writeSettings(dir, await prepareJoin(through.address, { ...flags, runtime, token: through.token }));
   } else if (readSettings(dir) === null) writeSettings(dir, settings);
   console.log(`Wrote ${servicePaths.unit} and ${servicePaths.config}. Starting the peer.`);
-  await startService(dir, settings.name, console.error, async () => opens ? followPodRange(dir, needs) : undefined);
+  await startService(dir, settings.name, console.error, async () => (opens ? followPodRange(dir, needs) : undefined));
   console.log(`${settings.name} is Ready, and starts at boot.`);
   if (flags.brief === true) return;
-  if (settings.role === 'worker') return console.log('It is a worker, so run kubectl on a member.\n\n  journalctl -u shoal -f');
+  if (settings.role === 'worker')
+    return console.log('It is a worker, so run kubectl on a member.\n\n  journalctl -u shoal -f');
   console.log(`${await awaitRedundancy(openLocalClient(dir))}\n`);
   console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
 }
 
 async function refuseOtherPeer(dir: string): Promise<void> {
-  const installed = installedDirectory() ?? dir, pid = runningPeer(dir);
+  const installed = installedDirectory() ?? dir,
+    pid = runningPeer(dir);
   if (installed !== dir) {
     throw new Error(`the service keeps its data in ${installed}; to use ${dir}, run \`shoal uninstall\` first`);
   }
-  if (pid !== null && pid !== await servicePid()) {
+  if (pid !== null && pid !== (await servicePid())) {
     throw new Error(`the peer in ${dir} is running as process ${pid}; stop it first (its pods keep running)`);
   }
 }
 
 /** Null if the peer creates a cluster or has joined already. */
 export async function joinTarget(address: string | undefined, flags: InstallFlags): Promise<Settings['join']> {
-  const stored = readSettings(flags.dir), { tokenFile } = flags;
+  const stored = readSettings(flags.dir),
+    { tokenFile } = flags;
   if (address === undefined) {
     const meansToJoin = stored === null && (flags.token ?? tokenFile ?? flags.peer?.[0]) !== undefined;
     if (meansToJoin) throw new WrongCall('to join a cluster, name one of its members: shoal install HOST:7443');
@@ -98,8 +105,10 @@ export async function joinTarget(address: string | undefined, flags: InstallFlag
   }
   if (stored?.membership === 'member') {
     if (stored.peers?.includes(address) === true) return null;
-    throw new Error(`${stored.name} is already a member of a cluster; leave out the address to keep it there, `
-      + 'or remove it first with `shoal uninstall` or `shoal reset`');
+    throw new Error(
+      `${stored.name} is already a member of a cluster; leave out the address to keep it there, ` +
+        'or remove it first with `shoal uninstall` or `shoal reset`',
+    );
   }
   return { address, token: await givenToken(flags) };
 }
@@ -126,13 +135,22 @@ async function open(opening: Opening): Promise<void> {
 
 /** A newcomer learns its cluster's pod range only by joining. */
 async function followPodRange(dir: string, assumed: FirewallNeeds): Promise<void> {
-  const settings = readSettings(dir), podRange = settings === null ? assumed.podRange : await podRangeOf(dir, settings, true);
+  const settings = readSettings(dir),
+    podRange = settings === null ? assumed.podRange : await podRangeOf(dir, settings, true);
   const opening = podRange === assumed.podRange ? null : await planOpening({ ...assumed, podRange });
   if (opening !== null) await open(opening);
 }
 
-async function preflight(dir: string, settings: Settings, member: string | undefined, opensFirewall: boolean): Promise<void> {
-  const findings = [...await examine(dir, settings, member), ...await examineFloatingIps(dir, settings, member !== undefined)];
+async function preflight(
+  dir: string,
+  settings: Settings,
+  member: string | undefined,
+  opensFirewall: boolean,
+): Promise<void> {
+  const findings = [
+    ...(await examine(dir, settings, member)),
+    ...(await examineFloatingIps(dir, settings, member !== undefined)),
+  ];
   const problems = findings.filter(({ check, status }) => status !== 'ok' && !(opensFirewall && check === 'firewall'));
   if (problems.length > 0) console.log(formatFindings(problems));
   if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');

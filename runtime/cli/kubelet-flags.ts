@@ -20,28 +20,51 @@ export interface KubeletFlags {
   readonly imageGcLowThreshold?: number;
 }
 
-type Stored = Pick<Settings, 'kubeletPort' | 'kubeletRootDir' | 'podLogsDir' | 'containerMaxPids' | 'podVolumeFilesMax' | 'imageGc'>;
+type Stored = Pick<
+  Settings,
+  'kubeletPort' | 'kubeletRootDir' | 'podLogsDir' | 'containerMaxPids' | 'podVolumeFilesMax' | 'imageGc'
+>;
 
 /** The kernel's PID_MAX_LIMIT. */
 const pidsMax = 2 ** 22;
 
-const upTo = (most: number) => (text: string): number => between(text, 0, most);
+const upTo =
+  (most: number) =>
+  (text: string): number =>
+    between(text, 0, most);
 
 export function kubeletFlags(command: Command): Command {
   const { high, low } = imageLimits.thresholds;
   return command
-    .option('--kubelet-port <port>',
-      'where Prometheus scrapes this node; 0 turns it off (default: 10250 if the API is on 6443)', upTo(portMax))
-    .option('--kubelet-root-dir <dir>',
-      `where CSI drivers and device plugins find the kubelet's folders (default: ${standardDirs.kubeletRootDir} if it is free)`)
-    .option('--pod-logs-dir <dir>',
-      `where pods' logs go; links to them go into "containers" next to it (default: ${standardDirs.podLogsDir} if it is free)`)
-    .option('--container-max-pids <count>', 'the most processes and threads in a container (default: 0, no limit)',
-      upTo(pidsMax))
-    .option('--pod-volume-files-max <quantity>', "the most that one pod's ConfigMap, Secret, downward API and projected volumes "
-      + `may take; 0 lifts the limits (default: ${mebibytes(volumeLimits.podFilesBytesMax)})`, byteCount)
-    .option('--image-gc-high-threshold <percent>',
-      `remove unused images when their disk is this full; 100 turns it off (default: ${high})`, upTo(100))
+    .option(
+      '--kubelet-port <port>',
+      'where Prometheus scrapes this node; 0 turns it off (default: 10250 if the API is on 6443)',
+      upTo(portMax),
+    )
+    .option(
+      '--kubelet-root-dir <dir>',
+      `where CSI drivers and device plugins find the kubelet's folders (default: ${standardDirs.kubeletRootDir} if it is free)`,
+    )
+    .option(
+      '--pod-logs-dir <dir>',
+      `where pods' logs go; links to them go into "containers" next to it (default: ${standardDirs.podLogsDir} if it is free)`,
+    )
+    .option(
+      '--container-max-pids <count>',
+      'the most processes and threads in a container (default: 0, no limit)',
+      upTo(pidsMax),
+    )
+    .option(
+      '--pod-volume-files-max <quantity>',
+      "the most that one pod's ConfigMap, Secret, downward API and projected volumes " +
+        `may take; 0 lifts the limits (default: ${mebibytes(volumeLimits.podFilesBytesMax)})`,
+      byteCount,
+    )
+    .option(
+      '--image-gc-high-threshold <percent>',
+      `remove unused images when their disk is this full; 100 turns it off (default: ${high})`,
+      upTo(100),
+    )
     .option('--image-gc-low-threshold <percent>', `stop removing images at this level (default: ${low})`, upTo(100));
 }
 
@@ -56,7 +79,8 @@ export function mergeKubeletFlags(flags: KubeletFlags, known: Stored): Stored {
     throw new WrongCall('--pod-logs-dir can\'t be named "containers", because that folder holds the links to the logs');
   }
   return {
-    kubeletRootDir: directory(flags.kubeletRootDir, known.kubeletRootDir), podLogsDir,
+    kubeletRootDir: directory(flags.kubeletRootDir, known.kubeletRootDir),
+    podLogsDir,
     kubeletPort: flags.kubeletPort ?? known.kubeletPort,
     containerMaxPids: flags.containerMaxPids ?? known.containerMaxPids,
     podVolumeFilesMax: flags.podVolumeFilesMax ?? known.podVolumeFilesMax,

@@ -3,7 +3,13 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { floatingIpSettingsError, parseRanges, virtualIpError } from '../../cluster/objects/floating-ip-settings.ts';
-import { defaultNetworkConfig, networkBackends, parseClusterCidrs, parseMtu, podRanges } from '../../cluster/objects/network-config.ts';
+import {
+  defaultNetworkConfig,
+  networkBackends,
+  parseClusterCidrs,
+  parseMtu,
+  podRanges,
+} from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
 import { hostNetworkIn } from '../admin/host-networks.ts';
@@ -21,15 +27,34 @@ export interface NetworkFlags {
 
 export function addNetworkFlags(command: Command): Command {
   return command
-    .option('--cluster-cidr <range>',
-      `pod addresses of a new cluster (default: ${defaultNetworkConfig.clusterCIDR} or the next free /16)`, clusterCidr)
-    .addOption(new Option('--pod-network <backend>', 'wireguard encrypts pod traffic even within a LAN (default: adaptive)')
-      .choices(networkBackends))
-    .option('--pod-mtu <bytes>', 'lowers the pods\' MTU in a new cluster (default: the interface\'s minus 60)', podMtu)
-    .addOption(new Option('--load-balancer <mode>', 'what serves LoadBalancer Services (default: nodes)')
-      .choices(['nodes', 'none']))
-    .option('--virtual-ip <address>', 'a free address on the LAN for the API and joins; it moves to a healthy node', virtualIp)
-    .option('--load-balancer-range <from-to>', 'free addresses on the LAN, one for each LoadBalancer Service', loadBalancerRange);
+    .option(
+      '--cluster-cidr <range>',
+      `pod addresses of a new cluster (default: ${defaultNetworkConfig.clusterCIDR} or the next free /16)`,
+      clusterCidr,
+    )
+    .addOption(
+      new Option(
+        '--pod-network <backend>',
+        'wireguard encrypts pod traffic even within a LAN (default: adaptive)',
+      ).choices(networkBackends),
+    )
+    .option('--pod-mtu <bytes>', "lowers the pods' MTU in a new cluster (default: the interface's minus 60)", podMtu)
+    .addOption(
+      new Option('--load-balancer <mode>', 'what serves LoadBalancer Services (default: nodes)').choices([
+        'nodes',
+        'none',
+      ]),
+    )
+    .option(
+      '--virtual-ip <address>',
+      'a free address on the LAN for the API and joins; it moves to a healthy node',
+      virtualIp,
+    )
+    .option(
+      '--load-balancer-range <from-to>',
+      'free addresses on the LAN, one for each LoadBalancer Service',
+      loadBalancerRange,
+    );
 }
 
 /** An empty value withdraws a stored one. */
@@ -69,16 +94,19 @@ export function networkSettings(flags: NetworkFlags, known: Settings, joins: boo
   const { virtualIp: virtualIP = storedIP, loadBalancerRange: range = storedRange } = flags;
   const settings = {
     ...stored,
-    ...clusterCIDR === undefined ? {} : { clusterCIDR },
-    ...backend === undefined ? {} : { backend },
-    ...mtu === undefined ? {} : { mtu },
-    ...loadBalancer === undefined ? {} : { loadBalancer },
-    ...virtualIP === '' ? {} : { virtualIP },
-    ...range === '' ? {} : { loadBalancerRange: range },
+    ...(clusterCIDR === undefined ? {} : { clusterCIDR }),
+    ...(backend === undefined ? {} : { backend }),
+    ...(mtu === undefined ? {} : { mtu }),
+    ...(loadBalancer === undefined ? {} : { loadBalancer }),
+    ...(virtualIP === '' ? {} : { virtualIP }),
+    ...(range === '' ? {} : { loadBalancerRange: range }),
   };
   const internal = [defaultServiceCidr, settings.clusterCIDR ?? ''].flatMap(podRanges);
-  const error = floatingIpSettingsError(settings, internal,
-    { virtualIP: '--virtual-ip', range: '--load-balancer-range', none: '--load-balancer none' });
+  const error = floatingIpSettingsError(settings, internal, {
+    virtualIP: '--virtual-ip',
+    range: '--load-balancer-range',
+    none: '--load-balancer none',
+  });
   if (error !== null) throw new WrongCall(error);
   return settings;
 }

@@ -36,8 +36,10 @@ export function addOidcFlags(command: Command): Command {
 /** What the directory keeps, changed by the flags. An empty flag restores its default. */
 export function oidcSettings(flags: OidcFlags, known: OidcSettings | undefined): OidcSettings | undefined {
   if (flags.oidcIssuerUrl === '') return undefined;
-  const text = (given: string | undefined, kept: string | undefined): string | undefined => (given ?? kept) || undefined;
-  const path = (given: string | undefined, kept: string | undefined): string | undefined => text(given && resolve(given), kept);
+  const text = (given: string | undefined, kept: string | undefined): string | undefined =>
+    (given ?? kept) || undefined;
+  const path = (given: string | undefined, kept: string | undefined): string | undefined =>
+    text(given && resolve(given), kept);
   const settings = {
     clientSecretFile: path(flags.oidcClientSecretFile, known?.clientSecretFile),
     caFile: path(flags.oidcCaFile, known?.caFile),
@@ -46,9 +48,10 @@ export function oidcSettings(flags: OidcFlags, known: OidcSettings | undefined):
     groupsClaim: text(flags.oidcGroupsClaim, known?.groupsClaim),
     groupsPrefix: text(flags.oidcGroupsPrefix, known?.groupsPrefix),
     requiredClaims: flags.oidcRequiredClaim ?? known?.requiredClaims,
-    signingAlgs: flags.oidcSigningAlgs?.length === 0 ? undefined : flags.oidcSigningAlgs ?? known?.signingAlgs,
+    signingAlgs: flags.oidcSigningAlgs?.length === 0 ? undefined : (flags.oidcSigningAlgs ?? known?.signingAlgs),
   };
-  const url = text(flags.oidcIssuerUrl, known?.issuerUrl), clientId = text(flags.oidcClientId, known?.clientId);
+  const url = text(flags.oidcIssuerUrl, known?.issuerUrl),
+    clientId = text(flags.oidcClientId, known?.clientId);
   if (url !== undefined && clientId !== undefined) return { issuerUrl: url, clientId, ...settings };
   if ([url, clientId, ...Object.values(settings)].every((value) => value === undefined)) return undefined;
   throw new WrongCall('sign-in with OpenID Connect needs both --oidc-issuer-url and --oidc-client-id');
@@ -56,7 +59,7 @@ export function oidcSettings(flags: OidcFlags, known: OidcSettings | undefined):
 
 function issuerUrl(text: string): string {
   const url = URL.parse(text);
-  if (text === '' || url?.protocol === 'https:' && url.username === '' && !/[?#\s]/.test(text)) return text;
+  if (text === '' || (url?.protocol === 'https:' && url.username === '' && !/[?#\s]/.test(text))) return text;
   throw new WrongCall('Expected an https URL with no query, such as https://accounts.example.com.');
 }
 
@@ -68,7 +71,10 @@ function requiredClaim(text: string, earlier: Readonly<Record<string, string>> =
 }
 
 function algorithms(text: string, earlier: readonly string[] = []): readonly string[] {
-  const names = text.split(',').map((name) => name.trim()).filter((name) => name !== '');
+  const names = text
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '');
   if (names.every((name) => signingAlgorithms.includes(name))) return [...earlier, ...names];
   throw new WrongCall(`Expected some of ${signingAlgorithms.join(', ')}.`);
 }

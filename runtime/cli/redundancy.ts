@@ -30,7 +30,8 @@ function possibleWith({ members, problems }: PeerStatus): number {
 }
 
 export function describeRedundancy({ survives, members }: Pick<PeerStatus, 'survives' | 'members'>): string {
-  if (survives > 0) return `The cluster survives the failure of any ${survives === 1 ? 'one node' : `${survives} nodes`}.`;
+  if (survives > 0)
+    return `The cluster survives the failure of any ${survives === 1 ? 'one node' : `${survives} nodes`}.`;
   const missing = 3 - members.length;
   return `The cluster does not survive a failure yet${missing > 0 ? `: that takes three nodes, so add ${missing} more` : ''}.`;
 }

@@ -8,33 +8,50 @@ import { number, WrongCall } from './arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { sim } from './sim.ts';
 
-interface RehearseFlags extends ClientFlags { readonly filename?: readonly string[]; readonly nodes?: string }
+interface RehearseFlags extends ClientFlags {
+  readonly filename?: readonly string[];
+  readonly nodes?: string;
+}
 
 const collect = (value: string, earlier: readonly string[] = []): string[] => [...earlier, value];
 
 export function addRehearse(program: Command): Command {
-  return program.command('rehearse')
+  return program
+    .command('rehearse')
     .description('simulate the failure of each node and zone, and report which applications go down and why')
-    .argument('[file]', 'a scenario, or the output of `kubectl get -A -o yaml` with Nodes (default: the live cluster, which is only read)')
-    .option('-f, --filename <path...>', 'rehearse these manifests, folders or dumps; needs --nodes unless they have Nodes')
+    .argument(
+      '[file]',
+      'a scenario, or the output of `kubectl get -A -o yaml` with Nodes (default: the live cluster, which is only read)',
+    )
+    .option(
+      '-f, --filename <path...>',
+      'rehearse these manifests, folders or dumps; needs --nodes unless they have Nodes',
+    )
     .option('--nodes <n|file>', 'a number of nodes, or the output of `kubectl get nodes -o yaml`')
     .option('--pairs', 'also fail every pair of nodes')
     .option('--failure <what>', 'only this failure: node=NAME[,NAME], zone=NAME or drain=NAME; repeatable', collect)
     .option('-n, --namespace <name>', 'judge only the applications of this namespace; repeatable', collect)
-    .option('--timings <timings>', 'shoal, kubernetes, or such as nodeGrace=20s,toleration=1m (default: the cluster\'s own)')
-    .option('--no-fixes', 'don\'t look for fixes')
+    .option(
+      '--timings <timings>',
+      "shoal, kubernetes, or such as nodeGrace=20s,toleration=1m (default: the cluster's own)",
+    )
+    .option('--no-fixes', "don't look for fixes")
     .option('--scheduler-policy <name|file>', 'the policy that the peers were started with')
     .option('--workers <n>', 'number of threads (default: one for each core, if the cluster is large)', number)
     .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json', 'csv']).default('table'))
     .option('--page <file.html>', 'also write a page with charts')
-    .addHelpText('after', '\nExit codes: 0 the cluster survives, 1 a weakness was found or something is unknown,\n2 it could not be rehearsed.')
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 the cluster survives, 1 a weakness was found or something is unknown,\n2 it could not be rehearsed.',
+    )
     .action(rehearse);
 }
 
 async function rehearse(file: string | undefined, flags: RehearseFlags): Promise<void> {
   const { filename, nodes, kubeconfig, dir, context } = flags;
   if (filename === undefined && nodes !== undefined) throw new WrongCall('give -f and --nodes together');
-  if ('pairs' in flags && 'failure' in flags) throw new WrongCall('give only one of --pairs and --failure; a pair is --failure node=A,B');
+  if ('pairs' in flags && 'failure' in flags)
+    throw new WrongCall('give only one of --pairs and --failure; a pair is --failure node=A,B');
   if ([file, filename, kubeconfig ?? dir ?? context].filter((given) => given !== undefined).length > 1) {
     throw new WrongCall('give only one of a scenario file, -f, or a live cluster');
   }

@@ -16,12 +16,16 @@ export interface ResetFlags {
 }
 
 export async function reset(flags: ResetFlags): Promise<void> {
-  const dir = resolve(flags.dir), pid = runningPeer(dir);
+  const dir = resolve(flags.dir),
+    pid = runningPeer(dir);
   if (pid !== null) throw new Error(`the peer in ${dir} is running as process ${pid}; stop it first`);
   const settings = holdsPeer(dir) ? readSettings(dir) : null;
   const volumes = flags.deleteVolumes === true ? ', and its persistent volumes' : '';
-  console.log(holdsPeer(dir) ? `This deletes the pods, keys and cluster state of the peer in ${dir}${volumes}.`
-    : `There is no peer in ${dir}.`);
+  console.log(
+    holdsPeer(dir)
+      ? `This deletes the pods, keys and cluster state of the peer in ${dir}${volumes}.`
+      : `There is no peer in ${dir}.`,
+  );
   if (isLinuxRoot()) console.log('The containers and network rules of all stopped peers on this machine are removed.');
   if (flags.yes !== true) await agreed('reset');
 

@@ -7,8 +7,11 @@ import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
 
 export function systemReserved(text: string): Settings['systemReserved'] {
-  return Object.fromEntries(pairs(text, '=', ['cpu', 'memory']).map(([name, value]) =>
-    name === 'cpu' ? ['cpuMilli', amount(value, quantityMilli)] : ['memoryBytes', amount(value, quantityValue)]));
+  return Object.fromEntries(
+    pairs(text, '=', ['cpu', 'memory']).map(([name, value]) =>
+      name === 'cpu' ? ['cpuMilli', amount(value, quantityMilli)] : ['memoryBytes', amount(value, quantityValue)],
+    ),
+  );
 }
 
 export function evictionHard(text: string): Thresholds {
@@ -31,9 +34,12 @@ function amount(text: string, parse: (text: string) => number | null): number {
 }
 
 function pairs(text: string, separator: string, names: readonly string[]): [string, string][] {
-  return text.split(',').filter((item) => item.trim() !== '').map((item) => {
-    const [name = '', value, extra] = item.split(separator).map((part) => part.trim());
-    if (names.includes(name) && value !== undefined && extra === undefined) return [name, value];
-    throw new WrongCall(`"${item}" must be NAME${separator}VALUE, where NAME is one of ${names.join(', ')}.`);
-  });
+  return text
+    .split(',')
+    .filter((item) => item.trim() !== '')
+    .map((item) => {
+      const [name = '', value, extra] = item.split(separator).map((part) => part.trim());
+      if (names.includes(name) && value !== undefined && extra === undefined) return [name, value];
+      throw new WrongCall(`"${item}" must be NAME${separator}VALUE, where NAME is one of ${names.join(', ')}.`);
+    });
 }

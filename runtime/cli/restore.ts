@@ -36,9 +36,11 @@ export interface RestoreFlags extends StartFlags, VerifyFlags {
 export async function restore(file: string, given: RestoreFlags): Promise<void> {
   const flags = { ...given, dir: resolve(given.dir) };
   await prepare(file, flags);
-  console.log(`Restored into ${flags.dir} as a new cluster. Old kubeconfigs and tokens don't work with it.\n`
-    + `${flags.start ? 'Add' : 'Run it with `shoal start` or `shoal install`, then add'} machines with `
-    + '`shoal token create` and `shoal join`.');
+  console.log(
+    `Restored into ${flags.dir} as a new cluster. Old kubeconfigs and tokens don't work with it.\n` +
+      `${flags.start ? 'Add' : 'Run it with `shoal start` or `shoal install`, then add'} machines with ` +
+      '`shoal token create` and `shoal join`.',
+  );
   if (flags.start) await start(flags);
 }
 
@@ -51,24 +53,39 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
     throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
   }
   const network = parseNetworkConfig(get(backup.state, networkConfigKey));
-  const chosen = await merged({
-    ...network && { clusterCidr: network.clusterCIDR, podNetwork: network.backend, loadBalancer: network.loadBalancer },
-    ...flags,
-  }, null);
+  const chosen = await merged(
+    {
+      ...(network && {
+        clusterCidr: network.clusterCIDR,
+        podNetwork: network.backend,
+        loadBalancer: network.loadBalancer,
+      }),
+      ...flags,
+    },
+    null,
+  );
   const settings = network === null ? chosen : withSavedAddresses(chosen, network, console.log);
   refuseForeignFiles(dir, settings);
   const claims = restoredClaims(backup.state, { contents, allowsEmpty: flags.allowEmptyVolumes === true });
-  const missing = localVolumes(backup.state).filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
+  const missing = localVolumes(backup.state)
+    .filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)));
   if (missing.length > 0 && flags.allowEmptyVolumes !== true) {
-    throw new Error(`${missing.map(({ claim }) => claim).join(', ')} would start empty; `
-      + `copy the data into ${join(dir, 'volumes')} first, or pass --allow-empty-volumes`);
+    throw new Error(
+      `${missing.map(({ claim }) => claim).join(', ')} would start empty; ` +
+        `copy the data into ${join(dir, 'volumes')} first, or pass --allow-empty-volumes`,
+    );
   }
 
   const authority = await createAuthority(settings.name);
-  const fresh = [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))]
-    .map(({ resource, object }) =>
-      ({ key: keyOf(resource, object), object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }) }));
+  const fresh = [
+    authorityObject(authority),
+    tokenKeysObject(),
+    networkConfigObject(initialNetworkConfig(dir, settings)),
+  ].map(({ resource, object }) => ({
+    key: keyOf(resource, object),
+    object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }),
+  }));
   const state = restoredState(backup.state, fresh, settings.name, claims);
   // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
   writeSettings(dir, { ...settings, membership: 'member' });
@@ -82,10 +99,14 @@ async function writeLog(dir: string, { name, encryptionKeyFile: keyFile }: Setti
   const id = peerId(peerIdFromPrivateKey(await loadIdentity(dir)).toString());
   const meta = { index: index(state.revision), term: state.term, members: [{ id, name, addresses: [], voter: true }] };
   const written = Promise.withResolvers<void>();
-  const disk = await openDisk(dir, (event) => {
-    if (event.type !== 'disk-failed') return written.resolve();
-    written.reject(new Error(`${event.message}; run \`shoal reset --dir ${dir}\` before you try again`));
-  }, keyFile === null ? {} : { keyFile });
+  const disk = await openDisk(
+    dir,
+    (event) => {
+      if (event.type !== 'disk-failed') return written.resolve();
+      written.reject(new Error(`${event.message}; run \`shoal reset --dir ${dir}\` before you try again`));
+    },
+    keyFile === null ? {} : { keyFile },
+  );
   const snapshot = { meta, data: encodeState(state) };
   disk.port.write({ token: 1, hard: { term: state.term, vote: null }, entries: [], snapshot });
   await written.promise.finally(() => disk.close());

@@ -14,7 +14,8 @@ type Arguments = ReadonlyMap<Option, readonly string[]>;
 /** Returns the file's new text, and gives the command the values that the file already has. */
 export function mergeServiceConfig(command: Command, options: readonly Option[], typed: Arguments): string {
   requireSystemd();
-  const path = servicePaths.config, { config: given = path } = command.opts<{ config?: string }>();
+  const path = servicePaths.config,
+    { config: given = path } = command.opts<{ config?: string }>();
   const current = existsSync(path) ? readConfig(path, options) : parseConfig('', path, options);
   const copied = resolve(given) === path ? [] : readConfig(given, options).entries;
   applyConfig(command, current);

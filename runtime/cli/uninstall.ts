@@ -23,10 +23,13 @@ export interface UninstallFlags {
 export async function uninstall(flags: UninstallFlags): Promise<void> {
   requireSystemd();
   const dir = installedDirectory();
-  if (dir === null) return console.log('The service is not installed. `shoal reset` removes a peer that you ran by hand.');
+  if (dir === null)
+    return console.log('The service is not installed. `shoal reset` removes a peer that you ran by hand.');
   if (flags.keepData === true) {
     await stopService();
-    console.log(`Kept the pods, their firewall rules, ${dir} and ${servicePaths.config}. \`shoal install\` brings the peer back.`);
+    console.log(
+      `Kept the pods, their firewall rules, ${dir} and ${servicePaths.config}. \`shoal install\` brings the peer back.`,
+    );
   } else await removeData(dir, flags);
   removeServiceUnit();
   await systemctl('daemon-reload');
@@ -34,8 +37,9 @@ export async function uninstall(flags: UninstallFlags): Promise<void> {
 }
 
 async function removeData(dir: string, { deleteVolumes = false, yes = false }: UninstallFlags): Promise<void> {
-  const pid = runningPeer(dir), settings = readSettings(dir);
-  if (pid !== null && pid !== await servicePid()) {
+  const pid = runningPeer(dir),
+    settings = readSettings(dir);
+  if (pid !== null && pid !== (await servicePid())) {
     throw new Error(`the peer in ${dir} is running outside the service, as process ${pid}; stop it first`);
   }
   const isMember = settings?.membership === 'member';
@@ -46,7 +50,9 @@ async function removeData(dir: string, { deleteVolumes = false, yes = false }: U
   console.log(deleteVolumes ? 'Its persistent volumes are deleted too.' : 'Its persistent volumes are kept.');
   if (isLast) console.log('This is the only member, so the whole cluster is lost.');
   else if (isMember && !canLeave) {
-    console.log(`The peer is stopped, so it can't leave its cluster. Run \`shoal leave ${settings.name}\` there first.`);
+    console.log(
+      `The peer is stopped, so it can't leave its cluster. Run \`shoal leave ${settings.name}\` there first.`,
+    );
   }
   if (!yes) await agreed('uninstall');
 

@@ -10,13 +10,15 @@ import type { UpgradeMode } from '../../cluster/state/level.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 
-const pollMs = 250, finishMs = 30_000;
+const pollMs = 250,
+  finishMs = 30_000;
 
 export function addUpgrade(program: Command, clientFlags: (command: Command) => Command): void {
   const upgrade = program.command('upgrade').description('control when an upgrade becomes final');
   const add = (name: string, mode: UpgradeMode, description: string): Command =>
-    clientFlags(upgrade.command(name).description(description))
-      .action((flags: ClientFlags) => setMode(openClient(flags), mode));
+    clientFlags(upgrade.command(name).description(description)).action((flags: ClientFlags) =>
+      setMode(openClient(flags), mode),
+    );
   add('hold', 'hold', 'stay at the current feature level, so that peers can be rolled back');
   add('resume', 'auto', 'let the next feature level turn on once every member supports it');
   add('finish', 'now', 'turn the next feature level on now; there is no rollback after that');
@@ -28,7 +30,9 @@ async function setMode(client: Client, mode: UpgradeMode): Promise<void> {
   const deadlineMs = performance.now() + finishMs;
   while (status.mode === 'now' && status.level === level) {
     if (performance.now() > deadlineMs) {
-      throw new Error('not every member has answered; the level turns on when they do, unless you run `shoal upgrade hold`');
+      throw new Error(
+        'not every member has answered; the level turns on when they do, unless you run `shoal upgrade hold`',
+      );
     }
     await sleep(pollMs);
     status = await statusOf(client);
@@ -49,6 +53,8 @@ export function describeUpgrade(status: UpgradeStatus): string {
   if (waitingFor.length > 0) return `${current} Level ${nextLevel} is waiting: ${describeWaiting(status)}.`;
   const ready = `${current} Every member supports level ${nextLevel}.`;
   if (mode !== 'auto') return ready;
-  return `${ready} It turns on within ${upgradeLimits.activationDelayMs / 60_000} minutes; `
-    + 'run `shoal upgrade hold` to keep rollback possible.';
+  return (
+    `${ready} It turns on within ${upgradeLimits.activationDelayMs / 60_000} minutes; ` +
+    'run `shoal upgrade hold` to keep rollback possible.'
+  );
 }

@@ -7,18 +7,23 @@ import type { CompareFlags, ListFlags, MoveFlags } from './volume.ts';
 type AddFlags = (command: Command) => Command;
 
 export function addVolumeCommands(program: Command, clientFlags: AddFlags): void {
-  const withClaim = (command: Command, argument: string): Command => clientFlags(command)
-    .argument(argument, 'a claim, as NAME or NAMESPACE/NAME')
-    .option('-n, --namespace <name>', 'the namespace of the claim', 'default');
-  const output = (): Option => new Option('-o, --output <format>', 'the output format').choices(['text', 'json']).default('text');
+  const withClaim = (command: Command, argument: string): Command =>
+    clientFlags(command)
+      .argument(argument, 'a claim, as NAME or NAMESPACE/NAME')
+      .option('-n, --namespace <name>', 'the namespace of the claim', 'default');
+  const output = (): Option =>
+    new Option('-o, --output <format>', 'the output format').choices(['text', 'json']).default('text');
   const volume = program.command('volume').description('list, compare and move the volumes of claims');
-  withClaim(volume.command('list', { isDefault: true }), '[claim]').description('show volumes, their copies and their health (the default)')
+  withClaim(volume.command('list', { isDefault: true }), '[claim]')
+    .description('show volumes, their copies and their health (the default)')
     .addOption(output())
     .action(async (claim: string | undefined, flags: ListFlags) => (await import('./volume.ts')).list(claim, flags));
-  withClaim(volume.command('compare'), '<claim>').description('check that the copies of a replicated volume are equal')
+  withClaim(volume.command('compare'), '<claim>')
+    .description('check that the copies of a replicated volume are equal')
     .addOption(output())
     .action(async (claim: string, flags: CompareFlags) => (await import('./volume.ts')).compare(claim, flags));
-  withClaim(volume.command('move'), '<claim>').description('move a local claim to a replicated volume; its pods stop meanwhile')
+  withClaim(volume.command('move'), '<claim>')
+    .description('move a local claim to a replicated volume; its pods stop meanwhile')
     .option('--class <name>', 'the StorageClass to move it to (default: replicated)')
     .option('--size <quantity>', "the size of the new volume (default: the claim's)")
     .option('--cancel', 'stop a move that is under way, and keep the old volume')

@@ -11,8 +11,12 @@ import { followTask, listVolumes, taskPath, watchVolumes } from '../client/volum
 import { agreed } from './ask.ts';
 import { table } from './status.ts';
 
-interface ClaimFlags extends ClientFlags { readonly namespace: string }
-export interface ListFlags extends ClaimFlags { readonly output: 'text' | 'json' }
+interface ClaimFlags extends ClientFlags {
+  readonly namespace: string;
+}
+export interface ListFlags extends ClaimFlags {
+  readonly output: 'text' | 'json';
+}
 export type CompareFlags = ListFlags;
 export interface MoveFlags extends ClaimFlags {
   readonly class?: string;
@@ -21,58 +25,87 @@ export interface MoveFlags extends ClaimFlags {
   readonly yes?: boolean;
 }
 
-const qualified = (claim: string, { namespace }: ClaimFlags): string => (claim.includes('/') ? claim : `${namespace}/${claim}`);
-const sizeText = (bytes: number): string => (bytes > 0 && bytes % 2 ** 30 === 0 ? `${bytes / 2 ** 30}Gi` : mebibytes(bytes));
+const qualified = (claim: string, { namespace }: ClaimFlags): string =>
+  claim.includes('/') ? claim : `${namespace}/${claim}`;
+const sizeText = (bytes: number): string =>
+  bytes > 0 && bytes % 2 ** 30 === 0 ? `${bytes / 2 ** 30}Gi` : mebibytes(bytes);
 
 /** A volume that has no claim goes by its own name. */
 function volumeOf({ volumes }: VolumeList, given: string, flags: ClaimFlags): VolumeSummary {
   const found = volumes.find(({ claim, name }) => claim === qualified(given, flags) || name === given);
   if (found !== undefined) return found;
-  throw new Error(`there is no bound local or replicated claim ${qualified(given, flags)}; \`shoal volume\` lists them`);
+  throw new Error(
+    `there is no bound local or replicated claim ${qualified(given, flags)}; \`shoal volume\` lists them`,
+  );
 }
 
 export async function list(claim: string | undefined, flags: ListFlags): Promise<void> {
   const all = await listVolumes(openClient(flags));
   const volumes = claim === undefined ? all.volumes : [volumeOf(all, claim, flags)];
-  const tasks = all.tasks.filter((task) => !isFinished(task) && (claim === undefined || claimText(task.claim) === volumes[0]?.claim));
+  const tasks = all.tasks.filter(
+    (task) => !isFinished(task) && (claim === undefined || claimText(task.claim) === volumes[0]?.claim),
+  );
   console.log(flags.output === 'json' ? JSON.stringify({ volumes, tasks }, null, 2) : page({ volumes, tasks }));
 }
 
 function page({ volumes, tasks }: VolumeList): string {
   const sorted = volumes.toSorted((a, b) => ((a.claim ?? a.name) < (b.claim ?? b.name) ? -1 : 1));
   const rows = sorted.map((volume) => [
-    volume.claim ?? volume.name, volume.storageClass, sizeText(volume.sizeBytes), volume.health,
-    `${volume.goodCopies}/${volume.wantedCopies}`, volume.attachedTo ?? '-',
+    volume.claim ?? volume.name,
+    volume.storageClass,
+    sizeText(volume.sizeBytes),
+    volume.health,
+    `${volume.goodCopies}/${volume.wantedCopies}`,
+    volume.attachedTo ?? '-',
     volume.copies.map(({ node, state }) => (state === 'InSync' ? node : `${node} (${state})`)).join(', ') || '-',
   ]);
   return [
-    rows.length === 0 ? 'There are no local or replicated volumes.' : table(['CLAIM', 'CLASS', 'SIZE', 'HEALTH', 'GOOD', 'MOUNTED ON', 'COPIES'], rows),
-    ...sorted.flatMap(({ claim, name, copies }) => copies.filter(({ message }) => message !== '')
-      .map(({ node, message }) => `- ${claim ?? name}, copy on ${node}: ${message}`)),
-    ...tasks.map(({ action, claim, phase, node, message }) =>
-      `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`),
+    rows.length === 0
+      ? 'There are no local or replicated volumes.'
+      : table(['CLAIM', 'CLASS', 'SIZE', 'HEALTH', 'GOOD', 'MOUNTED ON', 'COPIES'], rows),
+    ...sorted.flatMap(({ claim, name, copies }) =>
+      copies
+        .filter(({ message }) => message !== '')
+        .map(({ node, message }) => `- ${claim ?? name}, copy on ${node}: ${message}`),
+    ),
+    ...tasks.map(
+      ({ action, claim, phase, node, message }) =>
+        `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`,
+    ),
   ].join('\n');
 }
 
 export async function compare(claim: string, flags: CompareFlags): Promise<void> {
-  const client = openClient(flags), { name, type, goodCopies } = volumeOf(await listVolumes(client), claim, flags);
+  const client = openClient(flags),
+    { name, type, goodCopies } = volumeOf(await listVolumes(client), claim, flags);
   if (type === 'local') throw new Error(`${claim} is a local claim, which has only one copy`);
   if (goodCopies < 2) throw new Error(`${claim} has fewer than two good copies; see \`shoal volume\``);
   const { id } = await client.json<{ id: string }>('POST', `${volumesPath}/compare`, { volume: name });
   const { comparison, primary, copies } = await watchVolumes(client, (found) => {
-    const volume = volumeOf(found, name, flags), current = volume.comparison;
+    const volume = volumeOf(found, name, flags),
+      current = volume.comparison;
     if (current?.id !== id) throw new Error('another comparison has replaced this one; try again');
     return current.state === 'done' || current.state === 'failed' ? { ...volume, comparison: current } : undefined;
   });
   if (comparison.state === 'failed') throw new Error(`the comparison failed: ${comparison.message}`);
-  const rows = copies.filter(({ node }) => node !== primary).map(({ node, state }) => {
-    const result = comparison.results.find((each) => each.node === node);
-    if (result === undefined) return [node, `not compared (${state})`, '-'];
-    return [node, result.differingBytes === 0 ? 'equal' : `differs in ${result.differingBytes} bytes`, sizeText(result.skippedBytes)];
-  });
-  console.log(flags.output === 'json' ? JSON.stringify({ volume: name, primary, results: comparison.results }, null, 2)
-    : table(['COPY', `COMPARED WITH ${primary}`, 'SKIPPED (WRITTEN MEANWHILE)'], rows));
-  if (comparison.results.some(({ differingBytes }) => differingBytes > 0)) throw new Error('the copies differ; see docs/replicated-volumes.md');
+  const rows = copies
+    .filter(({ node }) => node !== primary)
+    .map(({ node, state }) => {
+      const result = comparison.results.find((each) => each.node === node);
+      if (result === undefined) return [node, `not compared (${state})`, '-'];
+      return [
+        node,
+        result.differingBytes === 0 ? 'equal' : `differs in ${result.differingBytes} bytes`,
+        sizeText(result.skippedBytes),
+      ];
+    });
+  console.log(
+    flags.output === 'json'
+      ? JSON.stringify({ volume: name, primary, results: comparison.results }, null, 2)
+      : table(['COPY', `COMPARED WITH ${primary}`, 'SKIPPED (WRITTEN MEANWHILE)'], rows),
+  );
+  if (comparison.results.some(({ differingBytes }) => differingBytes > 0))
+    throw new Error('the copies differ; see docs/replicated-volumes.md');
 }
 
 const steps: Partial<Record<TaskPhase, string>> = {
@@ -83,21 +116,32 @@ const steps: Partial<Record<TaskPhase, string>> = {
 };
 
 export async function move(given: string, flags: MoveFlags): Promise<void> {
-  const client = openClient(flags), found = await listVolumes(client), volume = volumeOf(found, given, flags);
+  const client = openClient(flags),
+    found = await listVolumes(client),
+    volume = volumeOf(found, given, flags);
   const claim = volume.claim ?? qualified(given, flags);
-  const begun = found.tasks.find((task): task is MoveTask => task.action === 'move' && claimText(task.claim) === claim && !isFinished(task));
+  const begun = found.tasks.find(
+    (task): task is MoveTask => task.action === 'move' && claimText(task.claim) === claim && !isFinished(task),
+  );
   if (volume.type === 'replicated') return console.log(`${claim} is already on a replicated volume.`);
   if (flags.cancel === true) {
     if (begun === undefined) return console.log(`${claim} is not being moved.`);
     const task = await client.json<MoveTask>('DELETE', taskPath(begun));
-    return console.log(task.phase === 'done' ? 'Too late: the move has finished.' : `Cancelled. ${claim} keeps its local volume.`);
+    return console.log(
+      task.phase === 'done' ? 'Too late: the move has finished.' : `Cancelled. ${claim} keeps its local volume.`,
+    );
   }
-  const request: TaskRequest = { action: 'move', claim, ...flags.class && { className: flags.class }, ...flags.size && { size: flags.size } };
+  const request: TaskRequest = {
+    action: 'move',
+    claim,
+    ...(flags.class && { className: flags.class }),
+    ...(flags.size && { size: flags.size }),
+  };
   if (begun === undefined && flags.yes !== true) {
     await client.json('POST', `${volumesPath}/tasks`, { ...request, dryRun: true });
     await agreed(claim, `The pods that use ${claim} will be down while its files are copied. `);
   }
-  const task = begun ?? await client.json<MoveTask>('POST', `${volumesPath}/tasks`, request);
+  const task = begun ?? (await client.json<MoveTask>('POST', `${volumesPath}/tasks`, request));
   console.log('The move goes on if you interrupt this command. Run it again to follow it, or with --cancel.');
   let shown: TaskPhase | undefined;
   await followTask(client, task, ({ phase }) => {
@@ -107,6 +151,8 @@ export async function move(given: string, flags: MoveFlags): Promise<void> {
     const advice = error.message.includes('No space left') ? ' Pass a larger --size.' : '';
     throw new Error(`${claim} was not moved: ${error.message}.${advice}`);
   });
-  console.log(`Moved ${claim} to the class ${task.className}. Its old data stays on ${task.node} until you run:\n\n`
-    + `  kubectl patch pv ${task.source} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`);
+  console.log(
+    `Moved ${claim} to the class ${task.className}. Its old data stays on ${task.node} until you run:\n\n` +
+      `  kubectl patch pv ${task.source} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`,
+  );
 }

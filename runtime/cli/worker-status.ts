@@ -9,13 +9,22 @@ const rowsMax = 20;
 
 export const workerColumns = ['WORKER', 'STATUS', 'LIVENESS', 'SERVED BY', 'VERSION'];
 
-const isWell = ({ ready, liveness, promoting }: Workers[number]): boolean => ready && liveness === 'alive' && !promoting;
+const isWell = ({ ready, liveness, promoting }: Workers[number]): boolean =>
+  ready && liveness === 'alive' && !promoting;
 
 /** Of many workers, only those that need attention. */
 export function workerRows(workers: Workers): string[][] {
   const shown = workers.length <= rowsMax ? workers : workers.filter((worker) => !isWell(worker));
-  return shown.toSorted((a, b) => (a.name < b.name ? -1 : 1)).slice(0, rowsMax).map(({ name, ready, promoting, liveness, servedBy, version }) =>
-    [name, `${ready ? 'Ready' : 'NotReady'}${promoting ? ',Promoting' : ''}`, liveness, servedBy ?? '-', version ?? '-']);
+  return shown
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .slice(0, rowsMax)
+    .map(({ name, ready, promoting, liveness, servedBy, version }) => [
+      name,
+      `${ready ? 'Ready' : 'NotReady'}${promoting ? ',Promoting' : ''}`,
+      liveness,
+      servedBy ?? '-',
+      version ?? '-',
+    ]);
 }
 
 export function describeWorkers(workers: Workers): string {
@@ -24,8 +33,15 @@ export function describeWorkers(workers: Workers): string {
 }
 
 export async function showOwnStatus(dir: string, output: 'text' | 'json'): Promise<void> {
-  const [{ checkWorker }, { readSettings }] = await Promise.all([import('../admin/doctor/worker.ts'), import('../peer/settings.ts')]);
-  const name = readSettings(dir)?.name ?? '', { status, message } = await checkWorker(dir, name);
-  console.log(output === 'json' ? JSON.stringify({ name, role: 'worker', ready: status === 'ok', message }, null, 2)
-    : `${message}.\nFor the whole cluster, run \`shoal status\` on a member, or pass an administrator's --kubeconfig.`);
+  const [{ checkWorker }, { readSettings }] = await Promise.all([
+    import('../admin/doctor/worker.ts'),
+    import('../peer/settings.ts'),
+  ]);
+  const name = readSettings(dir)?.name ?? '',
+    { status, message } = await checkWorker(dir, name);
+  console.log(
+    output === 'json'
+      ? JSON.stringify({ name, role: 'worker', ready: status === 'ok', message }, null, 2)
+      : `${message}.\nFor the whole cluster, run \`shoal status\` on a member, or pass an administrator's --kubeconfig.`,
+  );
 }

@@ -5,7 +5,11 @@ import { dirname, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
 import type { Entry } from './kubeconfig-files.ts';
 
-export interface PluginCredentials { readonly token: string; readonly cert: Buffer | undefined; readonly key: Buffer | undefined }
+export interface PluginCredentials {
+  readonly token: string;
+  readonly cert: Buffer | undefined;
+  readonly key: Buffer | undefined;
+}
 
 export interface ExecPlugin {
   /** `cluster` is passed to plugins that ask for it. */
@@ -22,32 +26,47 @@ export function createExecPlugin(): ExecPlugin {
     credentials(user, cluster) {
       if (cached !== null && Date.now() < cached.untilMs) return cached.credentials;
       const status = run(user, cluster);
-      const pem = (key: string): Buffer | undefined => (textAt(status, key) === '' ? undefined : Buffer.from(textAt(status, key)));
-      const credentials = { token: textAt(status, 'token'), cert: pem('clientCertificateData'), key: pem('clientKeyData') };
+      const pem = (key: string): Buffer | undefined =>
+        textAt(status, key) === '' ? undefined : Buffer.from(textAt(status, key));
+      const credentials = {
+        token: textAt(status, 'token'),
+        cert: pem('clientCertificateData'),
+        key: pem('clientKeyData'),
+      };
       cached = { credentials, untilMs: Date.parse(textAt(status, 'expirationTimestamp')) || Infinity };
       return credentials;
     },
-    forget() { cached = null; },
+    forget() {
+      cached = null;
+    },
   };
 }
 
 /** Returns the `status` of the ExecCredential. */
 function run({ name, path, fields }: Entry, cluster: object): unknown {
-  const exec = at(fields, 'exec'), command = textAt(exec, 'command'), mode = textAt(exec, 'interactiveMode');
-  const failure = (why: string): Error => new Error(`${path}: the credential plugin "${command}" of user "${name}" ${why}`);
+  const exec = at(fields, 'exec'),
+    command = textAt(exec, 'command'),
+    mode = textAt(exec, 'interactiveMode');
+  const failure = (why: string): Error =>
+    new Error(`${path}: the credential plugin "${command}" of user "${name}" ${why}`);
   if (command === '') throw new Error(`${path}: the credential plugin of user "${name}" has no command`);
   const interactive = mode !== 'Never' && process.stdin.isTTY === true;
   if (mode === 'Always' && !interactive) throw failure('needs a terminal');
-  const spec = { interactive, ...at(exec, 'provideClusterInfo') === true ? { cluster } : {} };
+  const spec = { interactive, ...(at(exec, 'provideClusterInfo') === true ? { cluster } : {}) };
   const { error, status, signal, stdout } = spawnSync(
-    command.includes('/') ? resolve(dirname(path), command) : command, listAt(exec, 'args').map(String), {
-      stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'], encoding: 'utf8', timeout: timeoutMs,
+    command.includes('/') ? resolve(dirname(path), command) : command,
+    listAt(exec, 'args').map(String),
+    {
+      stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
+      encoding: 'utf8',
+      timeout: timeoutMs,
       env: {
         ...process.env,
         ...Object.fromEntries(listAt(exec, 'env').map((entry) => [textAt(entry, 'name'), textAt(entry, 'value')])),
         KUBERNETES_EXEC_INFO: JSON.stringify({ kind: 'ExecCredential', apiVersion: textAt(exec, 'apiVersion'), spec }),
       },
-    });
+    },
+  );
   if (error !== undefined) {
     const { code } = error as NodeJS.ErrnoException;
     throw failure(code === 'ENOENT' ? `is not installed. ${textAt(exec, 'installHint')}`.trim() : `failed (${code})`);

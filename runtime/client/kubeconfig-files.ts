@@ -29,7 +29,11 @@ export interface Entry {
   readonly fields: unknown;
 }
 
-export interface Context { readonly name: string; readonly cluster: Entry; readonly user: Entry | undefined }
+export interface Context {
+  readonly name: string;
+  readonly cluster: Entry;
+  readonly user: Entry | undefined;
+}
 
 export interface MergedKubeconfig {
   readonly clusters: readonly Entry[];
@@ -45,10 +49,17 @@ export interface MergedKubeconfig {
 
 export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
   const files = paths.map((path) => ({ path, config: readConfig(path) }));
-  const entries = (section: string): Entry[] => files
-    .flatMap(({ path, config }) => listAt(config, `${section}s`)
-      .map((entry, index) => ({ name: textAt(entry, 'name'), path, index, fields: at(entry, section) })))
-    .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
+  const entries = (section: string): Entry[] =>
+    files
+      .flatMap(({ path, config }) =>
+        listAt(config, `${section}s`).map((entry, index) => ({
+          name: textAt(entry, 'name'),
+          path,
+          index,
+          fields: at(entry, section),
+        })),
+      )
+      .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
   const [clusters, users, named] = [entries('cluster'), entries('user'), entries('context')];
   const find = (list: readonly Entry[], name: string): Entry | undefined => list.find((entry) => entry.name === name);
   const contexts = named.flatMap(({ name, fields }) => {
@@ -60,8 +71,10 @@ export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
   const advice = named.length === 0 ? '' : `; choose one with --context: ${named.map(({ name }) => name).join(', ')}`;
 
   function context(name = current): Context {
-    if (name === undefined) throw new Error(`${where} has no ${named.length === 0 ? 'contexts' : 'current-context'}${advice}`);
-    const entry = find(named, name), found = contexts.find((each) => each.name === name);
+    if (name === undefined)
+      throw new Error(`${where} has no ${named.length === 0 ? 'contexts' : 'current-context'}${advice}`);
+    const entry = find(named, name),
+      found = contexts.find((each) => each.name === name);
     if (entry === undefined) throw new Error(`${where} has no context "${name}"${advice}`);
     const lacks = (section: string): Error =>
       new Error(`${where} has no ${section} "${textAt(entry.fields, section)}", which the context "${name}" refers to`);
@@ -111,20 +124,25 @@ export function findKubeconfigs({ kubeconfig, dir, context, orKubectl }: Kubecon
   }
   // If none of the named files exists, the defaults would lead to another cluster.
   const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
-  const kubectls = join(homedir(), '.kube', 'config'), defaults = ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig'), ...orKubectl ? [kubectls] : []];
+  const kubectls = join(homedir(), '.kube', 'config'),
+    defaults = ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig'), ...(orKubectl ? [kubectls] : [])];
   const candidates = named.length > 0 ? named : defaults;
   const [first, ...rest] = candidates.filter((path) => existsSync(path));
   if (first !== undefined) return named.length > 0 ? [first, ...rest] : [first];
   if (named.length === 0 && leadsToShoal(kubectls, context)) return [kubectls];
   if (named.length === 0 && existsSync(workerKubeconfig(defaultDir()))) throw new OnlyWorker(defaultDir());
-  throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
-    : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
+  throw new Error(
+    named.length > 0
+      ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
+      : "no kubeconfig found; name one with --kubeconfig, or a peer's directory with --dir",
+  );
 }
 
 /** As after `shoal add`. A context of any other cluster is none of Shoal's business. */
 function leadsToShoal(path: string, name: string | undefined): boolean {
   if (!existsSync(path)) return false;
-  const { contexts, currentContext } = readKubeconfig([path]), context = contexts.find((each) => each.name === (name ?? currentContext));
+  const { contexts, currentContext } = readKubeconfig([path]),
+    context = contexts.find((each) => each.name === (name ?? currentContext));
   return isShoalAuthority(textAt(context?.cluster.fields, 'certificate-authority-data'));
 }
 

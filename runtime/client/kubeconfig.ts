@@ -41,7 +41,9 @@ const serviceAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** It leads to the cluster's other peers too, unless `flags` names a context or a server. */
 export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
-  const paths = findKubeconfigs(flags), config = readKubeconfig(paths), context = config.context(flags.context);
+  const paths = findKubeconfigs(flags),
+    config = readKubeconfig(paths),
+    context = config.context(flags.context);
   const server = flags.server ?? serverOf(context);
   if (!/^https?:\/\//.test(server)) {
     throw new Error(`${context.cluster.path}: the server of "${context.name}" must be an http or https URL`);
@@ -50,13 +52,15 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   const isPinned = flags.context !== undefined || flags.server !== undefined;
   const plugin = createExecPlugin();
   // Shoal's commands reach their own clusters directly.
-  const isForeign = flags.orKubectl === true && !isShoalAuthority(textAt(context.cluster.fields, 'certificate-authority-data'));
+  const isForeign =
+    flags.orKubectl === true && !isShoalAuthority(textAt(context.cluster.fields, 'certificate-authority-data'));
   const proxy = isForeign ? proxyFromEnvironment(server) : '';
   return {
-    servers: [...new Set([server, ...isPinned ? [] : peers.map(serverOf)])],
+    servers: [...new Set([server, ...(isPinned ? [] : peers.map(serverOf))])],
     contexts: [context, ...peers].map(({ name }) => name),
     // A peer deletes its kubeconfig when it leaves.
-    credentials: () => credentialsOf(paths.every(existsSync) ? readKubeconfig(paths).context(context.name) : context, plugin, proxy),
+    credentials: () =>
+      credentialsOf(paths.every(existsSync) ? readKubeconfig(paths).context(context.name) : context, plugin, proxy),
     rejected: plugin.forget,
   };
 }
@@ -65,8 +69,9 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
 function serverOf({ cluster, user }: Context): string {
   const server = textAt(cluster.fields, 'server');
   if (!/^[\w.[\]:-]+$/.test(server)) return server;
-  const hasTls = Object.entries({ ...fieldsOf(cluster.fields), ...fieldsOf(user?.fields) })
-    .some(([field, value]) => /certificate|^insecure-skip-tls-verify$/.test(field) && Boolean(value));
+  const hasTls = Object.entries({ ...fieldsOf(cluster.fields), ...fieldsOf(user?.fields) }).some(
+    ([field, value]) => /certificate|^insecure-skip-tls-verify$/.test(field) && Boolean(value),
+  );
   return `${hasTls ? 'https' : 'http'}://${server}`;
 }
 
@@ -75,51 +80,79 @@ function serverOf({ cluster, user }: Context): string {
  * clusters, which must not get each other's tokens.
  */
 function isSameCluster(context: Context, other: Context): boolean {
-  const [authority = '', theirs] = [context, other].map(({ cluster }) => textAt(cluster.fields, 'certificate-authority-data'));
+  const [authority = '', theirs] = [context, other].map(({ cluster }) =>
+    textAt(cluster.fields, 'certificate-authority-data'),
+  );
   if (authority === '' || authority !== theirs) return false;
-  return isShoalAuthority(authority) || (other.user === context.user && textAt(context.user?.fields, 'client-certificate-data') !== '');
+  return (
+    isShoalAuthority(authority) ||
+    (other.user === context.user && textAt(context.user?.fields, 'client-certificate-data') !== '')
+  );
 }
 
 function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin, defaultProxy: string): Credentials {
-  const ca = pemOf(cluster, 'certificate-authority'), servername = textAt(cluster.fields, 'tls-server-name') || undefined;
-  const insecure = at(cluster.fields, 'insecure-skip-tls-verify') === true, proxyUrl = textAt(cluster.fields, 'proxy-url') || defaultProxy;
-  if (proxyUrl !== '' && !isProxyUrl(proxyUrl)) throw new Error(`${cluster.path}: a proxy's URL must be http, https or socks5`);
+  const ca = pemOf(cluster, 'certificate-authority'),
+    servername = textAt(cluster.fields, 'tls-server-name') || undefined;
+  const insecure = at(cluster.fields, 'insecure-skip-tls-verify') === true,
+    proxyUrl = textAt(cluster.fields, 'proxy-url') || defaultProxy;
+  if (proxyUrl !== '' && !isProxyUrl(proxyUrl))
+    throw new Error(`${cluster.path}: a proxy's URL must be http, https or socks5`);
   const connection = { ca, servername, insecure, proxyUrl };
   if (user === undefined) return { ...connection, token: '' };
   const own = { cert: pemOf(user, 'client-certificate'), key: pemOf(user, 'client-key'), token: tokenOf(user) };
   const usesPlugin = Boolean(at(user.fields, 'exec')) && own.token === '' && own.cert === undefined;
-  const identity = !usesPlugin ? own : plugin.credentials(user, {
-    'server': textAt(cluster.fields, 'server'), 'certificate-authority-data': ca?.toString('base64'),
-    'tls-server-name': servername, 'insecure-skip-tls-verify': insecure,
-    'config': at(listAt(cluster.fields, 'extensions').find((each) => textAt(each, 'name') === 'client.authentication.k8s.io/exec'), 'extension'),
-  });
+  const identity = !usesPlugin
+    ? own
+    : plugin.credentials(user, {
+        server: textAt(cluster.fields, 'server'),
+        'certificate-authority-data': ca?.toString('base64'),
+        'tls-server-name': servername,
+        'insecure-skip-tls-verify': insecure,
+        config: at(
+          listAt(cluster.fields, 'extensions').find(
+            (each) => textAt(each, 'name') === 'client.authentication.k8s.io/exec',
+          ),
+          'extension',
+        ),
+      });
   return { ...connection, ...identity, headers: headersOf(user.fields) };
 }
 
 /** From `FIELD-data`, or from the file that `FIELD` names. */
 export function pemOf({ path, fields }: Entry, field: string): Buffer | undefined {
-  const inline = textAt(fields, `${field}-data`), file = textAt(fields, field);
+  const inline = textAt(fields, `${field}-data`),
+    file = textAt(fields, field);
   if (inline !== '') return Buffer.from(inline, 'base64');
   return file === '' ? undefined : Buffer.from(readTextFile(resolve(dirname(path), file)));
 }
 
 function tokenOf({ name, path, fields }: Entry): string {
-  const file = textAt(fields, 'tokenFile'), provider = at(fields, 'auth-provider');
+  const file = textAt(fields, 'tokenFile'),
+    provider = at(fields, 'auth-provider');
   if (file !== '') return readTextFile(resolve(dirname(path), file)).trim();
   const token = textAt(fields, 'token') || textAt(at(provider, 'config'), 'id-token');
-  if (provider && token === '') throw new Error(`${path}: the auth-provider of user "${name}" has no id-token; run kubectl once to get one`);
+  if (provider && token === '')
+    throw new Error(`${path}: the auth-provider of user "${name}" has no id-token; run kubectl once to get one`);
   return token.trim();
 }
 
 function headersOf(user: unknown): Record<string, string | string[]> {
   const username = textAt(user, 'username');
-  const extras = Object.entries(at(user, 'as-user-extra') ?? {})
-    .map(([key, values]) => [`impersonate-extra-${encodeURIComponent(key)}`, [values].flat().map(String)] as const);
-  return Object.fromEntries([
-    ['authorization', username && `Basic ${Buffer.from(`${username}:${textAt(user, 'password')}`).toString('base64')}`] as const,
-    ['impersonate-user', textAt(user, 'as')] as const, ['impersonate-uid', textAt(user, 'as-uid')] as const,
-    ['impersonate-group', listAt(user, 'as-groups').map(String)] as const, ...extras,
-  ].filter(([, value]) => value.length > 0));
+  const extras = Object.entries(at(user, 'as-user-extra') ?? {}).map(
+    ([key, values]) => [`impersonate-extra-${encodeURIComponent(key)}`, [values].flat().map(String)] as const,
+  );
+  return Object.fromEntries(
+    [
+      [
+        'authorization',
+        username && `Basic ${Buffer.from(`${username}:${textAt(user, 'password')}`).toString('base64')}`,
+      ] as const,
+      ['impersonate-user', textAt(user, 'as')] as const,
+      ['impersonate-uid', textAt(user, 'as-uid')] as const,
+      ['impersonate-group', listAt(user, 'as-groups').map(String)] as const,
+      ...extras,
+    ].filter(([, value]) => value.length > 0),
+  );
 }
 
 /** Null outside a pod. */

@@ -19,7 +19,10 @@ export function createHttpTransport(endpoint: Endpoint): Transport {
     };
     return new Promise((resolve, reject) => {
       const server = servers[tried] ?? '';
-      const headers = { accept: 'application/json', ...contentType === undefined ? {} : { 'content-type': contentType } };
+      const headers = {
+        accept: 'application/json',
+        ...(contentType === undefined ? {} : { 'content-type': contentType }),
+      };
       const outgoing = openRequest(endpoint, server, path, { method, headers, signal });
       let answered = false;
       outgoing.on('response', (response) => {
@@ -29,7 +32,9 @@ export function createHttpTransport(endpoint: Endpoint): Transport {
       });
       outgoing.on('error', (error) => {
         if (!answered) failOver();
-        reject(new Error(`cannot reach ${new URL(server).host}: ${signal.aborted ? 'no answer in time' : messageOf(error)}`));
+        reject(
+          new Error(`cannot reach ${new URL(server).host}: ${signal.aborted ? 'no answer in time' : messageOf(error)}`),
+        );
       });
       outgoing.end(body);
     });

@@ -11,7 +11,9 @@ export const taskPath = ({ metadata }: TaskSummary): string => `${volumesPath}/t
 
 export async function listVolumes(client: Client): Promise<VolumeList> {
   return client.json<VolumeList>('GET', volumesPath).catch((error: Error) => {
-    throw error.message.startsWith('no such path') ? new Error('this peer is too old to manage volumes; upgrade it') : error;
+    throw error.message.startsWith('no such path')
+      ? new Error('this peer is too old to manage volumes; upgrade it')
+      : error;
   });
 }
 
@@ -30,7 +32,11 @@ export async function watchVolumes<T>(client: Client, pick: (found: VolumeList) 
 }
 
 /** Resolves with the task once it is done, and rejects with its message if it fails. */
-export function followTask<Task extends TaskSummary>(client: Client, task: Task, seen: (task: Task) => void = () => {}): Promise<Task> {
+export function followTask<Task extends TaskSummary>(
+  client: Client,
+  task: Task,
+  seen: (task: Task) => void = () => {},
+): Promise<Task> {
   return watchVolumes(client, ({ tasks }) => {
     const current = tasks.find(({ metadata }) => metadata.uid === task.metadata.uid) as Task | undefined;
     if (current === undefined) throw new Error('it was cancelled');

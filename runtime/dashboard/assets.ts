@@ -3,12 +3,22 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export interface Asset { readonly headers: Readonly<Record<string, string>>; readonly body: Uint8Array }
+export interface Asset {
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+}
 
 export const securityHeaders = {
   'content-security-policy': [
-    "default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'",
-    "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'", "require-trusted-types-for 'script'",
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    "connect-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
   ].join('; '),
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
@@ -18,7 +28,10 @@ export const securityHeaders = {
 } as const;
 
 const contentTypes: ReadonlyMap<string, string> = new Map([
-  ['index.html', 'text/html'], ['main.js', 'text/javascript'], ['style.css', 'text/css'], ['icon.svg', 'image/svg+xml'],
+  ['index.html', 'text/html'],
+  ['main.js', 'text/javascript'],
+  ['style.css', 'text/css'],
+  ['icon.svg', 'image/svg+xml'],
 ]);
 
 let files: Promise<ReadonlyMap<string, Uint8Array>> | undefined;
@@ -30,7 +43,9 @@ export async function findAsset(path: string): Promise<Asset | null> {
   if (type === undefined) return null;
   files ??= loadFiles();
   const body = (await files).get(name);
-  return body === undefined ? null : { headers: { ...securityHeaders, 'content-type': `${type}; charset=utf-8` }, body };
+  return body === undefined
+    ? null
+    : { headers: { ...securityHeaders, 'content-type': `${type}; charset=utf-8` }, body };
 }
 
 async function loadFiles(): Promise<ReadonlyMap<string, Uint8Array>> {
@@ -38,5 +53,7 @@ async function loadFiles(): Promise<ReadonlyMap<string, Uint8Array>> {
     const { bundleDashboard } = await import('./bundle.ts');
     return (await bundleDashboard()).files;
   }
-  return new Map([...contentTypes.keys()].map((name) => [name, readFileSync(join(import.meta.dirname, 'public', name))]));
+  return new Map(
+    [...contentTypes.keys()].map((name) => [name, readFileSync(join(import.meta.dirname, 'public', name))]),
+  );
 }

@@ -14,8 +14,13 @@ export async function bundleDashboard(): Promise<Bundle> {
   const { outputFiles, metafile } = await build({
     entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'style.css'].map((name) => join(client, name)),
     loader: { '.html': 'copy', '.svg': 'copy' },
-    outdir: 'public', write: false, metafile: true,
-    bundle: true, minify: true, format: 'esm', target: 'es2023',
+    outdir: 'public',
+    write: false,
+    metafile: true,
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    target: 'es2023',
   }).finally(stop);
   return {
     files: new Map(outputFiles.map(({ path, contents }) => [basename(path), contents])),

@@ -89,7 +89,11 @@ export async function startGateway({ port, upstream, rehearsals, printLink }: Ga
 
   const server = createServer(async (request, response) => {
     const reply = await route(request).catch((error: unknown) => refuse(502, 'BadGateway', messageOf(error)));
-    response.writeHead(reply.status, { ...securityHeaders, 'content-type': 'text/plain; charset=utf-8', ...reply.headers });
+    response.writeHead(reply.status, {
+      ...securityHeaders,
+      'content-type': 'text/plain; charset=utf-8',
+      ...reply.headers,
+    });
     response.end(reply.body);
   });
   server.maxConnections = dashboardLimits.connectionsMax;
@@ -108,5 +112,7 @@ export async function startGateway({ port, upstream, rehearsals, printLink }: Ga
 
 /** Host stops DNS rebinding, and Origin stops other sites. Any port is fine, because SSH may forward another. */
 function isFromOwnPage({ headers: { host = '', origin } }: IncomingMessage): boolean {
-  return /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/.test(host) && (origin === undefined || origin === `http://${host}`);
+  return (
+    /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/.test(host) && (origin === undefined || origin === `http://${host}`)
+  );
 }

@@ -36,7 +36,8 @@ export function createUpstream(endpoint: Endpoint): Upstream {
         const { servers } = JSON.parse(response.body) as Overview;
         // Only the cluster's CA can vouch for a server that the kubeconfig doesn't name.
         // The addresses come from editable Node objects, so host names are not accepted.
-        if (credentials.ca !== undefined && credentials.insecure !== true) learned = servers.filter((each) => /^https:\/\/[\d.]+:\d+$/.test(each));
+        if (credentials.ca !== undefined && credentials.insecure !== true)
+          learned = servers.filter((each) => /^https:\/\/[\d.]+:\d+$/.test(each));
         current = server;
         return response;
       } catch (error) {
@@ -48,12 +49,15 @@ export function createUpstream(endpoint: Endpoint): Upstream {
   }
 
   return async (path) =>
-    (path.startsWith(overviewPath) ? overview(path) : get(endpoint, current, path, dashboardLimits.requestMs));
+    path.startsWith(overviewPath) ? overview(path) : get(endpoint, current, path, dashboardLimits.requestMs);
 }
 
 async function get(endpoint: Endpoint, server: string, path: string, silenceMs: number): Promise<HttpResponse> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = openRequest(endpoint, server, path, { headers: { 'user-agent': 'shoal-dashboard' }, timeout: silenceMs });
+    const request = openRequest(endpoint, server, path, {
+      headers: { 'user-agent': 'shoal-dashboard' },
+      timeout: silenceMs,
+    });
     request.on('response', resolve).end();
     request.on('timeout', () => request.destroy(new Error('timed out'))).on('error', reject);
   });

@@ -62,13 +62,23 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
 
   async function perform(call: RuntimeCall, signal?: AbortSignal): Promise<Done> {
     switch (call.call) {
-      case 'pull': return ofPods.pull(call.image, call.credentials, signal);
-      case 'image': return { value: await ofPods.find(call.image) };
-      case 'list-images': return { value: '', images: await removableImages(images) };
-      case 'remove-image': return removeImage(images, call.id).then(() => ({ value: call.id }));
-      case 'create-sandbox': return sandboxes.create(call.sandbox).then((sandbox) => ({ value: sandbox.id, sandbox }));
-      case 'stop-sandbox': return { value: call.id, sandbox: await sandboxes.stop(call.id) };
-      case 'remove-sandbox': return containers.removeIn(call.id).then(() => sandboxes.remove(call.id)).then(() => ({ value: call.id }));
+      case 'pull':
+        return ofPods.pull(call.image, call.credentials, signal);
+      case 'image':
+        return { value: await ofPods.find(call.image) };
+      case 'list-images':
+        return { value: '', images: await removableImages(images) };
+      case 'remove-image':
+        return removeImage(images, call.id).then(() => ({ value: call.id }));
+      case 'create-sandbox':
+        return sandboxes.create(call.sandbox).then((sandbox) => ({ value: sandbox.id, sandbox }));
+      case 'stop-sandbox':
+        return { value: call.id, sandbox: await sandboxes.stop(call.id) };
+      case 'remove-sandbox':
+        return containers
+          .removeIn(call.id)
+          .then(() => sandboxes.remove(call.id))
+          .then(() => ({ value: call.id }));
       case 'create-container':
         images.pulled.used(call.container.image);
         return { value: await containers.create(call.container, ofPods.local(call.container.image)) };
@@ -77,10 +87,14 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
         starts.add(start);
         return { value: call.id, container: await start };
       }
-      case 'update-container': return { value: call.id, container: await containers.update(call.id, call.resources) };
-      case 'stop-container': return containers.stop(call.id, call.graceMs).then(() => ({ value: call.id }));
-      case 'remove-container': return containers.remove(call.id).then(() => ({ value: call.id }));
-      case 'usage': return { value: '', usage: await containerdUsage(cri, owner, call.detailed) };
+      case 'update-container':
+        return { value: call.id, container: await containers.update(call.id, call.resources) };
+      case 'stop-container':
+        return containers.stop(call.id, call.graceMs).then(() => ({ value: call.id }));
+      case 'remove-container':
+        return containers.remove(call.id).then(() => ({ value: call.id }));
+      case 'usage':
+        return { value: '', usage: await containerdUsage(cri, owner, call.detailed) };
       case 'list': {
         const adopted = await Promise.all((await sandboxes.list()).map((sandbox) => sandboxes.adopt(sandbox)));
         return { value: '', list: { sandboxes: adopted, containers: await containers.list() } };
@@ -89,11 +103,15 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
   }
 
   const { closeStreams, ...port } = createEnginePort({
-    deliver, perform,
+    deliver,
+    perform,
     asFailure: (error, call) => asFailure(cri, error, call),
     openLog: (id, ...reader) => logs.open(containers.get(id), ...reader),
-    flows: createFlowTable(deliver, (opening, target) => beginFlow(parts, opening, target),
-      (error) => ({ message: messageOf(error), missing: hasCode(error, 'NOT_FOUND') })),
+    flows: createFlowTable(
+      deliver,
+      (opening, target) => beginFlow(parts, opening, target),
+      (error) => ({ message: messageOf(error), missing: hasCode(error, 'NOT_FOUND') }),
+    ),
   });
   const watching = watchContainerd(parts, deliver, closing.signal);
   return {
@@ -115,16 +133,22 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
 function asFailure(cri: CriClient, error: unknown, { call }: RuntimeCall): RuntimeFailure {
   const message = messageOf(error);
   const failure = (reason: RuntimeFailure['reason']): RuntimeFailure => ({ reason, message, retry: true });
-  const cause = error instanceof Error ? error.cause ?? error : error;
+  const cause = error instanceof Error ? (error.cause ?? error) : error;
   if (hasCode(cause, 'UNAVAILABLE')) return { ...failure('RuntimeUnavailable'), message: whyUnreachable(cri, cause) };
   // containerd says this while it reloads its containers after a restart.
   if (message.includes('server is not initialized')) return failure('RuntimeUnavailable');
   switch (call) {
     case 'pull':
-      return message.includes('parse image reference') ? { ...failure('InvalidImageName'), retry: false } : failure('ErrImagePull');
-    case 'create-sandbox': return failure('CreatePodSandboxError');
-    case 'create-container': return failure(error instanceof ConfigProblem ? 'CreateContainerConfigError' : 'CreateContainerError');
-    case 'start-container': return failure(hasCode(error, 'NOT_FOUND') ? 'NotFound' : 'RunContainerError');
-    default: return failure(hasCode(error, 'NOT_FOUND') ? 'NotFound' : 'RuntimeUnavailable');
+      return message.includes('parse image reference')
+        ? { ...failure('InvalidImageName'), retry: false }
+        : failure('ErrImagePull');
+    case 'create-sandbox':
+      return failure('CreatePodSandboxError');
+    case 'create-container':
+      return failure(error instanceof ConfigProblem ? 'CreateContainerConfigError' : 'CreateContainerError');
+    case 'start-container':
+      return failure(hasCode(error, 'NOT_FOUND') ? 'NotFound' : 'RunContainerError');
+    default:
+      return failure(hasCode(error, 'NOT_FOUND') ? 'NotFound' : 'RuntimeUnavailable');
   }
 }

@@ -24,7 +24,9 @@ export interface DevicesOptions {
   readonly log: (line: string) => void;
 }
 
-export interface Devices extends DevicesPort { close(): void }
+export interface Devices extends DevicesPort {
+  close(): void;
+}
 
 interface Checkpoint {
   readonly ids: Readonly<Record<string, readonly string[]>>;
@@ -42,7 +44,8 @@ export async function openDevices({ dir, kubeletRoot, cdiDirs, deliver, log }: D
   let livePods: ReadonlySet<string> = new Set();
 
   function save(grants: readonly Grant[]): void {
-    const next = { ids: resources.ids(), grants }, text = JSON.stringify(next);
+    const next = { ids: resources.ids(), grants },
+      text = JSON.stringify(next);
     if (text !== JSON.stringify(saved)) writeOwnFile(dir, checkpointFile, text);
     saved = next;
   }
@@ -60,8 +63,18 @@ export async function openDevices({ dir, kubeletRoot, cdiDirs, deliver, log }: D
     const { grantDevices } = await import('./devices/allocator.ts');
     const live = (): Grant[] => saved.grants.filter(({ pod }) => livePods.has(pod));
     const resource = resources.get(name) ?? { plugin: null, devices: new Map() };
-    const granted = await grantDevices(name, resource, request, live().filter((each) => each.resource === name));
-    save([...live().filter((each) => each.resource !== name || each.pod !== granted.pod || each.container !== granted.container), granted]);
+    const granted = await grantDevices(
+      name,
+      resource,
+      request,
+      live().filter((each) => each.resource === name),
+    );
+    save([
+      ...live().filter(
+        (each) => each.resource !== name || each.pod !== granted.pod || each.container !== granted.container,
+      ),
+      granted,
+    ]);
     return granted;
   }
 
@@ -70,17 +83,30 @@ export async function openDevices({ dir, kubeletRoot, cdiDirs, deliver, log }: D
     const grants: Grant[] = [];
     for (const name of Object.keys(request.counts).sort()) {
       const turn = (queues.get(name) ?? Promise.resolve()).then(() => grant(name, request));
-      queues.set(name, turn.catch(() => undefined));
-      grants.push(await turn.catch((error: unknown) => { throw new Error(`can't allocate ${name}: ${messageOf(error)}`); }));
+      queues.set(
+        name,
+        turn.catch(() => undefined),
+      );
+      grants.push(
+        await turn.catch((error: unknown) => {
+          throw new Error(`can't allocate ${name}: ${messageOf(error)}`);
+        }),
+      );
     }
-    return (await import('./devices/access.ts')).accessOf(grants.map(({ allocation }) => allocation), cdiDirs);
+    return (await import('./devices/access.ts')).accessOf(
+      grants.map(({ allocation }) => allocation),
+      cdiDirs,
+    );
   }
 
   if (Object.keys(saved.ids).length > 0) report();
-  const stopListening = await listenForPlugins(join(kubeletRoot, 'device-plugins'), resources.register, log)
-    .catch((error: unknown) => log(`warning: device plugins can't register: ${messageOf(error)}`));
+  const stopListening = await listenForPlugins(join(kubeletRoot, 'device-plugins'), resources.register, log).catch(
+    (error: unknown) => log(`warning: device plugins can't register: ${messageOf(error)}`),
+  );
   const stopWatching = watchPlugins({
-    dir: join(kubeletRoot, 'plugins_registry'), type: 'DevicePlugin', log,
+    dir: join(kubeletRoot, 'plugins_registry'),
+    type: 'DevicePlugin',
+    log,
     async register({ name, endpoint, supportedVersions }) {
       if (!supportedVersions.includes(apiVersion)) throw new Error(`it does not support the API version ${apiVersion}`);
       await resources.register(name, endpoint);
@@ -91,7 +117,10 @@ export async function openDevices({ dir, kubeletRoot, cdiDirs, deliver, log }: D
   return {
     allocate(op, request) {
       const reply = (event: DevicesEvent): void => deliver({ type: 'host', port: 'devices', op, event });
-      allocate(request).then((access) => reply({ type: 'allocated', access }), (error: unknown) => reply({ type: 'failed', message: messageOf(error) }));
+      allocate(request).then(
+        (access) => reply({ type: 'allocated', access }),
+        (error: unknown) => reply({ type: 'failed', message: messageOf(error) }),
+      );
     },
     close() {
       stopListening?.();
@@ -104,8 +133,10 @@ export async function openDevices({ dir, kubeletRoot, cdiDirs, deliver, log }: D
 function readCheckpoint(path: string): Checkpoint {
   if (!existsSync(path)) return { ids: {}, grants: [] };
   try {
-    return { ids: {}, grants: [], ...JSON.parse(readFileSync(path, 'utf8')) as Partial<Checkpoint> };
+    return { ids: {}, grants: [], ...(JSON.parse(readFileSync(path, 'utf8')) as Partial<Checkpoint>) };
   } catch (error) {
-    throw new Error(`${path} can't be read (${messageOf(error)}); delete the pods that use devices on this node, then that file`);
+    throw new Error(
+      `${path} can't be read (${messageOf(error)}); delete the pods that use devices on this node, then that file`,
+    );
   }
 }

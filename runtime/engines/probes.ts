@@ -42,22 +42,33 @@ async function attempt(options: ProbesOptions, request: ProbeRequest, signal: Ab
   const { action, podIP, timeoutMs } = request;
   const relayed = action.type !== 'exec' && action.host === podIP && !options.reaches(podIP);
   // The relay reports a refusal but not a connection, so one that stays open has connected.
-  let late = relayed && action.type === 'tcp' ? success
-    : failure(`${describe(action)}: timed out after ${timeoutMs / 1000}s`);
+  let late =
+    relayed && action.type === 'tcp' ? success : failure(`${describe(action)}: timed out after ${timeoutMs / 1000}s`);
   const timeout = new Promise<ProbeResult>((resolve) => {
     // After a stall of this process, an answer that has already arrived is read first.
-    const timer = setTimeout(() => setImmediate(() => resolve(late)), timeoutMs + (relayed ? probeLimits.relaySlackMs : 0));
+    const timer = setTimeout(
+      () => setImmediate(() => resolve(late)),
+      timeoutMs + (relayed ? probeLimits.relaySlackMs : 0),
+    );
     signal.addEventListener('abort', () => clearTimeout(timer));
   });
   try {
-    return await Promise.race([check(options, request, relayed, signal, (result) => { late = result; }), timeout]);
+    return await Promise.race([
+      check(options, request, relayed, signal, (result) => {
+        late = result;
+      }),
+      timeout,
+    ]);
   } catch (error) {
     return failure(`${describe(action)}: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
 
 async function check(
-  { flows }: ProbesOptions, { action, container, sandbox }: ProbeRequest, relayed: boolean, signal: AbortSignal,
+  { flows }: ProbesOptions,
+  { action, container, sandbox }: ProbeRequest,
+  relayed: boolean,
+  signal: AbortSignal,
   onTimeout: (result: ProbeResult) => void,
 ): Promise<ProbeResult> {
   const opened: Duplex[] = [];

@@ -29,18 +29,21 @@ export const watchdogDir = (runtimeDir: string, owner: string): string =>
   process.getuid?.() === 0 ? join('/run/shoal-fence', owner) : resolve(runtimeDir, 'fence');
 
 const processDirOf = (runtime: ContainersPort['name'], runtimeDir: string): string | null =>
-  (capabilitiesOf(runtime).cgroupsById ? null : resolve(runtimeDir, 'containers'));
+  capabilitiesOf(runtime).cgroupsById ? null : resolve(runtimeDir, 'containers');
 
 /** Finds a container's processes as the watchdog does. */
-export const containerProcesses = (runtime: ContainersPort['name'], runtimeDir: string) => (id: string): readonly number[] =>
-  scanProcesses()(id, processDirOf(runtime, runtimeDir));
+export const containerProcesses =
+  (runtime: ContainersPort['name'], runtimeDir: string) =>
+  (id: string): readonly number[] =>
+    scanProcesses()(id, processDirOf(runtime, runtimeDir));
 
 /** `close` leaves the watchdog process running. */
 export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close(): void } {
   const dir = watchdogDir(options.runtimeDir, options.owner);
   const processDir = processDirOf(options.runtime, options.runtimeDir);
   const closed = new AbortController();
-  const confirm = createLauncher(dir, closed.signal), enforce = createEnforcer(dir);
+  const confirm = createLauncher(dir, closed.signal),
+    enforce = createEnforcer(dir);
   let backupTimer: NodeJS.Timeout | undefined;
 
   async function guard({ podUid, renewed, sandboxes, containers, volumes = [], ...order }: GuardOrder): Promise<void> {
@@ -52,7 +55,7 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
     if (known === null) removeOldRecords(dir);
     const deadlineMs = (renewed ? Math.max : Math.min)(known?.deadlineMs ?? orderedMs, orderedMs);
     const fronts = volumes.flatMap((handle) => options.frontRecord?.(handle) ?? []);
-    const ids = bounded([...new Set([...known?.ids ?? [], ...sandboxes, ...containers])], processDir);
+    const ids = bounded([...new Set([...(known?.ids ?? []), ...sandboxes, ...containers])], processDir);
     writeRecord(dir, { podUid, deadlineMs, ids, processDir, fronts, writtenMs: bootMs() });
     backupTimer ??= setInterval(backUp, fencingLimits.killMarginMs / 2);
     await confirm(bootMs());
@@ -71,9 +74,14 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
 
   return {
     guard(op, order) {
-      void guard(order).then(() => null, (error: Error) => error.message).then((problem) => {
-        if (!closed.signal.aborted) options.deliver({ type: 'host', port: 'watchdog', op, event: { problem } });
-      });
+      void guard(order)
+        .then(
+          () => null,
+          (error: Error) => error.message,
+        )
+        .then((problem) => {
+          if (!closed.signal.aborted) options.deliver({ type: 'host', port: 'watchdog', op, event: { problem } });
+        });
     },
     close() {
       closed.abort();
@@ -84,8 +92,10 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
 
 function requireKillable(sandbox: string): void {
   if (scanProcesses()(sandbox, null).some(mayKill)) return;
-  throw new Error("its sandbox has stopped, or this peer may not kill the sandbox's processes; "
-    + 'the peer must run as root, on the same host as the container engine');
+  throw new Error(
+    "its sandbox has stopped, or this peer may not kill the sandbox's processes; " +
+      'the peer must run as root, on the same host as the container engine',
+  );
 }
 
 function bounded(ids: readonly string[], processDir: string | null): readonly string[] {

@@ -35,9 +35,16 @@ export async function runBatch(program: 'ip' | 'bridge', commands: readonly stri
 }
 
 /** For commands that may be slow: it doesn't queue with `run`. Never rejects; a tool that is missing has failed. */
-export async function runTool(program: string, args: readonly string[], timeoutMs: number = queryTimeoutMs): Promise<ToolResult> {
-  const { code, stdout, stderr } = await launchNow([program, ...args], [], timeoutMs)
-    .catch((error: Error) => ({ code: -1, stdout: '', stderr: error.message }));
+export async function runTool(
+  program: string,
+  args: readonly string[],
+  timeoutMs: number = queryTimeoutMs,
+): Promise<ToolResult> {
+  const { code, stdout, stderr } = await launchNow([program, ...args], [], timeoutMs).catch((error: Error) => ({
+    code: -1,
+    stdout: '',
+    stderr: error.message,
+  }));
   const ok = code === 0;
   return { ok, output: stdout.trim(), error: stderr.trim() || (ok ? '' : `${program} exited with code ${code}`) };
 }
@@ -50,7 +57,11 @@ export function succeeds(program: string, args: readonly string[]): boolean {
 
 /** Starts no process. */
 export function hasProgram(name: string): boolean {
-  return toolEnvironment()['PATH']?.split(':').some((directory) => existsSync(join(directory, name))) === true;
+  return (
+    toolEnvironment()
+      ['PATH']?.split(':')
+      .some((directory) => existsSync(join(directory, name))) === true
+  );
 }
 
 export function isLinuxRoot(): boolean {

@@ -16,9 +16,16 @@ export function parseInterfaces(table: string): InterfaceCounters[] {
   });
 }
 
-const traffic = ([bytes = 0, packets = 0, errors = 0, dropped = 0]: readonly number[]): TrafficCounters =>
-  ({ bytes, packets, errors, dropped });
+const traffic = ([bytes = 0, packets = 0, errors = 0, dropped = 0]: readonly number[]): TrafficCounters => ({
+  bytes,
+  packets,
+  errors,
+  dropped,
+});
 
 /** `/dev/sda` for `8:0`. A device that this host doesn't know keeps its numbers. */
 export const deviceName = (numbers: string): Promise<string> =>
-  readlink(`/sys/dev/block/${numbers}`).then((path) => `/dev/${basename(path)}`, () => numbers);
+  readlink(`/sys/dev/block/${numbers}`).then(
+    (path) => `/dev/${basename(path)}`,
+    () => numbers,
+  );

@@ -15,15 +15,19 @@ const uid = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}';
 const exactly = (patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|').replaceAll('.', '\\.')})$`);
 
 /** Includes the drafts that `replaceFile` leaves in a crash. */
-const files = (...patterns: string[]): Entry =>
-  ({ name: exactly(patterns.flatMap((each) => [each, `.${each}.shoal-\\d+`])), holds: 'file' });
+const files = (...patterns: string[]): Entry => ({
+  name: exactly(patterns.flatMap((each) => [each, `.${each}.shoal-\\d+`])),
+  holds: 'file',
+});
 const trees = (...patterns: string[]): Entry => ({ name: exactly(patterns), holds: 'tree' });
 const folder = (pattern: string, ...holds: Entry[]): Entry => ({ name: exactly([pattern]), holds });
 
 /** A worker's own credentials. They have another name than a member's, because they are no administrator's. */
 export const workerKubeconfig = (dir: string): string => join(dir, 'worker.kubeconfig');
 
-export const logLayout: Layout = [files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', '(next|reserve).tmp', '(spare|reserve|slack)-\\d+')];
+export const logLayout: Layout = [
+  files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', '(next|reserve).tmp', '(spare|reserve|slack)-\\d+'),
+];
 
 export const podUidPattern = exactly([uid]);
 /** Marks the directory of a pod whose uid is no UUID. */
@@ -46,7 +50,8 @@ export const podLogsLayout: Layout = [trees('[a-z\\d-]+_[^_]+_[\\w%-]+')];
 export const containerLinksLayout: Layout = [files('[^_]+_[a-z\\d-]+_[a-z\\d-]+-[0-9a-f]{64}.log')];
 /** Stands in for the kubelet's directories where those are taken. */
 export const ownKubeletLayout: Layout = [
-  ...kubeletRootLayout, folder('logs', folder('pods', ...podLogsLayout), folder('containers', ...containerLinksLayout)),
+  ...kubeletRootLayout,
+  folder('logs', folder('pods', ...podLogsLayout), folder('containers', ...containerLinksLayout)),
 ];
 
 export const disksLayout: Layout = [files('[0-9a-f]{16}')];
@@ -55,7 +60,16 @@ export const disksLayout: Layout = [files('[0-9a-f]{16}')];
 const attachmentEntry = folder(`pvc-${uid}.[\\w-]+`, files('disk'), folder('mount'));
 
 const runtimeLayout: Layout = [
-  files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses', 'volume-tasks.lock'),
+  files(
+    'tiny',
+    'shim.sh',
+    'peer',
+    'docker-socket',
+    'pulled-images.json',
+    'registry-pulls.json',
+    'pod-addresses',
+    'volume-tasks.lock',
+  ),
   files('kubelet-dirs.json', 'devices.json', 'exchange'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
@@ -79,7 +93,9 @@ export const parts = {
   images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`))],
   process: [files('pid', `lock(.${uid})?`)],
   pods: [
-    folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout), folder('attachments', attachmentEntry),
+    folder('runtime', ...runtimeLayout),
+    folder('pods', ...podsLayout),
+    folder('attachments', attachmentEntry),
     folder('kubelet', ...ownKubeletLayout),
   ],
   volumes: [folder('volumes', trees(`pvc-${uid}~?`, 'shoal-snapshot'), files(`pvc-${uid}.[\\w-]+.(img~?|state)`))],

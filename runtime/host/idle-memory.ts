@@ -19,7 +19,8 @@ export function releaseMemoryWhenIdle(): () => void {
   const isDue = createIdleDetector(process.memoryUsage.rss());
   let before = performance.eventLoopUtilization();
   const timer = setInterval(() => {
-    const { utilization } = performance.eventLoopUtilization(before), { rss, heapUsed } = process.memoryUsage();
+    const { utilization } = performance.eventLoopUtilization(before),
+      { rss, heapUsed } = process.memoryUsage();
     const loadPerCore = (loadavg()[0] ?? 0) / availableParallelism();
     dropUnusedTexts(memoryLimits.unusedTextReviews);
     if (isDue({ residentBytes: rss, heapBytes: heapUsed, utilization, loadPerCore })) releaseStartupMemory();
@@ -30,12 +31,17 @@ export function releaseMemoryWhenIdle(): () => void {
 
 /** Asks for one collection after each period of growth, once the history of that period has expired. */
 export function createIdleDetector(startBytes: number): (sample: MemorySample) => boolean {
-  let settledBytes = startBytes, idleMs = 0, hasCollected = false;
+  let settledBytes = startBytes,
+    idleMs = 0,
+    hasCollected = false;
   return ({ residentBytes, heapBytes, utilization, loadPerCore }) => {
     settledBytes = hasCollected ? residentBytes : Math.min(settledBytes, residentBytes);
     idleMs = utilization < memoryLimits.idleUtilizationMax ? idleMs + memoryLimits.reviewMs : 0;
-    hasCollected = idleMs > memoryLimits.changesKeptMs && residentBytes - settledBytes >= memoryLimits.growthBytesMin
-      && heapBytes <= memoryLimits.collectedHeapBytesMax && loadPerCore <= memoryLimits.loadPerCoreMax;
+    hasCollected =
+      idleMs > memoryLimits.changesKeptMs &&
+      residentBytes - settledBytes >= memoryLimits.growthBytesMin &&
+      heapBytes <= memoryLimits.collectedHeapBytesMax &&
+      loadPerCore <= memoryLimits.loadPerCoreMax;
     return hasCollected;
   };
 }

@@ -3,7 +3,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-export interface HostAddress { readonly ip: string; readonly device: string }
+export interface HostAddress {
+  readonly ip: string;
+  readonly device: string;
+}
 
 const virtualDevice = /^(docker|br-[0-9a-f]{12}$|veth|virbr|cni|flannel|podman|lx[cd]br|shoal)/;
 
@@ -16,7 +19,9 @@ export const isFloatingLabel = (label: string): boolean => label.endsWith(floati
 
 /** The addresses that this host answers for at the moment, but that are not its own. */
 export function floatingAddresses(): string[] {
-  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) => (isFloatingLabel(label) ? all.map(({ address }) => address) : []));
+  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) =>
+    isFloatingLabel(label) ? all.map(({ address }) => address) : [],
+  );
 }
 
 /** IPv4 addresses that other machines may reach, those on the default route's interface first. */
@@ -41,7 +46,12 @@ export function hasDevice(device: string): boolean {
 /** Of the `ip:port` addresses that a peer listens at, those to tell others: the node's own first, and no bridges. */
 export function advertised(listening: readonly string[], hostIP: string): readonly string[] {
   if (listening.length < 2) return listening;
-  const hidden = [...allAddresses().filter(({ device }) => virtualDevice.test(device)).map(({ ip }) => ip), ...floatingAddresses()];
+  const hidden = [
+    ...allAddresses()
+      .filter(({ device }) => virtualDevice.test(device))
+      .map(({ ip }) => ip),
+    ...floatingAddresses(),
+  ];
   const own = listening.filter((address) => address.startsWith(`${hostIP}:`));
   const others = listening.filter((address) => !hidden.some((ip) => address.startsWith(`${ip}:`)));
   return [...new Set([...own, ...others])];
@@ -49,18 +59,29 @@ export function advertised(listening: readonly string[], hostIP: string): readon
 
 function allAddresses(): HostAddress[] {
   const devices = networkInterfaces();
-  return Object.keys(devices).filter((label) => !isFloatingLabel(label)).sort().flatMap((device) => (devices[device] ?? [])
-    .filter(({ family, internal }) => family === 'IPv4' && !internal)
-    .map(({ address }) => ({ ip: address, device })));
+  return Object.keys(devices)
+    .filter((label) => !isFloatingLabel(label))
+    .sort()
+    .flatMap((device) =>
+      (devices[device] ?? [])
+        .filter(({ family, internal }) => family === 'IPv4' && !internal)
+        .map(({ address }) => ({ ip: address, device })),
+    );
 }
 
 function defaultDevice(): string | undefined {
-  const metric = 6, mask = 7;
-  return procTable('route').filter((row) => row[mask] === '00000000')
+  const metric = 6,
+    mask = 7;
+  return procTable('route')
+    .filter((row) => row[mask] === '00000000')
     .sort((a, b) => Number(a[metric]) - Number(b[metric]))[0]?.[0];
 }
 
 function procTable(name: string): string[][] {
   const path = `/proc/net/${name}`;
-  return existsSync(path) ? readFileSync(path, 'utf8').split('\n').map((line) => line.trim().split(/\s+/)) : [];
+  return existsSync(path)
+    ? readFileSync(path, 'utf8')
+        .split('\n')
+        .map((line) => line.trim().split(/\s+/))
+    : [];
 }

@@ -23,7 +23,10 @@ export interface LogDirs {
 
 export type KubeletDirKind = 'root' | 'podLogs' | 'containerLogs';
 
-export interface MarkedDir { readonly kind: KubeletDirKind; readonly path: string }
+export interface MarkedDir {
+  readonly kind: KubeletDirKind;
+  readonly path: string;
+}
 
 export interface KubeletDirOptions {
   /** The peer's directory. */
@@ -38,23 +41,31 @@ export const standardDirs = { kubeletRootDir: '/var/lib/kubelet', podLogsDir: '/
 export const markedDirsFile = 'runtime/kubelet-dirs.json';
 
 /** The places inside the data directory. */
-export const ownKubeletDirs = (dir: string): { readonly kubeletRootDir: string; readonly podLogsDir: string } =>
-  ({ kubeletRootDir: resolve(dir, 'kubelet'), podLogsDir: resolve(dir, 'kubelet/logs/pods') });
+export const ownKubeletDirs = (dir: string): { readonly kubeletRootDir: string; readonly podLogsDir: string } => ({
+  kubeletRootDir: resolve(dir, 'kubelet'),
+  podLogsDir: resolve(dir, 'kubelet/logs/pods'),
+});
 
-const hostDefaults = (): typeof standardDirs | null => isLinuxRoot() && !process.env['SHOAL_SHARED_HOST'] ? standardDirs : null;
+const hostDefaults = (): typeof standardDirs | null =>
+  isLinuxRoot() && !process.env['SHOAL_SHARED_HOST'] ? standardDirs : null;
 
 /** `isShared` tells whether the container engine sees a directory. Throws if the one that was asked for can't be used. */
 export async function openKubeletRoot(
-  options: KubeletDirOptions, isShared: (path: string) => Promise<boolean> = async () => true,
+  options: KubeletDirOptions,
+  isShared: (path: string) => Promise<boolean> = async () => true,
 ): Promise<string> {
   const root = await choose(options, 'kubeletRootDir', (path) => [{ kind: 'root', path }], isShared);
-  for (const name of kubeletRootFolders) mkdirSync(join(root, name), { recursive: true, mode: name === 'pods' ? 0o700 : 0o750 });
+  for (const name of kubeletRootFolders)
+    mkdirSync(join(root, name), { recursive: true, mode: name === 'pods' ? 0o700 : 0o750 });
   return realpathSync(root);
 }
 
 export async function openLogDirs(options: KubeletDirOptions): Promise<LogDirs> {
   const linksOf = (path: string): string => join(dirname(path), 'containers');
-  const pods = await choose(options, 'podLogsDir', (path) => [{ kind: 'podLogs', path }, { kind: 'containerLogs', path: linksOf(path) }]);
+  const pods = await choose(options, 'podLogsDir', (path) => [
+    { kind: 'podLogs', path },
+    { kind: 'containerLogs', path: linksOf(path) },
+  ]);
   for (const path of [pods, linksOf(pods)]) mkdirSync(path, { recursive: true, mode: 0o750 });
   return { pods, containers: linksOf(pods) };
 }
@@ -65,13 +76,17 @@ const wording = {
 } as const;
 
 async function choose(
-  { dir, settings, log, defaults = hostDefaults() }: KubeletDirOptions, setting: keyof KubeletDirSettings,
-  neededFor: (path: string) => MarkedDir[], isShared: (path: string) => Promise<boolean> = async () => true,
+  { dir, settings, log, defaults = hostDefaults() }: KubeletDirOptions,
+  setting: keyof KubeletDirSettings,
+  neededFor: (path: string) => MarkedDir[],
+  isShared: (path: string) => Promise<boolean> = async () => true,
 ): Promise<string> {
-  const own = ownKubeletDirs(dir)[setting], path = settings[setting] ?? defaults?.[setting] ?? own;
+  const own = ownKubeletDirs(dir)[setting],
+    path = settings[setting] ?? defaults?.[setting] ?? own;
   if (path === own) return own;
   const { flag, users } = wording[setting];
-  const problem = tryToMark(dir, neededFor(path)) ?? (await isShared(path) ? null : `the container engine can't see ${path}`);
+  const problem =
+    tryToMark(dir, neededFor(path)) ?? ((await isShared(path)) ? null : `the container engine can't see ${path}`);
   if (problem === null) return path;
   if (settings[setting] !== undefined) throw new Error(`${problem}; choose another ${flag}`);
   log(`${problem}, so this peer uses ${own}; point ${users} there, or choose a directory with ${flag}`);
@@ -95,7 +110,9 @@ function obstacleIn(dir: string, { kind, path }: MarkedDir): string | null {
   const owner = ownerOf(path);
   if (owner !== null) return isMarkedBy(dir, path) ? null : `${path} belongs to the peer in ${owner}`;
   if (!existsSync(path)) return null;
-  const [taken] = readdirSync(path).filter((name) => name !== 'lost+found' && !(kind === 'root' && isLeftByPods(path, name)));
+  const [taken] = readdirSync(path).filter(
+    (name) => name !== 'lost+found' && !(kind === 'root' && isLeftByPods(path, name)),
+  );
   return taken === undefined ? null : `${path} is in use by another program (it holds ${taken})`;
 }
 
@@ -103,7 +120,10 @@ function obstacleIn(dir: string, { kind, path }: MarkedDir): string | null {
 function isLeftByPods(root: string, name: string): boolean {
   if (!kubeletRootFolders.includes(name) && name !== 'pod-resources') return false;
   return readdirSync(join(root, name), { withFileTypes: true }).every((entry) =>
-    entry.isDirectory() ? name === 'plugins' && entry.name !== 'kubernetes.io' : entry.isSocket() && entry.name !== 'kubelet.sock');
+    entry.isDirectory()
+      ? name === 'plugins' && entry.name !== 'kubernetes.io'
+      : entry.isSocket() && entry.name !== 'kubelet.sock',
+  );
 }
 
 /** The list comes first, so that a crash leaves no marker that `shoal reset` wouldn't find. */
@@ -125,5 +145,7 @@ const isMarkedBy = (dir: string, path: string): boolean => ownerOf(path) === rea
 /** The directories outside `dir` that still carry its peer's mark, including those of earlier settings. */
 export function markedDirs(dir: string): MarkedDir[] {
   const file = join(dir, markedDirsFile);
-  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as MarkedDir[]).filter(({ path }) => isMarkedBy(dir, path)) : [];
+  return existsSync(file)
+    ? (JSON.parse(readFileSync(file, 'utf8')) as MarkedDir[]).filter(({ path }) => isMarkedBy(dir, path))
+    : [];
 }

@@ -9,7 +9,11 @@ import type { Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
 
-export interface Finished { readonly code: number; readonly stdout: string; readonly stderr: string }
+export interface Finished {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
 
 /**
  * A request is a line with the number of arguments and the size of the input, a line per argument, and the input.
@@ -44,8 +48,13 @@ export function launch(command: readonly string[], input: readonly string[]): Pr
 }
 
 /** Like `launch`, but neither waits for other commands nor holds them up. It starts another shell if it has to. */
-export async function launchNow(command: readonly string[], input: readonly string[], timeoutMs: number): Promise<Finished> {
-  if (command.some((argument) => argument.includes('\n'))) throw new Error(`an argument of ${command[0]} contains a line break`);
+export async function launchNow(
+  command: readonly string[],
+  input: readonly string[],
+  timeoutMs: number,
+): Promise<Finished> {
+  if (command.some((argument) => argument.includes('\n')))
+    throw new Error(`an argument of ${command[0]} contains a line break`);
   const text = input.join('\n').trimEnd();
   const request = `${command.length} ${Buffer.byteLength(text)}\n${command.join('\n')}\n${text}`;
   const environment = JSON.stringify(process.env);
@@ -63,8 +72,12 @@ function setIdle(next: typeof idle): void {
 
 function startShell(): Shell {
   // In its own process group it survives Ctrl-C, after which the peer still cleans up.
-  const shell = spawn('/bin/sh', ['-c', script],
-    { env: toolEnvironment(), cwd: '/', detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
+  const shell = spawn('/bin/sh', ['-c', script], {
+    env: toolEnvironment(),
+    cwd: '/',
+    detached: true,
+    stdio: ['pipe', 'pipe', 'ignore'],
+  });
   // Failures show as `close`.
   for (const part of [shell, shell.stdin as Socket, shell.stdout as Socket]) {
     (part as NodeJS.EventEmitter).on('error', () => undefined);

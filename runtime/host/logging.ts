@@ -7,11 +7,11 @@ import { fstatSync } from 'node:fs';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
 export const logFormats = ['text', 'json'] as const;
-export type LogLevel = typeof logLevels[number];
+export type LogLevel = (typeof logLevels)[number];
 
 export interface LogSettings {
   readonly logLevel?: LogLevel | undefined;
-  readonly logFormat?: typeof logFormats[number] | undefined;
+  readonly logFormat?: (typeof logFormats)[number] | undefined;
 }
 
 export interface Log {
@@ -32,8 +32,10 @@ export function createLog(node: string, settings: LogSettings, output = standard
   const { logLevel = 'info', logFormat = 'text' } = settings;
   function at(level: LogLevel, line: string): void {
     if (logLevels.indexOf(level) < logLevels.indexOf(logLevel)) return;
-    const text = logFormat === 'text' ? `${node}: ${line}`
-      : JSON.stringify({ time: new Date().toISOString(), level, node, msg: line.replace(warningPrefix, '') });
+    const text =
+      logFormat === 'text'
+        ? `${node}: ${line}`
+        : JSON.stringify({ time: new Date().toISOString(), level, node, msg: line.replace(warningPrefix, '') });
     const prefix = output.isJournal ? `<${syslogPriorities[level]}>` : '';
     output.write(prefix + text.replaceAll('\n', `\n${prefix}`));
   }

@@ -3,7 +3,18 @@
 // A file is the peer's if the directory holds a peer, data-layout.ts lists its name, and no setting names it.
 // So that the first condition can be trusted, a peer moves in only where none of those names is taken.
 
-import { closeSync, existsSync, lstatSync, mkdirSync, openSync, readdirSync, readSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { assert } from '../../cluster/assert.ts';
 import { parts } from './data-layout.ts';
@@ -30,10 +41,14 @@ function ownedParts(dir: string): readonly Part[] {
 
 /** The paths that a peer with these settings would use, but that are someone else's. `volumes` may be prepared by hand. */
 export function takenPaths(dir: string, settings: object = {}): string[] {
-  const owned = ownedParts(dir), named = pathsIn(settings);
-  const needed = allParts.filter((part) => part !== 'volumes' && !owned.includes(part)).flatMap((part): Layout => parts[part]);
+  const owned = ownedParts(dir),
+    named = pathsIn(settings);
+  const needed = allParts
+    .filter((part) => part !== 'volumes' && !owned.includes(part))
+    .flatMap((part): Layout => parts[part]);
   return namesIn(dir).flatMap((name) => {
-    const path = resolve(dir, name), holds = entryFor(needed, path)?.holds;
+    const path = resolve(dir, name),
+      holds = entryFor(needed, path)?.holds;
     // The peer only reads a key file that exists.
     if (holds === undefined || (name === 'disk.key' && named.has(path))) return [];
     if (typeof holds === 'string' || !isDirectory(path)) return [path];
@@ -45,10 +60,13 @@ export function takenPaths(dir: string, settings: object = {}): string[] {
 
 /** Throws unless a peer with these settings can live in `dir` without touching anyone else's files. */
 export function refuseForeignFiles(dir: string, settings: object = {}): void {
-  const taken = takenPaths(dir, settings), isOne = taken.length === 1;
+  const taken = takenPaths(dir, settings),
+    isOne = taken.length === 1;
   if (taken.length === 0) return;
-  throw new Error(`${taken.join(', ')} ${isOne ? 'belongs' : 'belong'} to no peer, and a peer needs `
-    + `${isOne ? 'that name; move it' : 'those names; move them'} away, or choose another --dir`);
+  throw new Error(
+    `${taken.join(', ')} ${isOne ? 'belongs' : 'belong'} to no peer, and a peer needs ` +
+      `${isOne ? 'that name; move it' : 'those names; move them'} away, or choose another --dir`,
+  );
 }
 
 export interface OwnFileOptions extends ReplaceOptions {
@@ -70,7 +88,8 @@ export function eraseFile(dir: string, file: string): void {
 }
 
 function pathOf(dir: string, file: string): string {
-  let holds: Entry['holds'] | undefined = allParts.flatMap((part): Layout => parts[part]), path = resolve(dir);
+  let holds: Entry['holds'] | undefined = allParts.flatMap((part): Layout => parts[part]),
+    path = resolve(dir);
   for (const name of file.split('/')) {
     path = join(path, name);
     holds = typeof holds === 'object' ? entryFor(holds, path)?.holds : undefined;
@@ -81,7 +100,8 @@ function pathOf(dir: string, file: string): string {
 
 /** Erases these parts of the peer in `dir`. Returns the files of others that it found among them, and kept. */
 export function eraseParts(dir: string, erased: readonly Part[]): string[] {
-  const owned = ownedParts(dir), named = pathsIn(storedSettings(dir));
+  const owned = ownedParts(dir),
+    named = pathsIn(storedSettings(dir));
   const layout = erased.filter((part) => owned.includes(part)).flatMap((part): Layout => parts[part]);
   return layout.flatMap((entry) => ownedIn(resolve(dir), [entry]).flatMap((path) => erase(path, entry.holds, named)));
 }
@@ -96,19 +116,26 @@ export function eraseIf(path: string, isOurs: (text: string) => boolean): void {
 
 /** The paths in a directory that `layout` lists. */
 export const ownedIn = (directory: string, layout: Layout): string[] =>
-  namesIn(directory).map((name) => join(directory, name)).filter((path) => entryFor(layout, path) !== undefined);
+  namesIn(directory)
+    .map((name) => join(directory, name))
+    .filter((path) => entryFor(layout, path) !== undefined);
 
 /** The paths in a directory that `layout` doesn't list. */
 export const foreignIn = (directory: string, layout: Layout): string[] =>
-  namesIn(directory).map((name) => join(directory, name)).filter((path) => entryFor(layout, path) === undefined);
+  namesIn(directory)
+    .map((name) => join(directory, name))
+    .filter((path) => entryFor(layout, path) === undefined);
 
 /** The files of others in the folders that a peer cleans up. */
 export function strayPaths(dir: string, settings: object): string[] {
-  const layout: Layout = [...parts.secrets, ...parts.pods], named = pathsIn(settings);
-  return ownedIn(resolve(dir), layout).flatMap((path) => {
-    const holds = entryFor(layout, path)?.holds;
-    return typeof holds === 'object' ? foreignIn(path, holds) : [];
-  }).filter((path) => basename(path) !== 'lost+found' && !named.has(path));
+  const layout: Layout = [...parts.secrets, ...parts.pods],
+    named = pathsIn(settings);
+  return ownedIn(resolve(dir), layout)
+    .flatMap((path) => {
+      const holds = entryFor(layout, path)?.holds;
+      return typeof holds === 'object' ? foreignIn(path, holds) : [];
+    })
+    .filter((path) => basename(path) !== 'lost+found' && !named.has(path));
 }
 
 /** Leaves a mount point, a link, and a directory that holds anything. */
@@ -129,16 +156,20 @@ function erase(path: string, holds: Entry['holds'], named: ReadonlySet<string>):
     return [];
   }
   if (!isDirectory(path)) return [path];
-  const kept = namesIn(path).map((name) => join(path, name)).flatMap((inner) => {
-    const entry = entryFor(holds, inner);
-    return entry === undefined ? [inner] : erase(inner, entry.holds, named);
-  });
+  const kept = namesIn(path)
+    .map((name) => join(path, name))
+    .flatMap((inner) => {
+      const entry = entryFor(holds, inner);
+      return entry === undefined ? [inner] : erase(inner, entry.holds, named);
+    });
   removeIfEmpty(path);
   return kept;
 }
 
 const entryFor = (layout: Layout, path: string): Entry | undefined =>
-  layout.find(({ name }) => typeof name === 'function' ? name(basename(path), dirname(path)) : name.test(basename(path)));
+  layout.find(({ name }) =>
+    typeof name === 'function' ? name(basename(path), dirname(path)) : name.test(basename(path)),
+  );
 
 /** The files that settings name, such as a key file or an audit log, and the directories above them. */
 function pathsIn(value: unknown, found: Set<string> = new Set()): ReadonlySet<string> {
@@ -151,21 +182,22 @@ function pathsIn(value: unknown, found: Set<string> = new Set()): ReadonlySet<st
 function storedSettings(dir: string): Readonly<Record<string, unknown>> {
   const text = startOf(join(dir, 'settings.json'));
   try {
-    return { ...JSON.parse(text) as object };
+    return { ...(JSON.parse(text) as object) };
   } catch {
     return {};
   }
 }
 
 export const isDirectory = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
-const namesIn = (path: string): string[] => isDirectory(path) ? readdirSync(path).sort() : [];
+const namesIn = (path: string): string[] => (isDirectory(path) ? readdirSync(path).sort() : []);
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
 
 /** Empty unless `path` is a regular file. */
 function startOf(path: string, bytesMax: number = 2 ** 20): string {
   const stats = existsSync(path) ? statSync(path) : null;
   if (!stats?.isFile()) return '';
-  const file = openSync(path, 'r'), bytes = Buffer.alloc(Math.min(bytesMax, stats.size));
+  const file = openSync(path, 'r'),
+    bytes = Buffer.alloc(Math.min(bytesMax, stats.size));
   try {
     return bytes.toString('utf8', 0, readSync(file, bytes));
   } finally {

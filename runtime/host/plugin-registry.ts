@@ -29,7 +29,15 @@ export interface PluginWatch {
 export const registrationService = {
   name: 'pluginregistration.Registration',
   methods: {
-    GetInfo: [{}, { type: [1, 'string'], name: [2, 'string'], endpoint: [3, 'string'], supportedVersions: [4, 'string', 'repeated'] }],
+    GetInfo: [
+      {},
+      {
+        type: [1, 'string'],
+        name: [2, 'string'],
+        endpoint: [3, 'string'],
+        supportedVersions: [4, 'string', 'repeated'],
+      },
+    ],
     NotifyRegistrationStatus: [{ registered: [1, 'bool'], error: [2, 'string'] }, {}],
   },
 } as const;
@@ -47,7 +55,10 @@ interface Entry {
 export function watchPlugins(options: PluginWatch): () => void {
   const entries = new Map<string, Entry>();
   let watcher: FSWatcher | null = null;
-  let isScanning = false, isOutdated = false, isStopped = false, lastError = '';
+  let isScanning = false,
+    isOutdated = false,
+    isStopped = false,
+    lastError = '';
 
   async function scan(): Promise<void> {
     isOutdated = true;
@@ -55,10 +66,13 @@ export function watchPlugins(options: PluginWatch): () => void {
     isScanning = true;
     while (isOutdated && !isStopped) {
       isOutdated = false;
-      await socketsIn(options.dir).then(reconcile).catch(({ message, code }: NodeJS.ErrnoException) => {
-        if (code !== 'ENOENT' && message !== lastError) options.log(`can't watch for plugins in ${options.dir}: ${message}`);
-        lastError = message;
-      });
+      await socketsIn(options.dir)
+        .then(reconcile)
+        .catch(({ message, code }: NodeJS.ErrnoException) => {
+          if (code !== 'ENOENT' && message !== lastError)
+            options.log(`can't watch for plugins in ${options.dir}: ${message}`);
+          lastError = message;
+        });
     }
     isScanning = false;
   }
@@ -76,7 +90,9 @@ export function watchPlugins(options: PluginWatch): () => void {
       if (entry.retryAtMs <= performance.now()) void attempt(socket, entry);
     }
     // Last, because it fails on a host that has run out of inotify instances. The timer does the job there.
-    watcher ??= watch(options.dir, { persistent: false }, () => void scan()).on('error', () => { watcher = null; });
+    watcher ??= watch(options.dir, { persistent: false }, () => void scan()).on('error', () => {
+      watcher = null;
+    });
   }
 
   async function attempt(socket: string, entry: Entry): Promise<void> {
@@ -84,8 +100,10 @@ export function watchPlugins(options: PluginWatch): () => void {
     try {
       await register(socket, entry);
     } catch (error) {
-      if (entry.failures === 0) options.log(`can't register the plugin at ${socket}, and will keep trying: ${(error as Error).message}`);
-      entry.retryAtMs = performance.now() + Math.min(pluginLimits.reconnectMs * 2 ** entry.failures, pluginLimits.retryMsMax);
+      if (entry.failures === 0)
+        options.log(`can't register the plugin at ${socket}, and will keep trying: ${(error as Error).message}`);
+      entry.retryAtMs =
+        performance.now() + Math.min(pluginLimits.reconnectMs * 2 ** entry.failures, pluginLimits.retryMsMax);
       entry.failures += 1;
     }
   }
@@ -93,9 +111,19 @@ export function watchPlugins(options: PluginWatch): () => void {
   async function register(socket: string, entry: Entry): Promise<void> {
     const client = (await import('./grpc/client.ts')).connectGrpc(socket);
     const notify = (registered: boolean, error = ''): Promise<unknown> =>
-      client.call(registrationService, 'NotifyRegistrationStatus', { registered, error }, pluginLimits.registrationTimeoutMs);
+      client.call(
+        registrationService,
+        'NotifyRegistrationStatus',
+        { registered, error },
+        pluginLimits.registrationTimeoutMs,
+      );
     try {
-      const { type, name, endpoint, supportedVersions } = await client.call(registrationService, 'GetInfo', {}, pluginLimits.registrationTimeoutMs);
+      const { type, name, endpoint, supportedVersions } = await client.call(
+        registrationService,
+        'GetInfo',
+        {},
+        pluginLimits.registrationTimeoutMs,
+      );
       if (type !== options.type || isStopped) return;
       const plugin = { name, endpoint: endpoint.replace(/^unix:\/\//, '') || socket, supportedVersions, socket };
       if (entry.plugin === null) {
@@ -126,8 +154,12 @@ export function watchPlugins(options: PluginWatch): () => void {
 async function socketsIn(dir: string): Promise<Map<string, string>> {
   const sockets = new Map<string, string>();
   const paths = (await readdir(dir, { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isSocket()).map(({ parentPath, name }) => join(parentPath, name));
-  for (const path of paths.filter((each) => !basename(each).startsWith('.')).sort().slice(0, pluginLimits.socketsMax)) {
+    .filter((entry) => entry.isSocket())
+    .map(({ parentPath, name }) => join(parentPath, name));
+  for (const path of paths
+    .filter((each) => !basename(each).startsWith('.'))
+    .sort()
+    .slice(0, pluginLimits.socketsMax)) {
     const stats = await lstat(path).catch(() => null);
     if (stats !== null) sockets.set(path, `${stats.ino} ${stats.mtimeMs}`);
   }

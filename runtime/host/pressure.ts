@@ -6,7 +6,14 @@ import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type {
-  Disk, DiskContents, PressurePort, PressureReading, PressureSignal, Signal, Supply, Thresholds,
+  Disk,
+  DiskContents,
+  PressurePort,
+  PressureReading,
+  PressureSignal,
+  Signal,
+  Supply,
+  Thresholds,
 } from '../../cluster/ports/pressure.ts';
 
 /** Where a container runtime keeps its data, and how much of it belongs to each container. */
@@ -41,7 +48,7 @@ export const defaultThresholds: Required<Thresholds> = {
 /** Pods are evicted when less than this is available. */
 export function thresholdOf(thresholds: Thresholds | undefined, signal: PressureSignal, capacity: number): number {
   const { amount = Infinity, percent } = thresholds?.[signal] ?? defaultThresholds[signal];
-  return Math.min(amount, percent === undefined ? Infinity : Math.floor(capacity * percent / 100));
+  return Math.min(amount, percent === undefined ? Infinity : Math.floor((capacity * percent) / 100));
 }
 
 export interface PressureOptions {
@@ -68,37 +75,65 @@ interface Place {
 
 export function createPressure(options: PressureOptions): PressurePort {
   const { dir, podsDir = join(dir, 'pods'), storage, thresholds, deliver } = options;
-  let root: string | null = null, containerRoot: string | null = null, rootAsked = false;
-  const deviceOf = singleFlight((path) => stat(path).then(({ dev }) => dev, () => null));
+  let root: string | null = null,
+    containerRoot: string | null = null,
+    rootAsked = false;
+  const deviceOf = singleFlight((path) =>
+    stat(path).then(
+      ({ dev }) => dev,
+      () => null,
+    ),
+  );
   const spaceOf = singleFlight((path) => statfs(path));
 
   // Readings don't wait for this, because the engine may hang just when the node is short of memory.
   function findRoots(): void {
     rootAsked = true;
-    Promise.all([storage.root(), storage.containerRoot?.() ?? null])
-      .then((paths) => { [root, containerRoot] = paths; }, () => { rootAsked = false; });
+    Promise.all([storage.root(), storage.containerRoot?.() ?? null]).then(
+      (paths) => {
+        [root, containerRoot] = paths;
+      },
+      () => {
+        rootAsked = false;
+      },
+    );
   }
 
   /** If pods have another disk than the peer, `nodefs` is the one with less room. */
   async function nodeDisk(): Promise<string> {
     if (options.podsDir === undefined) return dir;
-    const [own = 0, pods = 0] = await Promise.all([dir, podsDir].map((path) =>
-      spaceOf(path).then(({ bavail, bsize }) => bavail * bsize, () => Infinity)));
+    const [own = 0, pods = 0] = await Promise.all(
+      [dir, podsDir].map((path) =>
+        spaceOf(path).then(
+          ({ bavail, bsize }) => bavail * bsize,
+          () => Infinity,
+        ),
+      ),
+    );
     return pods < own ? podsDir : dir;
   }
 
   async function findDisks(): Promise<Place[]> {
     const places: Place[] = [];
-    for (const [disk, path] of [['nodefs', await nodeDisk()], ['imagefs', root], ['containerfs', containerRoot]] as const) {
+    for (const [disk, path] of [
+      ['nodefs', await nodeDisk()],
+      ['imagefs', root],
+      ['containerfs', containerRoot],
+    ] as const) {
       if (path === null) continue;
       const device = await deviceOf(path);
-      if (disk !== 'containerfs' || places.every((place) => place.device !== device)) places.push({ disk, path, device });
+      if (disk !== 'containerfs' || places.every((place) => place.device !== device))
+        places.push({ disk, path, device });
     }
     return places;
   }
 
   async function readSignals(places: readonly Place[]): Promise<Partial<Record<Signal, Supply>>> {
-    const sources = [memory(), processIds(), ...places.map(async ({ disk, path }) => fileSystem(disk, await spaceOf(path)))];
+    const sources = [
+      memory(),
+      processIds(),
+      ...places.map(async ({ disk, path }) => fileSystem(disk, await spaceOf(path))),
+    ];
     const levels = await Promise.all(sources.map((source) => source.catch(() => [])));
     const signals: Partial<Record<Signal, Supply>> = {};
     for (const { signal, available, capacity } of levels.flat()) {
@@ -112,7 +147,9 @@ export function createPressure(options: PressureOptions): PressurePort {
 
   /** By device. */
   async function sharesOf(id: string, unit: DiskUnit): Promise<Map<number | null, number>> {
-    const shares = await storage.shares?.(id, unit) ?? (unit === 'bytes' ? [{ path: null, amount: await storage.usedBytes(id) }] : []);
+    const shares =
+      (await storage.shares?.(id, unit)) ??
+      (unit === 'bytes' ? [{ path: null, amount: await storage.usedBytes(id) }] : []);
     const byDevice = new Map<number | null, number>();
     for (const { path, amount } of shares.filter((share) => share.amount > 0)) {
       const device = await deviceOf(path ?? root ?? dir);
@@ -123,17 +160,22 @@ export function createPressure(options: PressureOptions): PressurePort {
 
   async function read(containers: readonly string[]): Promise<PressureReading> {
     if (!rootAsked) findRoots();
-    const places = await findDisks(), before = await readSignals(places);
-    const lacksInodes = Object.entries(before).some(([signal, each]) => signal.endsWith('inodesFree') && each.available < each.threshold);
-    const podsDevice = await deviceOf(podsDir) ?? places[0]?.device, imagesDevice = root === null ? undefined : await deviceOf(root);
+    const places = await findDisks(),
+      before = await readSignals(places);
+    const lacksInodes = Object.entries(before).some(
+      ([signal, each]) => signal.endsWith('inodesFree') && each.available < each.threshold,
+    );
+    const podsDevice = (await deviceOf(podsDir)) ?? places[0]?.device,
+      imagesDevice = root === null ? undefined : await deviceOf(root);
     const contents = places.map(({ disk, device }) => {
       const used: Record<DiskUnit, Record<string, number>> = { bytes: {}, inodes: {} };
       return { disk, device, used };
     });
-    const diskBytes: Record<string, number> = {}, diskErrors: Record<string, string> = {};
+    const diskBytes: Record<string, number> = {},
+      diskErrors: Record<string, string> = {};
     for (const id of containers) {
       try {
-        for (const unit of lacksInodes ? ['bytes', 'inodes'] as const : ['bytes'] as const) {
+        for (const unit of lacksInodes ? (['bytes', 'inodes'] as const) : (['bytes'] as const)) {
           const shares = await sharesOf(id, unit);
           for (const { device, used } of contents) used[unit][id] = shares.get(device) ?? 0;
           if (unit === 'bytes') diskBytes[id] = [...shares.values()].reduce((a, b) => a + b, 0);
@@ -142,8 +184,12 @@ export function createPressure(options: PressureOptions): PressurePort {
         diskErrors[id] = error instanceof Error ? error.message : String(error);
       }
     }
-    const disks = Object.fromEntries(contents.map(({ disk, device, used }): [Disk, DiskContents] =>
-      [disk, { ...used, holdsPods: device === podsDevice, holdsImages: device === imagesDevice }]));
+    const disks = Object.fromEntries(
+      contents.map(({ disk, device, used }): [Disk, DiskContents] => [
+        disk,
+        { ...used, holdsPods: device === podsDevice, holdsImages: device === imagesDevice },
+      ]),
+    );
     // Measuring containers takes long enough for the first figures to be out of date.
     return { signals: containers.length === 0 ? before : await readSignals(places), disks, diskBytes, diskErrors };
   }

@@ -12,7 +12,11 @@ export interface ReplaceOptions {
 }
 
 /** Leaves the file alone if it has these contents already. */
-export function replaceFile(path: string, data: string | Uint8Array, { mode = 0o600, durable = true }: ReplaceOptions = {}): void {
+export function replaceFile(
+  path: string,
+  data: string | Uint8Array,
+  { mode = 0o600, durable = true }: ReplaceOptions = {},
+): void {
   if (existsSync(path) && readFileSync(path).equals(Buffer.from(data))) return;
   const draft = draftOf(path);
   try {
@@ -50,12 +54,16 @@ export async function replaceFileDurably(path: string, data: string): Promise<vo
  * thread. Only the latest text is written, and a failed write is made up for by the next.
  */
 export function replacingInBackground(path: string): (text: string) => Promise<void> {
-  let waiting: string | null = null, written = Promise.resolve();
+  let waiting: string | null = null,
+    written = Promise.resolve();
   async function write(): Promise<void> {
-    const text = waiting ?? '', draft = draftOf(path);
+    const text = waiting ?? '',
+      draft = draftOf(path);
     waiting = null;
-    await writeFile(draft, text, { mode: 0o600 }).then(() => rename(draft, path))
-      .catch(() => rm(draft, { force: true })).catch(() => undefined);
+    await writeFile(draft, text, { mode: 0o600 })
+      .then(() => rename(draft, path))
+      .catch(() => rm(draft, { force: true }))
+      .catch(() => undefined);
   }
   return (text) => {
     if (waiting === null) written = written.then(write);

@@ -3,7 +3,8 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const isDiskFull = (error: unknown): boolean => ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
+export const isDiskFull = (error: unknown): boolean =>
+  ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
 
 /** Repeats `write` while the disk of the data directory `dir` is full and there is space to give up. */
 export function withRoom<T>(dir: string, write: () => T): T {
@@ -30,7 +31,10 @@ export async function withRoomAsync<T>(dir: string, write: () => Promise<T>): Pr
 function giveUpSpace(dir: string, error: unknown): void {
   const folder = join(dir, 'log');
   const names = isDiskFull(error) && existsSync(folder) ? readdirSync(folder) : [];
-  const name = names.filter((each) => /^(slack|reserve)-\d+$/.test(each)).sort().at(-1);
+  const name = names
+    .filter((each) => /^(slack|reserve)-\d+$/.test(each))
+    .sort()
+    .at(-1);
   if (name === undefined) throw error;
   rmSync(join(folder, name), { force: true });
 }

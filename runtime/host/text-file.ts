@@ -10,6 +10,7 @@ export function readTextFile(path: string): string {
 /** `source` names the bytes in an error. */
 export function textOf(bytes: Uint8Array, source: string): string {
   const text = decodeText(bytes);
-  if (text === null || text.includes('\0')) throw new Error(`${source} is not text in UTF-8, or in UTF-16 with a byte order mark`);
+  if (text === null || text.includes('\0'))
+    throw new Error(`${source} is not text in UTF-8, or in UTF-16 with a byte order mark`);
   return text;
 }

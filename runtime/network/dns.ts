@@ -31,7 +31,9 @@ export interface DnsServer extends DnsPort {
 export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader() }: DnsOptions): DnsServer {
   const pending = new Map<number, (answer: DnsAnswer) => void>();
   let lastId = 0;
-  let host: string | null = null, listenPort = port, isOpen = false;
+  let host: string | null = null,
+    listenPort = port,
+    isOpen = false;
   let sockets = new AbortController();
   let selfCheck: DnsSelfCheck | null = null;
 
@@ -47,8 +49,10 @@ export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader
 
   let known: { readonly inputs: readonly unknown[]; readonly upstreams: Upstreams } | undefined;
   function upstreams(): Upstreams {
-    const files = hostFiles(), inputs = [files.resolvConf, files.hosts, files.resolvedConf, host];
-    if (known?.inputs.every((input, at) => input === inputs[at]) !== true) known = { inputs, upstreams: upstreamsOf(files, host) };
+    const files = hostFiles(),
+      inputs = [files.resolvConf, files.hosts, files.resolvedConf, host];
+    if (known?.inputs.every((input, at) => input === inputs[at]) !== true)
+      known = { inputs, upstreams: upstreamsOf(files, host) };
     return known.upstreams;
   }
 
@@ -57,7 +61,8 @@ export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader
     async askPeer(question) {
       const answer = await askPeer(question, client);
       return answer.forward !== undefined && upstreams().isHostOnly(answer.forward)
-        ? { code: 'NXDOMAIN', records: answer.records } : answer;
+        ? { code: 'NXDOMAIN', records: answer.records }
+        : answer;
     },
     forward: (query, transport) => forward(query, transport, client),
   });
@@ -69,7 +74,10 @@ export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader
     sockets = new AbortController();
     selfCheck = startSelfCheck(host, port, sockets.signal);
     startListening({
-      host, port: listenPort, log, signal: sockets.signal,
+      host,
+      port: listenPort,
+      log,
+      signal: sockets.signal,
       respond: (message, transport, client) => respond(message, transport, sourcesFor(client)),
     });
   }
@@ -112,7 +120,8 @@ function hostFilesReader(): () => ResolverFiles {
   return () => {
     if (performance.now() - readAtMs >= dnsLimits.hostFilesMs) {
       files = {
-        resolvConf: readOr('/etc/resolv.conf', files.resolvConf), hosts: readOr('/etc/hosts', files.hosts),
+        resolvConf: readOr('/etc/resolv.conf', files.resolvConf),
+        hosts: readOr('/etc/hosts', files.hosts),
         resolvedConf: readOr('/run/systemd/resolve/resolv.conf', ''),
       };
       readAtMs = performance.now();

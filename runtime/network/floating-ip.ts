@@ -4,7 +4,9 @@ import type { FloatingIpPort, FloatingIpReply } from '../../cluster/ports/floati
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type { LanAddresses, LanOptions } from './floating-ip/lan.ts';
 
-export interface FloatingIpOptions extends LanOptions { deliver(event: HostEvent<'floatingIp'>): void }
+export interface FloatingIpOptions extends LanOptions {
+  deliver(event: HostEvent<'floatingIp'>): void;
+}
 
 export interface FloatingIps extends FloatingIpPort {
   /** Waits until the last call of `hold` has taken effect. */
@@ -13,8 +15,10 @@ export interface FloatingIps extends FloatingIpPort {
 
 export function createFloatingIps(options: FloatingIpOptions): FloatingIps {
   let loading: Promise<LanAddresses> | undefined;
-  const lan = (): Promise<LanAddresses> => loading ??= import('./floating-ip/lan.ts').then(({ openLan }) => openLan(options));
-  const reply = (op: string, event: FloatingIpReply): void => options.deliver({ type: 'host', port: 'floatingIp', op, event });
+  const lan = (): Promise<LanAddresses> =>
+    (loading ??= import('./floating-ip/lan.ts').then(({ openLan }) => openLan(options)));
+  const reply = (op: string, event: FloatingIpReply): void =>
+    options.deliver({ type: 'host', port: 'floatingIp', op, event });
   return {
     hold: (holding) => void lan().then((each) => each.hold(holding)),
     probe: (op, ip) => void lan().then(async (each) => reply(op, await each.probe(ip))),

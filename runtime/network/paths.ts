@@ -28,15 +28,20 @@ export interface PathsOptions {
   warn(line: string): void;
 }
 
-export interface Paths extends PathsPort { close(): void }
+export interface Paths extends PathsPort {
+  close(): void;
+}
 
 /** Null for a peer on a loopback address, whose whole cluster is on this host. */
 export function createPaths(options: PathsOptions): Paths | null {
   const { name, hostIP, onHost, deliver, warn } = options;
   if (isLoopback(hostIP)) return null;
   let open: { readonly site: Site; readonly prober: Prober; readonly place: string } | null = null;
-  let round = randomInt(probePorts.count), checkedAtMs = -Infinity, failures = 0;
-  let isClosed = false, isSilent = false;
+  let round = randomInt(probePorts.count),
+    checkedAtMs = -Infinity,
+    failures = 0;
+  let isClosed = false,
+    isSilent = false;
   const trials = createTrials(name, warn);
 
   function closeSite(): void {
@@ -45,12 +50,14 @@ export function createPaths(options: PathsOptions): Paths | null {
   }
 
   async function ensureSite(): Promise<void> {
-    const bridge = options.bridge(), ip = probeAddress(bridge?.subnet ?? null), place = JSON.stringify(bridge);
+    const bridge = options.bridge(),
+      ip = probeAddress(bridge?.subnet ?? null),
+      place = JSON.stringify(bridge);
     if (open !== null && open.place !== place) return closeSite();
     const opener = onHost ? () => openHostSite(hostIP) : bridge && ip && (() => openProbePod(bridge, ip));
     if (!opener || (open !== null && !isSilent) || performance.now() - checkedAtMs < pathLimits.reopenMs) return;
     checkedAtMs = performance.now();
-    if (open !== null) return await open.site.isIntact() ? undefined : closeSite();
+    if (open !== null) return (await open.site.isIntact()) ? undefined : closeSite();
     try {
       const site = await opener();
       open = { site, place, prober: createProber(site.socket, name, site.mtu) };
@@ -58,17 +65,20 @@ export function createPaths(options: PathsOptions): Paths | null {
       if (isClosed) closeSite();
     } catch (error) {
       // The first attempt can meet the link of the previous run, which the kernel is still removing.
-      if (++failures === 2) warn(`can't probe the pod network: ${error instanceof Error ? error.message : String(error)}`);
+      if (++failures === 2)
+        warn(`can't probe the pod network: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
 
   async function probe(targets: readonly PathTarget[]): Promise<PathsReply> {
-    trials.listenAt(isClosed ? null : options.trialSite?.() ?? null);
+    trials.listenAt(isClosed ? null : (options.trialSite?.() ?? null));
     await ensureSite();
     if (open === null) return { type: 'closed' };
-    const { prober } = open, port = probePorts.first + (++round % probePorts.count);
-    const results = await Promise.all(targets.map((target) =>
-      prober.probe(target.node, { ip: target.ip, port: target.onHost ? pathProbePort : port })));
+    const { prober } = open,
+      port = probePorts.first + (++round % probePorts.count);
+    const results = await Promise.all(
+      targets.map((target) => prober.probe(target.node, { ip: target.ip, port: target.onHost ? pathProbePort : port })),
+    );
     isSilent = results.length > 0 && results.every(({ passed }) => passed === 'none');
     return { type: 'probed', results, heard: prober.takeHeard() };
   }
@@ -76,12 +86,20 @@ export function createPaths(options: PathsOptions): Paths | null {
   async function connect(groups: readonly ConnectGroup[]): Promise<PathsReply> {
     if (open === null) return { type: 'closed' };
     const addresses = groups.map(({ target, pods }) => [{ ip: target.ip, port: pathProbePort }, ...pods]);
-    const [fromPod, fromHost] = await Promise.all([open.site.connect(addresses), onHost ? [] : connectFromHost(addresses)]);
-    return { type: 'connected', results: groups.map((_, at) => (fromPod[at] ? 'pod' : fromHost[at] ? 'host' : 'none')) };
+    const [fromPod, fromHost] = await Promise.all([
+      open.site.connect(addresses),
+      onHost ? [] : connectFromHost(addresses),
+    ]);
+    return {
+      type: 'connected',
+      results: groups.map((_, at) => (fromPod[at] ? 'pod' : fromHost[at] ? 'host' : 'none')),
+    };
   }
 
   function reply(op: string, work: Promise<PathsReply>): void {
-    void work.catch((): PathsReply => ({ type: 'closed' })).then((event) => deliver({ type: 'host', port: 'paths', op, event }));
+    void work
+      .catch((): PathsReply => ({ type: 'closed' }))
+      .then((event) => deliver({ type: 'host', port: 'paths', op, event }));
   }
 
   return {

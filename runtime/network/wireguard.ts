@@ -30,19 +30,28 @@ export const hasWireguardTools = (): boolean => hasProgram('wg');
 
 /** Without `dir`, the key lasts as long as the process. */
 export function createWireguard(names: KernelNames, dir: string | undefined, peerPort: number | undefined): Wireguard {
-  let keys: KeyPair | null = null, host: WireguardHost | null = null, overlay: Overlay | null = null;
+  let keys: KeyPair | null = null,
+    host: WireguardHost | null = null,
+    overlay: Overlay | null = null;
 
   async function sync(input: HostInput): Promise<void> {
-    const { plan: { routing }, topology, links, routes } = input, { mtu } = topology;
+    const {
+        plan: { routing },
+        topology,
+        links,
+        routes,
+      } = input,
+      { mtu } = topology;
     let problem: string | null = null;
     try {
-      keys = routing !== undefined && hasWireguardTools() ? keys ?? loadKeys(dir) : null;
+      keys = routing !== undefined && hasWireguardTools() ? (keys ?? loadKeys(dir)) : null;
     } catch (error) {
       problem = `${keyFile} can't be read or written: ${error instanceof Error ? error.message : String(error)}`;
     }
     if (keys === null) problem ??= missingTools;
     const isNeeded = routing?.backend === 'wireguard' || topology.detours.length > 0;
-    const hasLeftovers = (): boolean => links.some(({ name }) => name === names.wireguard) || hasOverlayRoutes(names, routes);
+    const hasLeftovers = (): boolean =>
+      links.some(({ name }) => name === names.wireguard) || hasOverlayRoutes(names, routes);
     try {
       if (isNeeded || overlay !== null || hasLeftovers()) {
         overlay ??= (await import('./wireguard/overlay.ts')).createOverlay(names, peerPort);
@@ -50,7 +59,10 @@ export function createWireguard(names: KernelNames, dir: string | undefined, pee
         if (!isNeeded) overlay = null;
       }
     } finally {
-      host = routing === undefined ? null : { publicKey: keys?.publicKey ?? null, problem: problem ?? overlay?.problem() ?? null, mtu };
+      host =
+        routing === undefined
+          ? null
+          : { publicKey: keys?.publicKey ?? null, problem: problem ?? overlay?.problem() ?? null, mtu };
     }
   }
 
@@ -62,10 +74,15 @@ const pkcs8Prefix = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 /** The file has the format of `wg genkey`. One that is missing or damaged is replaced, and the others learn the new key. */
 function loadKeys(dir: string | undefined): KeyPair {
-  const stored = dir !== undefined && existsSync(join(dir, keyFile)) ? readFileSync(join(dir, keyFile), 'latin1').trim() : '';
-  const isIntact = /^[A-Za-z0-9+/]{43}=$/.test(stored), secret = isIntact ? Buffer.from(stored, 'base64') : randomBytes(32);
+  const stored =
+    dir !== undefined && existsSync(join(dir, keyFile)) ? readFileSync(join(dir, keyFile), 'latin1').trim() : '';
+  const isIntact = /^[A-Za-z0-9+/]{43}=$/.test(stored),
+    secret = isIntact ? Buffer.from(stored, 'base64') : randomBytes(32);
   const privateKey = secret.toString('base64');
   if (!isIntact && dir !== undefined) writeOwnFile(dir, keyFile, `${privateKey}\n`, { mode: 0o600 });
   const key = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, secret]), format: 'der', type: 'pkcs8' });
-  return { privateKey, publicKey: createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64') };
+  return {
+    privateKey,
+    publicKey: createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64'),
+  };
 }

@@ -45,21 +45,28 @@ const contextsMs = 1_000;
 export function createApi({ dir, settings, peer, clients, trust, log, kubeletPort }: ApiOptions): Api {
   const serving = Promise.withResolvers<void>();
   const isJoining = settings.join !== null;
-  let listening = false, issuedAtMs = -Infinity, work = Promise.resolve();
-  let credentials: { readonly ca: string; readonly admin: KeyPair } | null = null, savedContexts = '';
+  let listening = false,
+    issuedAtMs = -Infinity,
+    work = Promise.resolve();
+  let credentials: { readonly ca: string; readonly admin: KeyPair } | null = null,
+    savedContexts = '';
 
   let served: KeyPair | null = null;
 
-  const trustChanged = changeDetector(), accessChanged = changeDetector(), upcomingChanged = changeDetector();
+  const trustChanged = changeDetector(),
+    accessChanged = changeDetector(),
+    upcomingChanged = changeDetector();
 
   function observe(caughtUp: boolean): void {
     const state = peer.state();
     if (caughtUp || (trust === null && !isJoining)) trust = trustIn(state) ?? trust;
     if (trust === null) return;
-    const { members } = peer.log(), ring = keyRingOf(state), workers = workersIn(state);
+    const { members } = peer.log(),
+      ring = keyRingOf(state),
+      workers = workersIn(state);
     if (accessChanged(trust, members, ring, workers)) {
       const peers = [peer.id, ...members.map(({ id }) => id), ...workers.map((worker) => worker.peer)];
-      clients.revoke(revocationsOf(trust, peers, [...ring?.publicKeys.keys() ?? []]));
+      clients.revoke(revocationsOf(trust, peers, [...(ring?.publicKeys.keys() ?? [])]));
     }
     const { virtualIP } = floatingIpSettingsOf(state);
     if (trustChanged(trust.authority.cert, trust.previous.length, trust.crossSigned.length, virtualIP)) reissue();
@@ -77,12 +84,13 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
   async function issue(): Promise<void> {
     const current = trust;
     if (current === null) return;
-    const { authority, previous, crossSigned } = current, ca = joinPem([authority.cert, ...previous]);
+    const { authority, previous, crossSigned } = current,
+      ca = joinPem([authority.cert, ...previous]);
     const leaf = await servingCertificate(authority, settings, floatingIpSettingsOf(peer.state()).virtualIP);
     const chain = { key: leaf.key, cert: joinPem([leaf.cert, ...crossSigned]) };
     // The listeners come first: a full disk must not keep the old CA in force.
     const listener = { ca: joinPem(clientAuthorities(current)), serving: chain };
-    clients.renew(listener.ca, served = chain);
+    clients.renew(listener.ca, (served = chain));
     for (const host of listening ? [] : settings.apiHosts) {
       await clients.listen({ host, port: settings.apiPort, ...listener });
       if (kubeletPort) await clients.listen({ host, port: kubeletPort, ...listener, kubeletOf: settings.name });

@@ -32,20 +32,37 @@ export interface PeerImageStore extends ImageStorePort, ClusterImages {
 }
 
 export function createImageStore(options: ImageStoreOptions): PeerImageStore {
-  const { settings: { name: node, evictionHard }, state, identity, deliver, warn } = options;
-  const dir = join(options.dir, 'image-store'), architecture = hostArchitecture();
+  const {
+    settings: { name: node, evictionHard },
+    state,
+    identity,
+    deliver,
+    warn,
+  } = options;
+  const dir = join(options.dir, 'image-store'),
+    architecture = hostArchitecture();
   const closing = new AbortController();
-  let opened: Promise<Store> | null = null, lender: Lender | null = null;
+  let opened: Promise<Store> | null = null,
+    lender: Lender | null = null;
 
-  const store = (): Promise<Store> => opened ??= import('../engines/images/store/store.ts').then(({ openStore }) => openStore({
-    dir, node, architecture, state, identity, warn,
-    lender: () => lender,
-    reservedBytes: (capacity) => thresholdOf(evictionHard, 'nodefs.available', capacity),
-    changed: () => deliver({ type: 'host', port: 'imageStore', event: { type: 'changed' } }),
-  }));
+  const store = (): Promise<Store> =>
+    (opened ??= import('../engines/images/store/store.ts').then(({ openStore }) =>
+      openStore({
+        dir,
+        node,
+        architecture,
+        state,
+        identity,
+        warn,
+        lender: () => lender,
+        reservedBytes: (capacity) => thresholdOf(evictionHard, 'nodefs.available', capacity),
+        changed: () => deliver({ type: 'host', port: 'imageStore', event: { type: 'changed' } }),
+      }),
+    ));
 
   function reply(op: string, result: Promise<ImageStoreEvent>): void {
-    void result.catch((error: unknown): ImageStoreEvent => ({ type: 'failed', message: messageOf(error) }))
+    void result
+      .catch((error: unknown): ImageStoreEvent => ({ type: 'failed', message: messageOf(error) }))
       .then((event) => deliver({ type: 'host', port: 'imageStore', op, event }));
   }
 
@@ -54,11 +71,21 @@ export function createImageStore(options: ImageStoreOptions): PeerImageStore {
   }
 
   return {
-    node, architecture, store,
+    node,
+    architecture,
+    store,
     pushed: (image) => pushedImage(state(), image),
-    lend(engine) { lender = engine; },
+    lend(engine) {
+      lender = engine;
+    },
     sweep: (op, keep) => reply(op, sweep(keep)),
-    copy: (op, image) => reply(op, store().then((open) => open.copy(image, closing.signal)).then(() => ({ type: 'copied' }))),
+    copy: (op, image) =>
+      reply(
+        op,
+        store()
+          .then((open) => open.copy(image, closing.signal))
+          .then(() => ({ type: 'copied' })),
+      ),
     serve: async (transfer, client) => (await store()).serve(transfer, client),
     close: () => closing.abort(),
   };

@@ -11,7 +11,9 @@ export interface Inbox {
 /** Holds events back until the peer exists, then hands them over one at a time. */
 export function createInbox(): Inbox {
   const waiting: PeerEvent[] = [];
-  let target: ((event: PeerEvent) => void) | null = null, shut = false, busy = false;
+  let target: ((event: PeerEvent) => void) | null = null,
+    shut = false,
+    busy = false;
   const deliver = (event: PeerEvent): void => {
     if (shut) return;
     waiting.push(event);
@@ -24,7 +26,9 @@ export function createInbox(): Inbox {
     } catch (error) {
       // A broken invariant ends the process, whatever the library does with it that called us.
       shut = true;
-      setImmediate(() => { throw error; });
+      setImmediate(() => {
+        throw error;
+      });
     }
     busy = false;
   };
@@ -34,6 +38,8 @@ export function createInbox(): Inbox {
       target = to;
       work(to);
     },
-    shut() { shut = true; },
+    shut() {
+      shut = true;
+    },
   };
 }

@@ -5,12 +5,16 @@ import type { TokenText } from '../../cluster/join.ts';
 
 const workerSuffix = '.worker';
 
-export interface TypedToken extends TokenText { readonly isWorker: boolean }
+export interface TypedToken extends TokenText {
+  readonly isWorker: boolean;
+}
 
 export function readJoinToken(given: string): TypedToken | null {
-  const text = given.trim(), isWorker = text.endsWith(workerSuffix);
+  const text = given.trim(),
+    isWorker = text.endsWith(workerSuffix);
   const token = parseToken(isWorker ? text.slice(0, -workerSuffix.length) : text);
   return token && { ...token, isWorker };
 }
 
-export const joinTokenText = ({ id, secret, isWorker }: TypedToken): string => `${id}.${secret}${isWorker ? workerSuffix : ''}`;
+export const joinTokenText = ({ id, secret, isWorker }: TypedToken): string =>
+  `${id}.${secret}${isWorker ? workerSuffix : ''}`;

@@ -11,7 +11,10 @@ import { capabilitiesOf } from '../../cluster/ports/engine-capabilities.ts';
 const kubeletPortDefault = 10_250;
 
 export async function kubeletSettings(
-  dir: string, settings: Settings, runtime: string, warn: (line: string) => void,
+  dir: string,
+  settings: Settings,
+  runtime: string,
+  warn: (line: string) => void,
 ): Promise<KubeletSettings> {
   const { containerMaxPids, imageGc, podVolumeFilesMax } = settings;
   const { pidLimits, isolation } = capabilitiesOf(runtime);
@@ -20,7 +23,11 @@ export async function kubeletSettings(
   }
   const appArmor = await readFile('/sys/module/apparmor/parameters/enabled', 'utf8').catch(() => '');
   return {
-    containerMaxPids, imageGc, podVolumeFilesMax, port: await portOf(settings, warn), seccompRoot: resolve(dir, 'seccomp'),
+    containerMaxPids,
+    imageGc,
+    podVolumeFilesMax,
+    port: await portOf(settings, warn),
+    seccompRoot: resolve(dir, 'seccomp'),
     appArmor: isolation && appArmor.startsWith('Y'),
   };
 }

@@ -1,6 +1,12 @@
 // Logs a peer's lifecycle, and records in its settings whether it belongs to a cluster.
 
-import { givenUpReason, leftReason, promotedReason, refusedPrefix, toldReason } from '../../actors/membership/departures.ts';
+import {
+  givenUpReason,
+  leftReason,
+  promotedReason,
+  refusedPrefix,
+  toldReason,
+} from '../../actors/membership/departures.ts';
 import type { Lifecycle } from '../../actors/peer.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { atLevel } from '../host/logging.ts';
@@ -16,17 +22,23 @@ export interface LifecycleRecord {
   readonly ended: Promise<string>;
 }
 
-export function followLifecycle(dir: string, initial: Settings, state: () => State, log: (line: string) => void): LifecycleRecord {
+export function followLifecycle(
+  dir: string,
+  initial: Settings,
+  state: () => State,
+  log: (line: string) => void,
+): LifecycleRecord {
   const ended = Promise.withResolvers<string>();
   let settings = initial;
 
   function store(changes: Partial<Settings>): void {
-    writeSettings(dir, settings = { ...settings, ...changes });
+    writeSettings(dir, (settings = { ...settings, ...changes }));
   }
 
   function become(membership: Membership): void {
     const podRange = storedPodRange(state()) ?? settings.podRange;
-    if (membership !== settings.membership || settings.join !== null || podRange !== settings.podRange) store({ join: null, membership, podRange });
+    if (membership !== settings.membership || settings.join !== null || podRange !== settings.podRange)
+      store({ join: null, membership, podRange });
   }
 
   function hear(event: Lifecycle): void {
@@ -50,25 +62,36 @@ function levelOf(event: Lifecycle): LogLevel {
 
 function describe(event: Exclude<Lifecycle, { type: 'durable' | 'leader' }>, isWorker: boolean): string {
   switch (event.type) {
-    case 'joining': return `joining the cluster through ${event.address}`;
-    case 'member': return `${isWorker ? 'worker' : 'member'} of the cluster; catching up`;
-    case 'isolated': return `no ${isWorker ? 'member answers' : 'leader'} yet; running this node's pods from its stored state`;
-    case 'caught-up': return 'caught up; running';
-    case 'stopped': return `stopped: ${event.reason}`;
+    case 'joining':
+      return `joining the cluster through ${event.address}`;
+    case 'member':
+      return `${isWorker ? 'worker' : 'member'} of the cluster; catching up`;
+    case 'isolated':
+      return `no ${isWorker ? 'member answers' : 'leader'} yet; running this node's pods from its stored state`;
+    case 'caught-up':
+      return 'caught up; running';
+    case 'stopped':
+      return `stopped: ${event.reason}`;
   }
 }
 
 export function alreadyJoined(dir: string, address: string): Error {
-  return new Error(`${dir} already holds a peer of a cluster; to reconnect it to that cluster, run `
-    + `\`shoal start --dir ${dir} --peer ${address}\`; to erase it and join as a new member, run `
-    + `\`shoal reset --dir ${dir}\` first`);
+  return new Error(
+    `${dir} already holds a peer of a cluster; to reconnect it to that cluster, run ` +
+      `\`shoal start --dir ${dir} --peer ${address}\`; to erase it and join as a new member, run ` +
+      `\`shoal reset --dir ${dir}\` first`,
+  );
 }
 
 export function notAMember(dir: string, membership: Exclude<Membership, 'none'>): Error {
   const what = {
-    'left': 'has left its cluster', 'given-up': 'was left out when its cluster was recovered',
-    'refused': 'was refused when it tried to join', 'member': 'was a member of a cluster, but its log is gone',
+    left: 'has left its cluster',
+    'given-up': 'was left out when its cluster was recovered',
+    refused: 'was refused when it tried to join',
+    member: 'was a member of a cluster, but its log is gone',
   }[membership];
-  return new Error(`the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, `
-    + `or \`shoal reset --dir ${dir}\` to start a new cluster`);
+  return new Error(
+    `the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, ` +
+      `or \`shoal reset --dir ${dir}\` to start a new cluster`,
+  );
 }

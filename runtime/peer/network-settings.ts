@@ -13,7 +13,12 @@ import { createTraffic } from '../network/traffic.ts';
 import type { Traffic } from '../network/traffic.ts';
 import type { Settings } from './settings.ts';
 
-export async function openTraffic(settings: Settings, owner: string, log: (line: string) => void, dir?: string): Promise<Traffic> {
+export async function openTraffic(
+  settings: Settings,
+  owner: string,
+  log: (line: string) => void,
+  dir?: string,
+): Promise<Traffic> {
   const { hostIP, apiPort, listen, network: requested = {} } = settings;
   const engine = await probeEngineReach(settings);
   const peerPort = Number(listen.split(':').at(-1));
@@ -25,11 +30,12 @@ export function listensEverywhere({ apiHosts, listen }: Settings): boolean {
   return apiHosts.some((host) => host === '0.0.0.0' || host === '::') && listen.startsWith('0.0.0.0:');
 }
 
-export const storedPodRange = (state: State): string | undefined => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'];
+export const storedPodRange = (state: State): string | undefined =>
+  get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'];
 
 /** The settings that this peer stores if it comes to lead a cluster that has none. */
 export function initialNetworkConfig(dir: string, { hostIP, network, membership }: Settings): NetworkConfig {
   const clusterCIDR = chooseClusterCidr(readRoutes(), isLoopback(hostIP) ? dir : null);
   // Only a cluster that this peer founds is sure to have no member of an earlier release.
-  return { ...defaultNetworkConfig, clusterCIDR, ...membership === 'none' && { backend: 'adaptive' }, ...network };
+  return { ...defaultNetworkConfig, clusterCIDR, ...(membership === 'none' && { backend: 'adaptive' }), ...network };
 }

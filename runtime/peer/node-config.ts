@@ -18,20 +18,31 @@ export function nodeConfig(dir: string, settings: Settings, runtimeVersion: stri
   const arch = hostArchitecture();
   return {
     process: processFigures,
-    name: nodeName(settings.name), hostIP: settings.hostIP, apiPort: settings.apiPort,
-    version: versionInfo.gitVersion, release: thisRelease,
+    name: nodeName(settings.name),
+    hostIP: settings.hostIP,
+    apiPort: settings.apiPort,
+    version: versionInfo.gitVersion,
+    release: thisRelease,
     capacity: nodeCapacity(dir, settings),
     labels: {
       ...settings.nodeLabels,
-      'kubernetes.io/hostname': settings.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
+      'kubernetes.io/hostname': settings.name,
+      'kubernetes.io/os': os,
+      'kubernetes.io/arch': arch,
     },
     nodeInfo: {
-      kubeletVersion: versionInfo.gitVersion, ...releaseInfo(versionInfo.gitVersion, thisRelease),
-      operatingSystem: os, architecture: arch,
-      osImage: osImage(), kernelVersion: release(), ...machineIds(),
+      kubeletVersion: versionInfo.gitVersion,
+      ...releaseInfo(versionInfo.gitVersion, thisRelease),
+      operatingSystem: os,
+      architecture: arch,
+      osImage: osImage(),
+      kernelVersion: release(),
+      ...machineIds(),
       containerRuntimeVersion: runtimeVersion,
     },
-    join: settings.join, peers: settings.peers ?? [], founding: [],
+    join: settings.join,
+    peers: settings.peers ?? [],
+    founding: [],
   };
 }
 

@@ -51,16 +51,34 @@ export interface NodeHost {
   close(): Promise<void>;
 }
 
-export async function openNodeHost({ dir, given, peerId, imageStore, deliver, log }: NodeHostOptions): Promise<NodeHost> {
+export async function openNodeHost({
+  dir,
+  given,
+  peerId,
+  imageStore,
+  deliver,
+  log,
+}: NodeHostOptions): Promise<NodeHost> {
   const warn = atLevel(log, 'warn');
   const flows = createFlowStreams((): ContainersPort => containers);
   const traffic = await openTraffic(given, peerId, warn, dir);
-  const dirs = { dir, settings: given, log: warn }, logDirs = await withRoomAsync(dir, () => openLogDirs(dirs));
-  const containers = await withRoomAsync(dir, () => openContainers({
-    podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore, podLogs: createPodLogs(logDirs, warn),
-    choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: peerId,
-    hostIP: given.hostIP, deliver: flows.intercept(deliver), log,
-  }));
+  const dirs = { dir, settings: given, log: warn },
+    logDirs = await withRoomAsync(dir, () => openLogDirs(dirs));
+  const containers = await withRoomAsync(dir, () =>
+    openContainers({
+      podNetwork: traffic,
+      endpoint: given.runtimeEndpoint,
+      images: imageStore,
+      podLogs: createPodLogs(logDirs, warn),
+      choice: given.runtime,
+      engine: given.engine,
+      dir: join(dir, 'runtime'),
+      owner: peerId,
+      hostIP: given.hostIP,
+      deliver: flows.intercept(deliver),
+      log,
+    }),
+  );
   const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver });
   const { files, features } = containers;
   if (files !== undefined) await withRoomAsync(dir, () => requireSharedFiles(files, dir));
@@ -68,7 +86,11 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);
   const kubeletRoot = await withRoomAsync(dir, () => prepareKubeletRoot(dirs, files));
-  const kubelet = { ...await kubeletSettings(dir, settings, containers.name, warn), rootDir: kubeletRoot.path, features };
+  const kubelet = {
+    ...(await kubeletSettings(dir, settings, containers.name, warn)),
+    rootDir: kubeletRoot.path,
+    features,
+  };
   const cdiDirs = features.includes('CDI') ? null : standardCdiDirs;
   const devices = await openDevices({ dir, kubeletRoot: kubeletRoot.path, cdiDirs, deliver, log });
   const clock = createClock(deliver);
@@ -76,30 +98,65 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(peerId));
   traffic.onGateway(dns.setAddress);
   const pressure = createPressure({
-    dir, storage: containers.storage, thresholds: settings.evictionHard, deliver,
-    ...kubeletRoot.holdsVolumes && { podsDir: kubeletRoot.path },
+    dir,
+    storage: containers.storage,
+    thresholds: settings.evictionHard,
+    deliver,
+    ...(kubeletRoot.holdsVolumes && { podsDir: kubeletRoot.path }),
   });
   const watchdog = createWatchdog({
-    runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: peerId, nowMs: clock.nowMs,
-    deliver, frontRecord: (volume) => frontRecord(dir, volume),
+    runtime: containers.name,
+    runtimeDir: join(dir, 'runtime'),
+    owner: peerId,
+    nowMs: clock.nowMs,
+    deliver,
+    frontRecord: (volume) => frontRecord(dir, volume),
   });
-  const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, addressBehindNat: traffic.addressBehindNat, deliver });
+  const replicatedStorage = createReplicatedStorage({
+    dir,
+    hostIP: settings.hostIP,
+    addressBehindNat: traffic.addressBehindNat,
+    deliver,
+  });
   const csi = createCsi({ dir, kubeletRoot: kubeletRoot.path, deliver, log: warn });
   const paths = createPaths({
-    name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge, trialSite: traffic.trialSite,
-    deliver, warn,
+    name: settings.name,
+    hostIP: settings.hostIP,
+    onHost: settings.engine === null,
+    bridge: traffic.bridge,
+    trialSite: traffic.trialSite,
+    deliver,
+    warn,
   });
   const floatingIp = createFloatingIps({
-    hostIP: settings.hostIP, isLimited: traffic.isLimited, listensEverywhere: listensEverywhere(settings), deliver,
+    hostIP: settings.hostIP,
+    isLimited: traffic.isLimited,
+    listensEverywhere: listensEverywhere(settings),
+    deliver,
   });
   return {
     settings,
     config: { ...nodeConfig(dir, settings, containers.version), kubelet },
     ports: {
-      podNetwork: traffic, floatingIp,
-      devices, dns, probes, pressure, watchdog, replicatedStorage, csi, ...paths && { paths },
-      clock, random: createRandomPort(), containers, traffic,
-      volumeTasks: createVolumeTasks({ dir, pidsOf: containerProcesses(containers.name, join(dir, 'runtime')), deliver }),
+      podNetwork: traffic,
+      floatingIp,
+      devices,
+      dns,
+      probes,
+      pressure,
+      watchdog,
+      replicatedStorage,
+      csi,
+      ...(paths && { paths }),
+      clock,
+      random: createRandomPort(),
+      containers,
+      traffic,
+      volumeTasks: createVolumeTasks({
+        dir,
+        pidsOf: containerProcesses(containers.name, join(dir, 'runtime')),
+        deliver,
+      }),
       volumes: createVolumes({ dir, kubeletRoot, engine: containers.files, deliver, log: warn }),
       trace: { event: traceTo(log, settings.logLevel === 'debug') },
     },

@@ -9,7 +9,7 @@ import { readYamlFile } from '../host/yaml-file.ts';
 
 /** The flag's value in a form that still works when the peer is restarted from another directory. */
 export const policySetting = (flag: string | undefined): string | undefined =>
-  (flag === undefined || builtInPolicies.has(flag) ? flag : resolve(flag));
+  flag === undefined || builtInPolicies.has(flag) ? flag : resolve(flag);
 
 export async function loadSchedulingPolicy(setting = 'default'): Promise<SchedulingPolicy> {
   const builtIn = builtInPolicies.get(setting);

@@ -21,7 +21,10 @@ export interface CertificateRequest {
 }
 
 /** PEM texts. `serving` is for the kubelet port. */
-export interface WorkerCertificates { readonly client: string; readonly serving: string }
+export interface WorkerCertificates {
+  readonly client: string;
+  readonly serving: string;
+}
 
 export interface IssuerOptions {
   /** The address that the worker is connected from. */
@@ -50,8 +53,10 @@ export function createWorkerIssuer(options: IssuerOptions): NonNullable<PeerConf
     if (!takeTurn(peer)) return { ok: false, message: 'the member is busy' };
     const request = readRequest(text);
     if (request === null) return { ok: false, message: 'expected a P-256 public key and an IPv4 address' };
-    const { publicKey, address } = request, subject = { name: workerUserName(metadata.name), units: [peerUnit(peer)] };
-    const sign = (leaf: Leaf): string => issueLeaf(authority, leaf, { publicKey, nowWallMs, seed: `${seed}/${leaf.usage}` });
+    const { publicKey, address } = request,
+      subject = { name: workerUserName(metadata.name), units: [peerUnit(peer)] };
+    const sign = (leaf: Leaf): string =>
+      issueLeaf(authority, leaf, { publicKey, nowWallMs, seed: `${seed}/${leaf.usage}` });
     const isOwn = isCallerAt(address, options.remoteHost(peer)) && !leadsToApi(state, address, options.apiAddresses());
     const certificates: WorkerCertificates = {
       client: sign({ ...subject, usage: 'client auth', groups: [workersGroup] }),
@@ -65,7 +70,8 @@ function readRequest(text: string): { readonly publicKey: Uint8Array; readonly a
   try {
     const { publicKey, address } = JSON.parse(text) as CertificateRequest;
     const key = createPublicKey({ key: Buffer.from(publicKey, 'base64'), format: 'der', type: 'spki' });
-    if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1' || typeof address !== 'string' || !isIpv4(address)) return null;
+    if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1' || typeof address !== 'string' || !isIpv4(address))
+      return null;
     return { publicKey: new Uint8Array(key.export({ format: 'der', type: 'spki' })), address };
   } catch {
     return null;
@@ -79,6 +85,8 @@ const isCallerAt = (address: string, remote: string | null): boolean =>
 /** The same CA signs the API's certificates, so one for any of its addresses would let a worker pose as the API. */
 function leadsToApi(state: State, address: string, apiAddresses: readonly string[]): boolean {
   const services = parseSubnet(contentsOf(state).serviceCidr);
-  return [...apiAddresses, '127.0.0.1', floatingIpSettingsOf(state).virtualIP].includes(address)
-    || (services !== null && contains(services, address));
+  return (
+    [...apiAddresses, '127.0.0.1', floatingIpSettingsOf(state).virtualIP].includes(address) ||
+    (services !== null && contains(services, address))
+  );
 }

@@ -23,13 +23,17 @@ export interface CsiOptions {
 
 export function createCsi({ dir, kubeletRoot, deliver, log }: CsiOptions): CsiPort & { close(): void } {
   const records = openMountRecords(dir, log);
-  const drivers = watchDrivers(join(kubeletRoot, 'plugins_registry'),
-    () => deliver({ type: 'host', port: 'csi', event: { registered: drivers.list() } }), log);
+  const drivers = watchDrivers(
+    join(kubeletRoot, 'plugins_registry'),
+    () => deliver({ type: 'host', port: 'csi', event: { registered: drivers.list() } }),
+    log,
+  );
   const busy = new Set<string>();
   let shared: Promise<void> | undefined;
 
   async function exclusively<T>(volume: CsiVolume, work: (endpoint: string) => Promise<T>): Promise<T> {
-    const name = uniqueVolumeName(volume), endpoint = drivers.endpointOf(volume.driver);
+    const name = uniqueVolumeName(volume),
+      endpoint = drivers.endpointOf(volume.driver);
     if (busy.has(name)) throw new Error("an earlier operation on the volume has not finished; check the node's disk");
     busy.add(name);
     return work(endpoint).finally(() => busy.delete(name));
@@ -39,7 +43,9 @@ export function createCsi({ dir, kubeletRoot, deliver, log }: CsiOptions): CsiPo
     switch (call.call) {
       case 'list': {
         const name = call.volume && uniqueVolumeName(call.volume);
-        const mounts = await inspectMounts(records.all().filter(({ volume }) => name === undefined || uniqueVolumeName(volume) === name));
+        const mounts = await inspectMounts(
+          records.all().filter(({ volume }) => name === undefined || uniqueVolumeName(volume) === name),
+        );
         return { mounts, drivers: drivers.list() };
       }
       case 'refresh':
@@ -47,18 +53,22 @@ export function createCsi({ dir, kubeletRoot, deliver, log }: CsiOptions): CsiPo
         return {};
       case 'mount':
         // Sharing may bind the root onto itself, which would hide any mount made before and keep it for ever.
-        await (shared ??= shareMounts(kubeletRoot).catch((error: Error) => log(`can't make ${kubeletRoot} a shared mount: ${error.message}`)));
+        await (shared ??= shareMounts(kubeletRoot).catch((error: Error) =>
+          log(`can't make ${kubeletRoot} a shared mount: ${error.message}`),
+        ));
         await exclusively(call.mount.volume, (endpoint) => mountVolume(records, endpoint, kubeletRoot, call));
         return {};
       case 'unmount': {
         const record = records.get(call.mount);
-        if (record !== undefined) await exclusively(record.volume, (endpoint) => unmountVolume(records, endpoint, record));
+        if (record !== undefined)
+          await exclusively(record.volume, (endpoint) => unmountVolume(records, endpoint, record));
         return {};
       }
       case 'expand':
         await exclusively(call.mount.volume, (endpoint) => expandVolume(records, endpoint, call));
         return {};
-      default: return unreachable(call);
+      default:
+        return unreachable(call);
     }
   }
 
@@ -68,7 +78,8 @@ export function createCsi({ dir, kubeletRoot, deliver, log }: CsiOptions): CsiPo
       const reply = (event: CsiEvent): void => deliver({ type: 'host', port: 'csi', op, event });
       perform(call).then(
         (result) => reply({ ok: true, ...result }),
-        (error: Error) => reply({ ok: false, message: error.message, ...error instanceof GrpcError && { code: error.code } }),
+        (error: Error) =>
+          reply({ ok: false, message: error.message, ...(error instanceof GrpcError && { code: error.code }) }),
       );
     },
   };

@@ -3,7 +3,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostEvent } from '../../cluster/ports/host.ts';
-import type { ReplicatedStoragePort, StorageCall, StorageEvent, StorageReply } from '../../cluster/ports/replicated-storage.ts';
+import type {
+  ReplicatedStoragePort,
+  StorageCall,
+  StorageEvent,
+  StorageReply,
+} from '../../cluster/ports/replicated-storage.ts';
 import type { Engine } from './replicated/engine.ts';
 import { runDirectory, startedVolumes } from './replicated/paths.ts';
 
@@ -18,21 +23,40 @@ export interface ReplicatedStorageOptions {
 }
 
 /** `close` leaves the daemons running, for the next peer to adopt. */
-export function createReplicatedStorage({ dir, hostIP, addressBehindNat, deliver }: ReplicatedStorageOptions): ReplicatedStoragePort & { close(): void } {
-  let engine: Promise<Engine> | null = null, isClosed = false;
+export function createReplicatedStorage({
+  dir,
+  hostIP,
+  addressBehindNat,
+  deliver,
+}: ReplicatedStorageOptions): ReplicatedStoragePort & { close(): void } {
+  let engine: Promise<Engine> | null = null,
+    isClosed = false;
   function send(event: StorageEvent, op?: string): void {
-    if (!isClosed) deliver({ type: 'host', port: 'replicatedStorage', ...op !== undefined && { op }, event });
+    if (!isClosed) deliver({ type: 'host', port: 'replicatedStorage', ...(op !== undefined && { op }), event });
   }
   async function answer(call: StorageCall): Promise<StorageReply> {
     if (call.call === 'list') return { ok: true, volumes: startedVolumes(dir) };
-    engine ??= import('./replicated/engine.ts').then(({ openEngine }) => openEngine(dir, () => addressBehindNat?.() ?? hostIP, (changed) => send({ changed })));
+    engine ??= import('./replicated/engine.ts').then(({ openEngine }) =>
+      openEngine(
+        dir,
+        () => addressBehindNat?.() ?? hostIP,
+        (changed) => send({ changed }),
+      ),
+    );
     return (await engine).call(call);
   }
   return {
-    call: (op, call) => void answer(call).then((reply) => send(reply, op), ({ message }: Error) => send({ ok: false, message }, op)),
+    call: (op, call) =>
+      void answer(call).then(
+        (reply) => send(reply, op),
+        ({ message }: Error) => send({ ok: false, message }, op),
+      ),
     close() {
       isClosed = true;
-      engine?.then((opened) => opened.close(), () => undefined);
+      engine?.then(
+        (opened) => opened.close(),
+        () => undefined,
+      );
     },
   };
 }
@@ -41,8 +65,11 @@ export function createReplicatedStorage({ dir, hostIP, addressBehindNat, deliver
 export async function stopReplicatedVolumes(dir: string, log: (line: string) => void): Promise<boolean> {
   if (!existsSync(runDirectory(dir)) && !existsSync(join(dir, 'attachments'))) return true;
   const { stopVolumes } = await import('./replicated/removal.ts');
-  return stopVolumes(dir).then(() => true, ({ message }: Error) => {
-    log(`can't stop the replicated volumes: ${message}`);
-    return false;
-  });
+  return stopVolumes(dir).then(
+    () => true,
+    ({ message }: Error) => {
+      log(`can't stop the replicated volumes: ${message}`);
+      return false;
+    },
+  );
 }

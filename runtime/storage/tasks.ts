@@ -49,10 +49,17 @@ interface Session {
 
 function startSession(dir: string): Session {
   const { NODE_OPTIONS: _options, ...env } = toolEnvironment();
-  const command = [join(dir, 'runtime', 'volume-tasks.lock'), process.execPath, '--disable-warning=ExperimentalWarning', program, dir];
+  const command = [
+    join(dir, 'runtime', 'volume-tasks.lock'),
+    process.execPath,
+    '--disable-warning=ExperimentalWarning',
+    program,
+    dir,
+  ];
   const child = spawn('flock', command, { cwd: '/', env, detached: true });
   let pending: { readonly request: SessionRequest; done(reply: TaskReply): void } | null = null;
-  let errors = '', failure: string | null = null;
+  let errors = '',
+    failure: string | null = null;
 
   function reply(result: TaskReply): void {
     const done = pending?.done;
@@ -61,9 +68,13 @@ function startSession(dir: string): Session {
   }
 
   child.stdin.on('error', () => {});
-  child.stderr.on('data', (chunk: Buffer) => { errors = (errors + chunk.toString()).slice(-volumeTaskLimits.messageCharsMax); });
+  child.stderr.on('data', (chunk: Buffer) => {
+    errors = (errors + chunk.toString()).slice(-volumeTaskLimits.messageCharsMax);
+  });
   createInterface({ input: child.stdout }).on('line', (line) => reply(JSON.parse(line) as TaskReply));
-  child.on('error', () => { failure = 'this needs Linux and flock; install the package util-linux'; });
+  child.on('error', () => {
+    failure = 'this needs Linux and flock; install the package util-linux';
+  });
   child.on('close', () => {
     // A session that was killed could not resume what it had paused.
     for (const pid of pending?.request.pids.flat() ?? []) resume(pid);

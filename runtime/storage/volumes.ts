@@ -43,8 +43,9 @@ export function createVolumes(options: VolumesOptions): VolumesPort {
 export async function removePodVolumes(options: NodeStorageOptions): Promise<boolean> {
   const storage = openNodeStorage(options);
   for (const pod of listPods(storage)) {
-    await tearDownPod(storage, pod)
-      .catch((error: Error) => options.log(`can't remove the volumes of pod ${pod}: ${error.message}`));
+    await tearDownPod(storage, pod).catch((error: Error) =>
+      options.log(`can't remove the volumes of pod ${pod}: ${error.message}`),
+    );
   }
   await storage.removeProbes().catch((error: Error) => options.log(`can't remove temporary files: ${error.message}`));
   return listPods(storage).length === 0;

@@ -17,9 +17,15 @@ import { compareRankings, fullRun } from '../lab/verify/verify.ts';
 import { plural } from '../output/table.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';
 
-interface Flags { readonly data?: string; readonly out?: string; readonly workers: number; readonly fresh?: boolean }
+interface Flags {
+  readonly data?: string;
+  readonly out?: string;
+  readonly workers: number;
+  readonly fresh?: boolean;
+}
 
-const interruptedStatus = 130, redrawMs = 1_000;
+const interruptedStatus = 130,
+  redrawMs = 1_000;
 
 const outOf = ({ name }: Experiment, { out }: Flags): string => out ?? `${name}-results`;
 
@@ -31,26 +37,35 @@ export async function run(file: string, flags: Flags): Promise<void> {
 }
 
 export async function verify(file: string, flags: Flags & { readonly seeds: number }): Promise<void> {
-  const experiment = loadExperiment(file, flags.data), dir = outOf(experiment, flags);
-  const seeds = experiment.spec.seeds.slice(0, flags.seeds), own = experiment.runs.filter(({ seed }) => seeds.includes(seed));
+  const experiment = loadExperiment(file, flags.data),
+    dir = outOf(experiment, flags);
+  const seeds = experiment.spec.seeds.slice(0, flags.seeds),
+    own = experiment.runs.filter(({ seed }) => seeds.includes(seed));
   const full = own.map((each) => fullRun(experiment, each));
-  console.log(`${experiment.name}: ${plural(own.length, 'run')} in the lab and the full simulator, ${plural(seeds.length, 'seed')}`);
+  console.log(
+    `${experiment.name}: ${plural(own.length, 'run')} in the lab and the full simulator, ${plural(seeds.length, 'seed')}`,
+  );
   await executeMissing(experiment, [...own, ...full], flags);
   const [fast = [], slow = []] = [own, full].map((runs) => runs.flatMap((each) => savedResult(dir, each) ?? []));
   const { text, agree } = compareRankings(fast, slow);
-  console.log(`\n${text}\n\n${agree ? 'The rankings agree.' : 'The rankings differ. With few outages, try more --seeds.'}`);
+  console.log(
+    `\n${text}\n\n${agree ? 'The rankings agree.' : 'The rankings differ. With few outages, try more --seeds.'}`,
+  );
   if (!agree) process.exitCode = 1;
 }
 
 async function executeMissing(experiment: Experiment, runs: readonly Run[], flags: Flags): Promise<void> {
   const dir = outOf(experiment, flags);
   if (flags.fresh === true) for (const each of runs) forgetResult(dir, each);
-  const missing = runs.filter((each) => savedResult(dir, each) === null), reused = runs.length - missing.length;
+  const missing = runs.filter((each) => savedResult(dir, each) === null),
+    reused = runs.length - missing.length;
   if (reused > 0) console.error(`Reusing ${plural(reused, 'finished run')} from ${dir}`);
-  const progress = createProgressLine(process.stderr), startMs = performance.now();
+  const progress = createProgressLine(process.stderr),
+    startMs = performance.now();
   let executed = 0;
   function show(isNews: boolean): void {
-    const elapsedMs = performance.now() - startMs, left = missing.length - executed;
+    const elapsedMs = performance.now() - startMs,
+      left = missing.length - executed;
     const estimate = executed === 0 || left === 0 ? '' : `, about ${durationText((elapsedMs / executed) * left)} left`;
     const text = `${reused + executed}/${runs.length} runs, ${durationText(elapsedMs)}${estimate}`;
     progress.show(`${bar(reused + executed, runs.length)} ${text}`, isNews ? text : null);
@@ -85,7 +100,8 @@ export async function shard(file: string, flags: Flags & { index: number; shards
 
 export async function collect(file: string, flags: Flags): Promise<void> {
   if (process.stdin.isTTY) throw new BadInput('pipe the output of the shards into this command');
-  const experiment = loadExperiment(file, flags.data), dir = outOf(experiment, flags);
+  const experiment = loadExperiment(file, flags.data),
+    dir = outOf(experiment, flags);
   const runs = new Map(experiment.runs.map((each) => [each.id, each]));
   console.log(describeInputs(experiment));
   let foreign = 0;
@@ -104,10 +120,13 @@ export function schema(): void {
 }
 
 function report(experiment: Experiment, dir: string): void {
-  const { runs } = experiment, results = runs.flatMap((each) => savedResult(dir, each) ?? []);
+  const { runs } = experiment,
+    results = runs.flatMap((each) => savedResult(dir, each) ?? []);
   if (results.length < runs.length) {
-    throw new BadInput(`only ${results.length} of ${runs.length} runs have a result; `
-      + 'collect the other shards, or finish them here with `shoal lab run`');
+    throw new BadInput(
+      `only ${results.length} of ${runs.length} runs have a result; ` +
+        'collect the other shards, or finish them here with `shoal lab run`',
+    );
   }
   console.log(`\n${writeReport(experiment, results, dir)}\n\nTables and plots are in ${dir}`);
 }

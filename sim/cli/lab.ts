@@ -14,19 +14,27 @@ export function labCommand(): Command {
     .description('Compare scheduling policies over clusters, workloads, failures and seeds.')
     .configureHelp({ commandUsage: usageOf })
     .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
-  const command = (name: string, description: string): Command => lab.command(name, { isDefault: name === 'run' })
-    .description(description).argument('<experiment>', 'a YAML file; see docs/lab.md and examples/lab')
-    .option('--data <dir>', "the folder that holds the traces (default: the experiment's folder)");
+  const command = (name: string, description: string): Command =>
+    lab
+      .command(name, { isDefault: name === 'run' })
+      .description(description)
+      .argument('<experiment>', 'a YAML file; see docs/lab.md and examples/lab')
+      .option('--data <dir>', "the folder that holds the traces (default: the experiment's folder)");
   const out = new Option('--out <dir>', 'the folder for results (default: EXPERIMENT-results)');
-  const workers = new Option('--workers <n>', 'runs at a time').argParser(integer(1, 1_024))
+  const workers = new Option('--workers <n>', 'runs at a time')
+    .argParser(integer(1, 1_024))
     .default(availableParallelism(), 'all cores');
 
   command('run', 'execute the runs that have no result yet, and write tables and plots (the default)')
-    .addOption(out).addOption(workers).option('--fresh', 'repeat runs that already have a result')
+    .addOption(out)
+    .addOption(workers)
+    .option('--fresh', 'repeat runs that already have a result')
     .action(async (file, flags) => (await actions()).run(file, flags));
   command('verify', 'repeat the first seeds in the full simulator, and compare how both rank the policies')
     .option('--seeds <n>', 'how many of the seeds', integer(1, 1_000), 2)
-    .addOption(out).addOption(workers).option('--fresh', 'repeat runs that already have a result')
+    .addOption(out)
+    .addOption(workers)
+    .option('--fresh', 'repeat runs that already have a result')
     .action(async (file, flags) => (await actions()).verify(file, flags));
   command('job', 'print an Indexed Job that executes the runs on any Kubernetes cluster')
     .requiredOption('--image <image>', 'an image with this version of shoal on its PATH')
@@ -35,13 +43,21 @@ export function labCommand(): Command {
     .option('--data-claim <name>', 'a PersistentVolumeClaim that holds the traces (default: /data in the image)')
     .action(async (file, flags) => (await actions()).job(file, flags));
   command('shard', 'execute a share of the runs, and print each result as a line of JSON')
-    .requiredOption('--shards <n>', 'the number of shares', integer(1, 10_000)).addOption(workers)
-    .addOption(new Option('--index <n>', 'which share, from 0').env('JOB_COMPLETION_INDEX')
-      .argParser(integer(0, 9_999)).makeOptionMandatory())
+    .requiredOption('--shards <n>', 'the number of shares', integer(1, 10_000))
+    .addOption(workers)
+    .addOption(
+      new Option('--index <n>', 'which share, from 0')
+        .env('JOB_COMPLETION_INDEX')
+        .argParser(integer(0, 9_999))
+        .makeOptionMandatory(),
+    )
     .action(async (file, flags) => (await actions()).shard(file, flags));
-  command('collect', 'read the output of shards from standard input, and write tables and plots').addOption(out)
+  command('collect', 'read the output of shards from standard input, and write tables and plots')
+    .addOption(out)
     .action(async (file, flags) => (await actions()).collect(file, flags));
-  lab.command('schema').description('print the JSON Schema of experiment files')
+  lab
+    .command('schema')
+    .description('print the JSON Schema of experiment files')
     .action(async () => (await actions()).schema());
   return lab;
 }

@@ -37,10 +37,13 @@ export async function runOperatorTest(file: string, command: readonly string[], 
   const elapsed = (): string => `${Math.round((performance.now() - startedAt) / 1000)} s`;
   const budgetMs = check(flags.budget === '0' ? 0 : flags.budget, duration, () => '--budget');
   const settleMs = check(flags.settle, positiveDuration, () => '--settle');
-  const scenario = await loadScenario(file), stages = stagesOf(scenario);
+  const scenario = await loadScenario(file),
+    stages = stagesOf(scenario);
   const program = command.length === 0 ? scenario.program : { command, env: scenario.program?.env ?? {}, dir: '.' };
   if (program === undefined) {
-    throw new BadInput(`name the operator after "--", as in \`sim test ${file} -- ./operator\`, or as a program in "controllers"`);
+    throw new BadInput(
+      `name the operator after "--", as in \`sim test ${file} -- ./operator\`, or as a program in "controllers"`,
+    );
   }
   const plan = flags.plan === undefined ? null : readPlan(flags.plan, stages);
   const results = flags.out ?? `${basename(file, extname(file))}-results`;
@@ -54,28 +57,54 @@ export async function runOperatorTest(file: string, command: readonly string[], 
   exitOnSignals();
   const progress = createProgressLine(process.stderr);
   const planFileOf = ({ number }: Finding): string => flags.plan ?? join(out, `finding-${number}.plan.json`);
-  const textOf = (finding: Finding): string => findingText(finding, [
-    'shoal', 'sim', 'test', file, ...finding.fault === null ? ['--budget', '0'] : ['--plan', planFileOf(finding)],
-    ...flags.settle === testDefaults.settle ? [] : ['--settle', flags.settle], ...flags.realTime ? ['--real-time'] : [],
-    ...flags.ignore.flatMap((rule) => ['--ignore', rule]), ...command.length === 0 ? [] : ['--', ...command],
-  ].map(shellWord).join(' '));
+  const textOf = (finding: Finding): string =>
+    findingText(
+      finding,
+      [
+        'shoal',
+        'sim',
+        'test',
+        file,
+        ...(finding.fault === null ? ['--budget', '0'] : ['--plan', planFileOf(finding)]),
+        ...(flags.settle === testDefaults.settle ? [] : ['--settle', flags.settle]),
+        ...(flags.realTime ? ['--real-time'] : []),
+        ...flags.ignore.flatMap((rule) => ['--ignore', rule]),
+        ...(command.length === 0 ? [] : ['--', ...command]),
+      ]
+        .map(shellWord)
+        .join(' '),
+    );
 
-  const result = await search({
-    scenario, stages, program, credentials: await createCredentials(), kubeconfig: join(temporary, 'kubeconfig'),
-    realTime: flags.realTime === true, ignore: flags.ignore,
-  }, {
-    budgetMs, settleMs, plan, out, repeat: flags.repeat, failFast: flags.failFast === true,
-    onProgress(done, of, doing) {
-      const line = `${elapsed()}: ${of === 0 ? '' : `fault ${done + 1} of ${of}: `}${doing}`;
-      progress.show(of === 0 ? line : `${bar(done, of)} ${line}`, line);
+  const result = await search(
+    {
+      scenario,
+      stages,
+      program,
+      credentials: await createCredentials(),
+      kubeconfig: join(temporary, 'kubeconfig'),
+      realTime: flags.realTime === true,
+      ignore: flags.ignore,
     },
-    onFinding(finding) {
-      const { fault, symptom } = finding;
-      if (fault !== null && plan === null) writeFileSync(planFileOf(finding), planText(fault, stages, symptom.headline));
-      progress.end();
-      console.log(`\n${textOf(finding)}`);
+    {
+      budgetMs,
+      settleMs,
+      plan,
+      out,
+      repeat: flags.repeat,
+      failFast: flags.failFast === true,
+      onProgress(done, of, doing) {
+        const line = `${elapsed()}: ${of === 0 ? '' : `fault ${done + 1} of ${of}: `}${doing}`;
+        progress.show(of === 0 ? line : `${bar(done, of)} ${line}`, line);
+      },
+      onFinding(finding) {
+        const { fault, symptom } = finding;
+        if (fault !== null && plan === null)
+          writeFileSync(planFileOf(finding), planText(fault, stages, symptom.headline));
+        progress.end();
+        console.log(`\n${textOf(finding)}`);
+      },
     },
-  }).finally(progress.end);
+  ).finally(progress.end);
   writeFileSync(junitFile, junitXml(scenario.name, result.attempts, textOf));
   console.log(`${summaryText(result, elapsed())}\nLogs are in ${out}, and JUnit XML in ${junitFile}.`);
   return result.findings.length === 0 ? 0 : 1;

@@ -7,12 +7,18 @@ import type { Command } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
 import { BadInput } from '../artefact.ts';
 
-export interface OutputFlags { readonly output: 'table' | 'json' | 'csv'; readonly page?: string }
+export interface OutputFlags {
+  readonly output: 'table' | 'json' | 'csv';
+  readonly page?: string;
+}
 
 export function outputFlags(command: Command): Command {
   return command
-    .addOption(new Option('-o, --output <format>', 'how to print the results')
-      .choices(['table', 'json', 'csv']).default('table'))
+    .addOption(
+      new Option('-o, --output <format>', 'how to print the results')
+        .choices(['table', 'json', 'csv'])
+        .default('table'),
+    )
     .option('--page <file.html>', 'also write a page with charts', checkPageName);
 }
 

@@ -26,7 +26,7 @@ interface Request extends OutputFlags, RehearseOptions {
 const plainProgressMs = 5_000;
 
 export async function rehearseFromStdin(): Promise<void> {
-  const request = await json(process.stdin) as Request;
+  const request = (await json(process.stdin)) as Request;
   if (request.page !== undefined) checkPageName(request.page);
   const source = request.source ?? { nodes: request.nodes, files: request.filename ?? [] };
   const progress = createProgressLine(process.stderr);
@@ -38,7 +38,8 @@ export async function rehearseFromStdin(): Promise<void> {
     scheduler: schedulerOf(request.schedulerPolicy),
     onProgress({ round, done, total }) {
       const phase = round > 0 ? `, trying fixes (round ${round})` : '';
-      const text = `${done} of ${total} failures${phase}`, isDue = performance.now() - printedMs > plainProgressMs;
+      const text = `${done} of ${total} failures${phase}`,
+        isDue = performance.now() - printedMs > plainProgressMs;
       if (isDue) printedMs = performance.now();
       progress.show(`${bar(done, total)} ${text}`, isDue ? text : null);
     },

@@ -22,10 +22,13 @@ const plainProgressTicks = 10;
 
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const scenario = await loadScenario(file);
-  const wantsMeasures = flags.output !== 'table' || [flags.page, flags.seed, flags.seeds].some((flag) => flag !== undefined);
+  const wantsMeasures =
+    flags.output !== 'table' || [flags.page, flags.seed, flags.seeds].some((flag) => flag !== undefined);
   if (scenario.program !== undefined && !wantsMeasures) {
     console.error('This scenario has a program, so it runs once as `shoal sim test --budget 0` would run it.');
-    process.exit(await (await import('./operator-test.ts')).runOperatorTest(file, [], { ...testDefaults, budget: '0' }));
+    process.exit(
+      await (await import('./operator-test.ts')).runOperatorTest(file, [], { ...testDefaults, budget: '0' }),
+    );
   }
   const [first, last] = flags.seeds ?? [flags.seed ?? scenario.seed, flags.seed ?? scenario.seed];
   const progress = createProgressLine(process.stderr);
@@ -37,8 +40,10 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
     progress.show(`${bar(runs, last - first + 1)} seed ${seed}, ${failed.length} failed`, null);
     let ticks = 0;
     const onProgress = ({ elapsedMs, pods }: RunProgress): void => {
-      const phase = elapsedMs === null ? 'starting the applications'
-        : `${Math.floor(elapsedMs / 1000)} of ${scenario.durationMs / 1000} s simulated`;
+      const phase =
+        elapsedMs === null
+          ? 'starting the applications'
+          : `${Math.floor(elapsedMs / 1000)} of ${scenario.durationMs / 1000} s simulated`;
       const text = `seed ${seed}: ${phase}, ${plural(pods, 'pod')}`;
       ticks += 1;
       const done = runs + (elapsedMs ?? 0) / scenario.durationMs;

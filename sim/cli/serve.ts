@@ -32,7 +32,8 @@ function injectCommand(): Command {
     .argument('<target...>', 'node NAME, zone NAME, group NAME, pod NAME, leader, random node, random zone or all')
     .option('--for <duration>', 'how long it lasts in simulated time, such as 30s (default: until `sim heal`)')
     .action((action: string, target: string[], flags) =>
-      steer(flags, 'inject', { [action]: target.join(' ').split(/\s*,\s+/), for: flags.for }));
+      steer(flags, 'inject', { [action]: target.join(' ').split(/\s*,\s+/), for: flags.for }),
+    );
 }
 
 function healCommand(): Command {
@@ -40,18 +41,26 @@ function healCommand(): Command {
 }
 
 function skipCommand(): Command {
-  return steering('skip', 'let time pass quickly in a served cluster').argument('<duration>', 'such as 90s or 1h')
+  return steering('skip', 'let time pass quickly in a served cluster')
+    .argument('<duration>', 'such as 90s or 1h')
     .action((duration: string, flags) => steer(flags, 'skip', { duration }));
 }
 
 function steering(name: string, description: string): Command {
-  return new Command(name).description(description)
+  return new Command(name)
+    .description(description)
     .option('--kubeconfig <file>', `written by \`sim serve\` (default: $KUBECONFIG, or ${defaultKubeconfig})`);
 }
 
-async function steer({ kubeconfig }: { kubeconfig?: string }, route: 'inject' | 'heal' | 'skip', body: object): Promise<void> {
-  const usual = [...process.env['KUBECONFIG']?.split(delimiter).filter(Boolean) ?? [], defaultKubeconfig];
-  console.log(await (await import('../serve/remote.ts')).steer(kubeconfig === undefined ? usual : [kubeconfig], route, body));
+async function steer(
+  { kubeconfig }: { kubeconfig?: string },
+  route: 'inject' | 'heal' | 'skip',
+  body: object,
+): Promise<void> {
+  const usual = [...(process.env['KUBECONFIG']?.split(delimiter).filter(Boolean) ?? []), defaultKubeconfig];
+  console.log(
+    await (await import('../serve/remote.ts')).steer(kubeconfig === undefined ? usual : [kubeconfig], route, body),
+  );
 }
 
 function testCommand(): Command {
@@ -60,13 +69,29 @@ function testCommand(): Command {
     .usage('[options] <scenario> [-- command...]')
     .argument('<scenario>', 'the steps to take the operator through; see docs/operators.md')
     .argument('[command...]', "the operator, which gets KUBECONFIG (default: the scenario's program)")
-    .option('--budget <duration>', 'start no new fault after this long; 0 runs only without faults', testDefaults.budget)
-    .option('--settle <duration>', "how long the operator must be silent to count as done; more than its timers' length", testDefaults.settle)
+    .option(
+      '--budget <duration>',
+      'start no new fault after this long; 0 runs only without faults',
+      testDefaults.budget,
+    )
+    .option(
+      '--settle <duration>',
+      "how long the operator must be silent to count as done; more than its timers' length",
+      testDefaults.settle,
+    )
     .option('--fail-fast', 'stop at the first finding')
     .option('--plan <file>', 'try only the fault that a finding saved')
-    .option('--repeat <n>', 'runs of a fault that found something, to see how often it repeats', integer(1, 100), testDefaults.repeat)
-    .addOption(new Option('--ignore <field>', 'do not compare KIND, KIND/NAME or KIND:FIELD.PATH; may be repeated')
-      .argParser(ignoreRule).default([], 'nothing'))
+    .option(
+      '--repeat <n>',
+      'runs of a fault that found something, to see how often it repeats',
+      integer(1, 100),
+      testDefaults.repeat,
+    )
+    .addOption(
+      new Option('--ignore <field>', 'do not compare KIND, KIND/NAME or KIND:FIELD.PATH; may be repeated')
+        .argParser(ignoreRule)
+        .default([], 'nothing'),
+    )
     .option('--real-time', "never skip simulated time, so that the cluster's clock agrees with the operator's")
     .option('--out <dir>', 'the folder for plans, logs and junit.xml (default: SCENARIO-results)')
     .option('--junit <file>', 'write the JUnit XML here instead')
@@ -84,7 +109,8 @@ function ignoreRule(text: string, earlier: readonly string[]): string[] {
 
 /** Commander doesn't say which of the operands followed `--`. */
 function splitAtDashes(operands: readonly string[]): { file: string | undefined; command: string[] } {
-  const dashes = process.argv.indexOf('--'), command = dashes < 0 ? [] : process.argv.slice(dashes + 1);
+  const dashes = process.argv.indexOf('--'),
+    command = dashes < 0 ? [] : process.argv.slice(dashes + 1);
   const [file, extra] = operands.slice(0, operands.length - command.length);
   if (extra !== undefined) throw new BadInput(`put "--" before the command: … ${file} -- ${extra}`);
   return { file, command };

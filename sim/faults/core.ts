@@ -5,9 +5,7 @@ import { createRandom, hash32 } from '../../cluster/random.ts';
 import type { FaultClass, FaultPlan } from './plan.ts';
 
 /** In half of the runs that may: the peers that heal. Who is taken out of the cluster may not be lost too. */
-export function drawCore(
-  seed: number, peers: number, classes: readonly FaultClass[],
-): Pick<FaultPlan, 'core'> {
+export function drawCore(seed: number, peers: number, classes: readonly FaultClass[]): Pick<FaultPlan, 'core'> {
   const random = createRandom(hash32(seed, 0xc03e));
   const lostMax = Math.floor((votersFor(peers) - 1) / 2);
   const leaving = classes.includes('leave') || classes.includes('replace');

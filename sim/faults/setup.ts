@@ -20,6 +20,8 @@ export function drawSetup(seed: number, users: 'all' | readonly string[]): Clust
   const authority = random.chance(1, 3) ? 'expiring' : 'fresh';
   const scheduler = schedulerPolicies[random.below(5 * schedulerPolicies.length)];
   return {
-    ...has('signer') && { authority }, ...has('mounter') && { etcFiles: true }, ...scheduler && { scheduler },
+    ...(has('signer') && { authority }),
+    ...(has('mounter') && { etcFiles: true }),
+    ...(scheduler && { scheduler }),
   };
 }

@@ -5,7 +5,17 @@
  * writes are lost; `reset-all`: on every node. `lost-copy`: the files of copies that can be spared vanish. The others
  * last: stores answer with errors (`bad-disk`), not at all (`paused`), or only to their own node (`isolated`).
  */
-export const storageHarms = ['store', 'writer', 'front', 'reset', 'reset-all', 'lost-copy', 'bad-disk', 'paused', 'isolated'] as const;
+export const storageHarms = [
+  'store',
+  'writer',
+  'front',
+  'reset',
+  'reset-all',
+  'lost-copy',
+  'bad-disk',
+  'paused',
+  'isolated',
+] as const;
 export const volumeSteps = ['fencing', 'syncing', 'marking', 'checkpointing', 'learning'] as const;
 
 /** With `during`, it waits until a volume reaches that step. */

@@ -16,32 +16,48 @@ import { comparisonText, csvFiles, tradeoffText } from './results/text.ts';
 
 /** Returns the summary for the terminal. */
 export function writeReport(experiment: Experiment, results: readonly RunResult[], dir: string): string {
-  const { name, source, spec, traces, notes, points } = experiment, comparisons = compare(results);
+  const { name, source, spec, traces, notes, points } = experiment,
+    comparisons = compare(results);
   const write = (file: string, text: string): void => writeWhole(join(dir, file), text);
   const record = {
-    name, version, source, seeds: spec.seeds, traces, notes, confidence, comparisons,
+    name,
+    version,
+    source,
+    seeds: spec.seeds,
+    traces,
+    notes,
+    confidence,
+    comparisons,
     runs: results.map(({ curve: _, ...run }) => run),
   };
   write('results.json', `${JSON.stringify(record, null, 2)}\n`);
   for (const [file, text] of Object.entries(csvFiles(results, comparisons))) write(file, text);
   const sections: string[] = [];
   for (const [prefix, runs] of Map.groupBy(results, caseName)) {
-    const first = runs[0] as RunResult, fill = experiment.workloads.get(first.workload)?.fill;
+    const first = runs[0] as RunResult,
+      fill = experiment.workloads.get(first.workload)?.fill;
     const caveats = spec.failures[first.failures]?.trace === undefined ? [] : [syntheticDomainsNote];
-    const find = (metric: MetricName): Comparison | undefined => comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
+    const find = (metric: MetricName): Comparison | undefined =>
+      comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
     const shown = spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
     const warningsOf = (names: readonly MetricName[]): string[] =>
       [...new Set(names.flatMap((metric) => find(metric)?.warnings ?? []))].map((warning) => `Warning: ${warning}`);
     write(`${prefix}_curve.svg`, curvePlot(runs, [...caveats, ...warningsOf(['unavailability'])]));
     sections.push(`== ${caseTitle(first)}`);
     for (const metric of shown) {
-      const comparison = find(metric), remarks = [...caveats, ...warningsOf([metric])];
+      const comparison = find(metric),
+        remarks = [...caveats, ...warningsOf([metric])];
       sections.push(comparison === undefined ? `${metric} does not apply here.` : comparisonText(comparison));
       if (comparison === undefined) continue;
-      write(`${prefix}_${metric}.svg`, spec.sweep === undefined || points === undefined
-        ? comparisonPlot(comparison, runs, remarks) : sweepPlot(comparison, spec.sweep.setting, points, remarks));
+      write(
+        `${prefix}_${metric}.svg`,
+        spec.sweep === undefined || points === undefined
+          ? comparisonPlot(comparison, runs, remarks)
+          : sweepPlot(comparison, spec.sweep.setting, points, remarks),
+      );
     }
-    const axes = spec.sweep?.tradeoff ?? (shown.includes('needlessEvictions') ? ['needlessEvictions', 'downtime'] as const : []);
+    const axes =
+      spec.sweep?.tradeoff ?? (shown.includes('needlessEvictions') ? (['needlessEvictions', 'downtime'] as const) : []);
     const [across, up] = axes.map(find);
     if (across !== undefined && up !== undefined && across.policies.length > 1) {
       sections.push(tradeoffText(across, up));
@@ -57,7 +73,8 @@ export function writeReport(experiment: Experiment, results: readonly RunResult[
 /** The costs of failover and of priorities are shown where they arise. */
 function usualMetrics(runs: readonly RunResult[]): MetricName[] {
   const extras = (['needlessEvictions', 'preemptions', 'priorityDowntime'] as const).filter((metric) =>
-    runs.some(({ metrics }) => (metric === 'needlessEvictions' ? (metrics[metric] ?? 0) > 0 : metric in metrics)));
+    runs.some(({ metrics }) => (metric === 'needlessEvictions' ? (metrics[metric] ?? 0) > 0 : metric in metrics)),
+  );
   return ['unavailability', 'downtime', ...extras];
 }
 
@@ -70,5 +87,7 @@ export function describeInputs({ name, runs, traces, notes }: Experiment): strin
       ...leftOut.map(({ rows, reason }) => `  left out ${plural(rows, 'row')}: ${reason}`),
     ]),
     ...notes.map((note) => `Note: ${note}`),
-  ].map(printable).join('\n');
+  ]
+    .map(printable)
+    .join('\n');
 }

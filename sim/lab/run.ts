@@ -18,7 +18,8 @@ import { randomFor } from './model/distribution.ts';
 import type { Run, RunResult } from './results/compare.ts';
 
 export async function executeRun(experiment: Experiment, run: Run): Promise<RunResult> {
-  const { spec, nodes, workload, failures, settings } = partsOf(experiment, run), { seed } = run;
+  const { spec, nodes, workload, failures, settings } = partsOf(experiment, run),
+    { seed } = run;
   const { duration: durationMs, startup: startupMs, detection: detectionMs, images, concurrency } = spec;
   const { scheduler, timings, spread, preemption } = settings;
   const replicas = drawReplicas(workload, seed, durationMs);
@@ -32,18 +33,28 @@ export async function executeRun(experiment: Experiment, run: Run): Promise<RunR
     const { fill } = workload;
     if (fill !== undefined) return { ...run, ...runFill(cluster, replicas, fill, randomFor(seed, 'fill')) };
     const timeline = new Timeline(cluster, {
-      durationMs, startupMs, detectionMs, timings, images, concurrency, preemption, briefOutageMs: spec.briefOutage,
+      durationMs,
+      startupMs,
+      detectionMs,
+      timings,
+      images,
+      concurrency,
+      preemption,
+      briefOutageMs: spec.briefOutage,
     });
     const measurement = timeline.run(replicas, drawOutages(failures, nodes, seed, durationMs));
     if (!isRandom(failures)) return { ...run, ...measurement };
-    const evidence = timeline.evidence(), canHalt = stopsEvictions(nodesInTwoOutages(failures, nodes), nodes.length);
+    const evidence = timeline.evidence(),
+      canHalt = stopsEvictions(nodesInTwoOutages(failures, nodes), nodes.length);
     return { ...run, ...measurement, evidence: { ...evidence, halts: canHalt ? evidence.halts : null } };
   } finally {
     close();
   }
 }
 
-const anyDevices = (random: Random): DeviceChooser => (pod, { gpus }) => {
-  const options = deviceOptions(gpus ?? [], gpuRequestOf(pod));
-  return options[random.below(options.length)] ?? [];
-};
+const anyDevices =
+  (random: Random): DeviceChooser =>
+  (pod, { gpus }) => {
+    const options = deviceOptions(gpus ?? [], gpuRequestOf(pod));
+    return options[random.below(options.length)] ?? [];
+  };

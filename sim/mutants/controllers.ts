@@ -214,7 +214,7 @@ const kubelet: readonly Mutant[] = [
     name: 'on-failure-given-up', area: 'controllers', oracle: 'ends-as-told',
     what: 'a container that is to be restarted when it fails is not',
     edits: [{
-      file: 'actors/agents/pod/restart-policy.ts', find: "case 'OnFailure': return failed;",
+      file: 'actors/agents/pod/restart-policy.ts', find: "case 'OnFailure':\n      return failed;",
       replace: "case 'OnFailure': return false;",
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -330,7 +330,7 @@ const work: readonly Mutant[] = [
     name: 'end-cleared-away', area: 'controllers', oracle: 'kept-as-told',
     what: 'what a pod leaves on its machine is removed as it ends: nobody can read its logs any more',
     edits: [{
-      file: 'actors/agents/pod/cleanup.ts', find: "callsFor('stop-sandbox',",
+      file: 'actors/agents/pod/cleanup.ts', find: "callsFor(\n    'stop-sandbox',",
       replace: "callsFor('remove-sandbox',",
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },

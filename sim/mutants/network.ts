@@ -4,24 +4,39 @@ import type { Mutant } from './mutant.ts';
 
 export const networkMutants: readonly Mutant[] = [
   {
-    name: 'subnet-given-twice', area: 'controllers', oracle: 'unique-pod-addresses',
+    name: 'subnet-given-twice',
+    area: 'controllers',
+    oracle: 'unique-pod-addresses',
     what: 'a node gets a subnet that another node has',
-    edits: [{
-      file: 'actors/leader/controllers/network/node-subnets.ts',
-      find: 'for (const subnet of all) for', replace: 'for (const subnet of all.slice(1)) for',
-    }],
+    edits: [
+      {
+        file: 'actors/leader/controllers/network/node-subnets.ts',
+        find: 'for (const subnet of all)\n    for',
+        replace: 'for (const subnet of all.slice(1)) for',
+      },
+    ],
     draw: { classes: ['crash', 'replace'], chaosOnly: true },
   },
   {
-    name: 'routes-to-unready', area: 'controllers', oracle: 'traffic-to-ready-only',
+    name: 'routes-to-unready',
+    area: 'controllers',
+    oracle: 'traffic-to-ready-only',
     what: 'a Service without ready endpoints falls back to pods that are not ready',
     edits: [{ file: 'actors/agents/service/backends.ts', find: 'if (!ready && !draining) continue;', replace: '' }],
     draw: { classes: ['crash', 'containers'], chaosOnly: true },
   },
   {
-    name: 'address-never-announced', area: 'controllers', oracle: 'addresses-float',
+    name: 'address-never-announced',
+    area: 'controllers',
+    oracle: 'addresses-float',
     what: 'a node takes a floating address without telling the LAN',
-    edits: [{ file: 'actors/agents/floating-ip/holding.ts', find: 'lifetimeSeconds, announce });', replace: 'lifetimeSeconds, announce: [] });' }],
+    edits: [
+      {
+        file: 'actors/agents/floating-ip/holding.ts',
+        find: 'lifetimeSeconds, announce });',
+        replace: 'lifetimeSeconds, announce: [] });',
+      },
+    ],
     draw: { classes: ['crash'], chaosOnly: true, users: ['announcer'] },
   },
 ];

@@ -1,10 +1,13 @@
 // Builds HTML and SVG in which every interpolated value is escaped, and wraps it into a self-contained page.
 
-export interface Markup { readonly markup: string }
+export interface Markup {
+  readonly markup: string;
+}
 export type Content = Markup | string | number | readonly Content[];
 
-export const html = (strings: TemplateStringsArray, ...values: Content[]): Markup =>
-  ({ markup: String.raw({ raw: strings }, ...values.map(render)) });
+export const html = (strings: TemplateStringsArray, ...values: Content[]): Markup => ({
+  markup: String.raw({ raw: strings }, ...values.map(render)),
+});
 
 function render(content: Content): string {
   if (typeof content !== 'object') return String(content).replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);

@@ -10,7 +10,8 @@ import type { Markup } from './html.ts';
 type Scale = ScaleLinear<number, number>;
 export type ChartContext = Pick<ScenarioResult, 'durationSeconds' | 'faults' | 'quorumOutages'>;
 
-const width = 1000, height = 150;
+const width = 1000,
+  height = 150;
 const plot = { left: 36, right: 975, top: 26, bottom: 122 };
 const characterWidth = 6.5;
 
@@ -23,22 +24,30 @@ export function replicaChart(name: string, timeline: readonly Sample[], context:
   const x = scaleLinear([0, context.durationSeconds], [plot.left, plot.right]);
   const y = scaleLinear([0, most], [plot.bottom, plot.top]);
   const steps = (key: 'ready' | 'desired'): string =>
-    line<Sample>(({ at }) => x(at), (sample) => y(sample[key])).curve(curveStepAfter)(samples) ?? '';
-  const missing = area<Sample>()
-    .x(({ at }) => x(at))
-    .y0(({ ready }) => y(ready))
-    .y1((each) => y(Math.max(each.ready, each.desired)))
-    .curve(curveStepAfter)(samples) ?? '';
+    line<Sample>(
+      ({ at }) => x(at),
+      (sample) => y(sample[key]),
+    ).curve(curveStepAfter)(samples) ?? '';
+  const missing =
+    area<Sample>()
+      .x(({ at }) => x(at))
+      .y0(({ ready }) => y(ready))
+      .y1((each) => y(Math.max(each.ready, each.desired)))
+      .curve(curveStepAfter)(samples) ?? '';
   return html`<div class="scroll"><svg viewBox="0 0 ${width} ${height}" role="img" aria-label="Ready replicas of ${name}">
     ${axes(x, y)}
     ${faultMarks(context.faults, x)}
     <path d="${missing}" fill="var(--bad)" opacity=".3"/>
     <path d="${steps('desired')}" fill="none" stroke="var(--muted)" stroke-dasharray="4 4"/>
     <path d="${steps('ready')}" fill="none" stroke="var(--ready)" stroke-width="2.5"/>
-    ${timeline.map(({ at, ready, desired }) => html`<circle cx="${x(at)}" cy="${y(ready)}" r="6" fill="transparent">
-      <title>${at} s: ${ready} of ${desired} ready</title></circle>`)}
-    ${context.quorumOutages.map((outage) => html`<rect ${span(outage, x)} y="${plot.bottom + 3}" height="6"
-      fill="var(--muted)"><title>no quorum from ${outage.from} s to ${outage.to} s</title></rect>`)}
+    ${timeline.map(
+      ({ at, ready, desired }) => html`<circle cx="${x(at)}" cy="${y(ready)}" r="6" fill="transparent">
+      <title>${at} s: ${ready} of ${desired} ready</title></circle>`,
+    )}
+    ${context.quorumOutages.map(
+      (outage) => html`<rect ${span(outage, x)} y="${plot.bottom + 3}" height="6"
+      fill="var(--muted)"><title>no quorum from ${outage.from} s to ${outage.to} s</title></rect>`,
+    )}
   </svg></div>`;
 }
 
@@ -46,9 +55,14 @@ const span = ({ from, to }: Interval, x: Scale): Markup => html`x="${x(from)}" w
 
 function axes(x: Scale, y: Scale): Markup {
   return html`<g class="muted">
-    ${y.ticks(4).filter(Number.isInteger).map((count) => html`
+    ${y
+      .ticks(4)
+      .filter(Number.isInteger)
+      .map(
+        (count) => html`
       <path d="M${plot.left},${y(count)}H${plot.right}" stroke="var(--rule)"/>
-      <text x="${plot.left - 8}" y="${y(count) + 4}" text-anchor="end">${count}</text>`)}
+      <text x="${plot.left - 8}" y="${y(count) + 4}" text-anchor="end">${count}</text>`,
+      )}
     ${x.ticks(10).map((at) => html`<text x="${x(at)}" y="${height - 5}" text-anchor="middle">${at} s</text>`)}
   </g>`;
 }

@@ -12,8 +12,19 @@ import { plural, printable, textTable } from './table.ts';
 const linesShownMax = 20;
 
 const csvColumns = [
-  'namespace', 'kind', 'name', 'replicas', 'minReady', 'downtimeSeconds', 'replicaSecondsMissing', 'detectSeconds',
-  'bindSeconds', 'readySeconds', 'recovered', 'podsMoved', 'budgetViolations',
+  'namespace',
+  'kind',
+  'name',
+  'replicas',
+  'minReady',
+  'downtimeSeconds',
+  'replicaSecondsMissing',
+  'detectSeconds',
+  'bindSeconds',
+  'readySeconds',
+  'recovered',
+  'podsMoved',
+  'budgetViolations',
 ] as const;
 
 export function scenarioText(result: ScenarioResult): string {
@@ -21,7 +32,7 @@ export function scenarioText(result: ScenarioResult): string {
   const hidden = faults.splice(linesShownMax).length;
   const log = result.passed ? [] : logLines(result).slice(-linesShownMax);
   const sections = [
-    [`${result.name}: ${summary(result)}`, ...indented([...faults, ...hidden > 0 ? [`and ${hidden} more`] : []])],
+    [`${result.name}: ${summary(result)}`, ...indented([...faults, ...(hidden > 0 ? [`and ${hidden} more`] : [])])],
     result.applications.length === 0 ? [] : textTable(measureRows(result, (title) => title.toUpperCase())).split('\n'),
     [`Time without a quorum: ${seconds(result.secondsWithoutQuorum)}`],
     controllerLines(result).map((line) => `Controller ${line}`),
@@ -29,41 +40,60 @@ export function scenarioText(result: ScenarioResult): string {
     log.length === 0 ? [] : ['Controller log:', ...indented(log)],
     result.expectations.map(({ passed, expected, actual }) => `${passed ? 'PASS' : 'FAIL'}  ${expected} (${actual})`),
   ];
-  return sections.filter((lines) => lines.length > 0).map((lines) => lines.map(printable).join('\n')).join('\n\n');
+  return sections
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.map(printable).join('\n'))
+    .join('\n\n');
 }
 
 /** One row for each application of each run. */
 export function scenarioCsv(results: readonly ScenarioResult[], { header = true } = {}): string {
   return csvText([
-    ...header ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum']] : [],
+    ...(header ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum']] : []),
     ...results.flatMap(({ name, seed, passed, applications, secondsWithoutQuorum }) =>
-      (applications.length === 0 ? [null] : applications).map((application) =>
-        [name, seed, passed, ...csvColumns.map((column) => application?.[column] ?? null), secondsWithoutQuorum])),
+      (applications.length === 0 ? [null] : applications).map((application) => [
+        name,
+        seed,
+        passed,
+        ...csvColumns.map((column) => application?.[column] ?? null),
+        secondsWithoutQuorum,
+      ]),
+    ),
   ]);
 }
 
 export function scenarioPage(result: ScenarioResult): string {
-  const worstFirst = result.applications.toSorted((a, b) =>
-    b.downtimeSeconds - a.downtimeSeconds || b.replicaSecondsMissing - a.replicaSecondsMissing);
+  const worstFirst = result.applications.toSorted(
+    (a, b) => b.downtimeSeconds - a.downtimeSeconds || b.replicaSecondsMissing - a.replicaSecondsMissing,
+  );
   const verdict = (passed: boolean): Markup =>
     passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
   const charts = html`<h2>Ready replicas over time</h2>${chartLegend}
-    ${worstFirst.map((application) => html`<figure>
+    ${worstFirst.map(
+      (application) => html`<figure>
       <figcaption><b>${displayName(application)}</b>
         <span class="muted">${application.kind} · downtime ${seconds(application.downtimeSeconds)}</span></figcaption>
-      ${replicaChart(displayName(application), application.timeline, result)}</figure>`)}
+      ${replicaChart(displayName(application), application.timeline, result)}</figure>`,
+    )}
     <h2>Measures</h2>${htmlTable(measureRows(result))}`;
-  return htmlPage(`${result.name} · Shoal scenario`, html`
+  return htmlPage(
+    `${result.name} · Shoal scenario`,
+    html`
     <h1>${result.name}</h1>
     <p>${result.expectations.length === 0 ? 'No expectations' : verdict(result.passed)} · ${summary(result)}</p>
     ${worstFirst.length === 0 ? '' : charts}
     <p>Time without a quorum: ${seconds(result.secondsWithoutQuorum)}</p>
-    ${listSection('Expectations', result.expectations.map(({ passed, expected, actual }) =>
-      html`${verdict(passed)} ${expected} <span class="muted">(${actual})</span>`))}
+    ${listSection(
+      'Expectations',
+      result.expectations.map(
+        ({ passed, expected, actual }) => html`${verdict(passed)} ${expected} <span class="muted">(${actual})</span>`,
+      ),
+    )}
     ${listSection('Warnings', result.warnings)}
     ${listSection('Controllers', controllerLines(result))}
     ${listSection('Faults', faultLines(result))}
-    ${listSection('Controller log', logLines(result))}`);
+    ${listSection('Controller log', logLines(result))}`,
+  );
 }
 
 function seconds(value: number | null): string {
@@ -75,8 +105,10 @@ const indented = (lines: readonly string[]): string[] => lines.map((line) => `  
 const logLines = ({ log }: ScenarioResult): string[] => log.map(({ at, message }) => `${at.toFixed(3)} s  ${message}`);
 
 const controllerLines = ({ controllers = [] }: ScenarioResult): string[] =>
-  controllers.map(({ name, writes, errors, lastError }) =>
-    `${name}: ${plural(writes, 'write')}, ${plural(errors, 'error')}${lastError === null ? '' : `; the last: ${lastError}`}`);
+  controllers.map(
+    ({ name, writes, errors, lastError }) =>
+      `${name}: ${plural(writes, 'write')}, ${plural(errors, 'error')}${lastError === null ? '' : `; the last: ${lastError}`}`,
+  );
 
 const summary = ({ seed, durationSeconds, faults }: ScenarioResult): string =>
   `seed ${seed}, ${seconds(durationSeconds)} simulated, ${plural(faults.length, 'fault')}`;
@@ -91,11 +123,28 @@ function faultLines({ faults, durationSeconds }: ScenarioResult): string[] {
 
 function measureRows({ applications }: ScenarioResult, style = (title: string) => title): (string | number)[][] {
   const header = [
-    'Application', 'Min ready', 'Downtime', 'Replica-s missing', 'Detect', 'Bind', 'Ready', 'Moved', 'Budget violations',
+    'Application',
+    'Min ready',
+    'Downtime',
+    'Replica-s missing',
+    'Detect',
+    'Bind',
+    'Ready',
+    'Moved',
+    'Budget violations',
   ];
-  return [header.map(style), ...applications.map((each) => [
-    displayName(each), `${each.minReady}/${each.replicas}`, seconds(each.downtimeSeconds),
-    each.replicaSecondsMissing.toFixed(1), seconds(each.detectSeconds), seconds(each.bindSeconds),
-    each.recovered ? seconds(each.readySeconds) : 'never', each.podsMoved, each.budgetViolations,
-  ])];
+  return [
+    header.map(style),
+    ...applications.map((each) => [
+      displayName(each),
+      `${each.minReady}/${each.replicas}`,
+      seconds(each.downtimeSeconds),
+      each.replicaSecondsMissing.toFixed(1),
+      seconds(each.detectSeconds),
+      seconds(each.bindSeconds),
+      each.recovered ? seconds(each.readySeconds) : 'never',
+      each.podsMoved,
+      each.budgetViolations,
+    ]),
+  ];
 }

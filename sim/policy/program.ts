@@ -4,7 +4,12 @@
 import { extname } from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import type {
-  PolicyNode, PolicyPlacedPod, PolicyPod, PolicyResources, SchedulingPolicy, Verdict,
+  PolicyNode,
+  PolicyPlacedPod,
+  PolicyPod,
+  PolicyResources,
+  SchedulingPolicy,
+  Verdict,
 } from '../../cluster/objects/scheduling-policy.ts';
 import type { RelayReply, RelaySetup } from './relay.ts';
 
@@ -18,9 +23,13 @@ const answerMsDefault = 60_000;
 
 /** `withPods` adds each node's pods to the requests, which makes them many times larger. */
 export function startProgram(
-  command: readonly string[], cwd: string, answerMsMax = answerMsDefault, withPods = false,
+  command: readonly string[],
+  cwd: string,
+  answerMsMax = answerMsDefault,
+  withPods = false,
 ): PolicyProgram {
-  const { port1: port, port2 } = new MessageChannel(), signal = new Int32Array(new SharedArrayBuffer(8));
+  const { port1: port, port2 } = new MessageChannel(),
+    signal = new Int32Array(new SharedArrayBuffer(8));
   const workerData: RelaySetup = { command, cwd, port: port2, signal };
   const relay = new URL(`./relay${extname(import.meta.url)}`, import.meta.url);
   new Worker(relay, { workerData, transferList: [port2], execArgv: ['--no-warnings'] }).unref();
@@ -30,7 +39,8 @@ export function startProgram(
     if (failure !== null) throw new Error(failure);
     port.postMessage(JSON.stringify(request));
     for (;;) {
-      const replies = Atomics.load(signal, 0), reply = receiveMessageOnPort(port)?.message as RelayReply | undefined;
+      const replies = Atomics.load(signal, 0),
+        reply = receiveMessageOnPort(port)?.message as RelayReply | undefined;
       if (reply !== undefined && 'line' in reply) return reply.line;
       if (reply === undefined && Atomics.wait(signal, 0, replies, answerMsMax) !== 'timed-out') continue;
       failure = reply?.error ?? `no answer within ${answerMsMax / 1000}s; flush the output after each line`;
@@ -41,7 +51,8 @@ export function startProgram(
   return {
     evaluate(pod, nodes) {
       const described = nodes.map((node) =>
-        (withPods ? { ...describeNode(node, pod), pods: node.pods.map(describePlacedPod) } : describeNode(node, pod)));
+        withPods ? { ...describeNode(node, pod), pods: node.pods.map(describePlacedPod) } : describeNode(node, pod),
+      );
       const line = ask({ pod: describePod(pod), nodes: described });
       try {
         return (JSON.parse(line) as { scores: Verdict[] }).scores;
@@ -68,10 +79,18 @@ const describePlacedPod = (pod: PolicyPlacedPod): object => ({ ...describePod(po
 
 function describeNode({ name, node, allocatable, used, owners, gpus }: PolicyNode, { owner }: PolicyPod): object {
   return {
-    name, labels: node.metadata.labels ?? {}, allocatable: describeResources(allocatable),
-    used: describeResources(used), siblings: owners.get(owner ?? '') ?? 0, gpus,
+    name,
+    labels: node.metadata.labels ?? {},
+    allocatable: describeResources(allocatable),
+    used: describeResources(used),
+    siblings: owners.get(owner ?? '') ?? 0,
+    gpus,
   };
 }
 
-const describeResources = ({ cpuMilli, memoryBytes, pods, others }: PolicyResources): object =>
-  ({ cpuMilli, memoryBytes, pods, others: Object.fromEntries(others) });
+const describeResources = ({ cpuMilli, memoryBytes, pods, others }: PolicyResources): object => ({
+  cpuMilli,
+  memoryBytes,
+  pods,
+  others: Object.fromEntries(others),
+});

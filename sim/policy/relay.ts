@@ -20,9 +20,15 @@ const lineLengthMax = 16 * 2 ** 20;
 /** Time for the program to finish after its input is closed. */
 const exitMsMax = 2_000;
 
-const { command: [file = '', ...args], cwd, port, signal } = workerData as RelaySetup;
+const {
+  command: [file = '', ...args],
+  cwd,
+  port,
+  signal,
+} = workerData as RelaySetup;
 const child = spawn(file, args, { cwd, stdio: ['pipe', 'pipe', 'inherit'] });
-let pending = '', unanswered = 0;
+let pending = '',
+  unanswered = 0;
 
 function notify(slot: number): void {
   Atomics.add(signal, slot, 1);

@@ -8,7 +8,11 @@ import type { HostEvent } from '../../cluster/ports/host.ts';
 
 export interface SimCsi {
   /** The port for a new run of the node's peer. Unfinished calls of the previous run are dropped. */
-  open(node: string, schedule: (ms: number, work: () => void) => void, deliver: (event: HostEvent<'csi'>) => void): CsiPort;
+  open(
+    node: string,
+    schedule: (ms: number, work: () => void) => void,
+    deliver: (event: HostEvent<'csi'>) => void,
+  ): CsiPort;
   node(name: string): SimCsiNode;
   /** For the attacher. */
   attach(handle: string, node: string): void;
@@ -34,26 +38,34 @@ const latencyMs = 2;
 
 export function createSimCsi(): SimCsi {
   const nodes = new Map<string, ReturnType<typeof createNode>>();
-  const attached = new Set<string>(), calls: (CsiCall & { node: string })[] = [], violations: string[] = [];
+  const attached = new Set<string>(),
+    calls: (CsiCall & { node: string })[] = [],
+    violations: string[] = [];
 
   function node(name: string): ReturnType<typeof createNode> {
-    const known = nodes.get(name) ?? createNode(name, (call) => {
-      calls.push({ ...call, node: name });
-      const needsDisk = call.call === 'mount' && Object.keys(call.publishContext).length > 0;
-      if (needsDisk && !attached.has(`${call.mount.volume.handle} ${name}`)) {
-        violations.push(`${name} mounted ${call.mount.volume.handle}, which is not attached to it`);
-      }
-    });
+    const known =
+      nodes.get(name) ??
+      createNode(name, (call) => {
+        calls.push({ ...call, node: name });
+        const needsDisk = call.call === 'mount' && Object.keys(call.publishContext).length > 0;
+        if (needsDisk && !attached.has(`${call.mount.volume.handle} ${name}`)) {
+          violations.push(`${name} mounted ${call.mount.volume.handle}, which is not attached to it`);
+        }
+      });
     nodes.set(name, known);
     return known;
   }
 
   return {
-    node, calls, violations,
+    node,
+    calls,
+    violations,
     open: (name, schedule, deliver) => node(name).open(schedule, deliver),
     attach: (handle, name) => void attached.add(`${handle} ${name}`),
     detach(handle, name) {
-      const isMounted = node(name).mounts().some(({ volume, isIntact }) => volume.handle === handle && isIntact);
+      const isMounted = node(name)
+        .mounts()
+        .some(({ volume, isIntact }) => volume.handle === handle && isIntact);
       if (isMounted) violations.push(`${handle} was detached from ${name}, which has it mounted`);
       attached.delete(`${handle} ${name}`);
     },
@@ -63,42 +75,66 @@ export function createSimCsi(): SimCsi {
 type Open = (schedule: (ms: number, work: () => void) => void, deliver: (event: HostEvent<'csi'>) => void) => CsiPort;
 
 function createNode(name: string, observe: (call: CsiCall) => void): SimCsiNode & { readonly open: Open } {
-  const drivers = new Map<string, RegisteredDriver>(), behaviors = new Map<string, string>(), mounts = new Map<string, CsiMount>();
-  let runs = 0, announce = (): void => {};
+  const drivers = new Map<string, RegisteredDriver>(),
+    behaviors = new Map<string, string>(),
+    mounts = new Map<string, CsiMount>();
+  let runs = 0,
+    announce = (): void => {};
   const keyOf = ({ volume, pod }: CsiMountId): string => `${volume.driver}/${volume.handle}/${pod ?? 'staged'}`;
-  const registered = (): RegisteredDriver[] => [...drivers.values()].sort((a, b) => a.name < b.name ? -1 : 1);
+  const registered = (): RegisteredDriver[] => [...drivers.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 
   /** Null if the call hangs. */
   function perform(call: CsiCall): CsiReply | null {
     if (call.call === 'list') {
       const { volume: only } = call;
-      const found = [...mounts.values()].filter(({ volume }) => only === undefined || (volume.driver === only.driver && volume.handle === only.handle));
+      const found = [...mounts.values()].filter(
+        ({ volume }) => only === undefined || (volume.driver === only.driver && volume.handle === only.handle),
+      );
       return { ok: true, mounts: found, drivers: registered() };
     }
     if (call.call === 'unmount' && !mounts.has(keyOf(call.mount))) return { ok: true };
-    const driver = call.call === 'refresh' ? call.driver : call.mount.volume.driver, behavior = behaviors.get(driver) ?? 'works';
-    if (!drivers.has(driver)) return { ok: false, message: `driver name ${driver} not found in the list of registered CSI drivers` };
+    const driver = call.call === 'refresh' ? call.driver : call.mount.volume.driver,
+      behavior = behaviors.get(driver) ?? 'works';
+    if (!drivers.has(driver))
+      return { ok: false, message: `driver name ${driver} not found in the list of registered CSI drivers` };
     observe(call);
-    if (behavior === 'refuses') return { ok: false, code: 'INTERNAL', message: 'rpc error: code = Internal desc = the disk is broken' };
+    if (behavior === 'refuses')
+      return { ok: false, code: 'INTERNAL', message: 'rpc error: code = Internal desc = the disk is broken' };
     switch (call.call) {
       case 'mount': {
-        const { mount, isInline, access } = call, key = keyOf(mount);
+        const { mount, isInline, access } = call,
+          key = keyOf(mount);
         const isIntact = behavior === 'works' || mounts.get(key)?.isIntact === true;
-        mounts.set(key, { ...mount, isInline, isIntact, hasGroup: Boolean(access.fileSystem?.group), path: `/csi/${key}` });
+        mounts.set(key, {
+          ...mount,
+          isInline,
+          isIntact,
+          hasGroup: Boolean(access.fileSystem?.group),
+          path: `/csi/${key}`,
+        });
         break;
       }
       case 'unmount':
         if (behavior === 'works') mounts.delete(keyOf(call.mount));
         break;
-      case 'expand': case 'refresh': break;
-      default: return unreachable(call);
+      case 'expand':
+      case 'refresh':
+        break;
+      default:
+        return unreachable(call);
     }
     return behavior === 'works' ? { ok: true } : null;
   }
 
   return {
     register(driver) {
-      drivers.set(driver.name, { nodeId: `id-${name}`, volumesMax: 0, topology: {}, capabilities: ['STAGE_UNSTAGE_VOLUME', 'EXPAND_VOLUME'], ...driver });
+      drivers.set(driver.name, {
+        nodeId: `id-${name}`,
+        volumesMax: 0,
+        topology: {},
+        capabilities: ['STAGE_UNSTAGE_VOLUME', 'EXPAND_VOLUME'],
+        ...driver,
+      });
       announce();
     },
     unregister(driver) {
@@ -112,15 +148,22 @@ function createNode(name: string, observe: (call: CsiCall) => void): SimCsiNode 
     },
     open(schedule, deliver) {
       runs += 1;
-      const run = runs, later = (ms: number, work: () => void): void => schedule(ms, () => run === runs ? work() : undefined);
-      announce = () => later(latencyMs, () => deliver({ type: 'host', port: 'csi', event: { registered: registered() } }));
+      const run = runs,
+        later = (ms: number, work: () => void): void => schedule(ms, () => (run === runs ? work() : undefined));
+      announce = () =>
+        later(latencyMs, () => deliver({ type: 'host', port: 'csi', event: { registered: registered() } }));
       if (drivers.size > 0) announce();
       return {
-        call: (op, call) => later(latencyMs, () => {
-          const reply = (event: CsiReply): void => deliver({ type: 'host', port: 'csi', op, event }), result = perform(call);
-          if (result !== null) reply(result);
-          else later(csiLimits.driverTimeoutMs, () => reply({ ok: false, code: 'DEADLINE_EXCEEDED', message: 'rpc error: code = DeadlineExceeded' }));
-        }),
+        call: (op, call) =>
+          later(latencyMs, () => {
+            const reply = (event: CsiReply): void => deliver({ type: 'host', port: 'csi', op, event }),
+              result = perform(call);
+            if (result !== null) reply(result);
+            else
+              later(csiLimits.driverTimeoutMs, () =>
+                reply({ ok: false, code: 'DEADLINE_EXCEEDED', message: 'rpc error: code = DeadlineExceeded' }),
+              );
+          }),
       };
     },
   };

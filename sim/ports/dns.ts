@@ -13,11 +13,16 @@ const hostFiles = { resolvConf: 'nameserver 192.0.2.53\n', hosts: '127.0.0.1\tlo
 
 export function createSimDns(address: string, deliver: (event: HostEvent<'dns'>) => void): SimDns {
   const pending = new Map<number, (answer: DnsAnswer) => void>();
-  let isOpen = false, lastId = 0;
+  let isOpen = false,
+    lastId = 0;
   return {
     port: {
-      open() { isOpen = true; },
-      close() { isOpen = false; },
+      open() {
+        isOpen = true;
+      },
+      close() {
+        isOpen = false;
+      },
       address: () => address,
       hostFiles: () => hostFiles,
       answer(id, answer) {
@@ -29,7 +34,7 @@ export function createSimDns(address: string, deliver: (event: HostEvent<'dns'>)
       if (!isOpen) return false;
       lastId += 1;
       pending.set(lastId, answered);
-      deliver({ type: 'host', port: 'dns', event: { id: lastId, question, ...client !== undefined && { client } } });
+      deliver({ type: 'host', port: 'dns', event: { id: lastId, question, ...(client !== undefined && { client }) } });
       return true;
     },
   };

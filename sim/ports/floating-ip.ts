@@ -17,7 +17,10 @@ export interface SimLan {
   readonly foreign: Set<string>;
 }
 
-export interface SimLanHost { readonly name: string; readonly id: PeerId }
+export interface SimLanHost {
+  readonly name: string;
+  readonly id: PeerId;
+}
 
 /** A printer that is always on. */
 export const printerAddress = '10.0.200.2';
@@ -36,7 +39,8 @@ export function createSimLan(scheduler: SimScheduler, passes: (from: PeerId, to:
 
   /** A host that is cut off from all the others has lost its cable. Partial cuts leave it within the client's reach. */
   function isPlugged(name: string): boolean {
-    const own = hosts.get(name), others = [...hosts.values()].filter((host) => host !== own);
+    const own = hosts.get(name),
+      others = [...hosts.values()].filter((host) => host !== own);
     return own !== undefined && (others.length === 0 || others.some(({ id }) => passes(own.id, id)));
   }
 
@@ -47,12 +51,16 @@ export function createSimLan(scheduler: SimScheduler, passes: (from: PeerId, to:
   }
 
   return {
-    heldBy, foreign,
+    heldBy,
+    foreign,
     open({ name, id }, deliver) {
-      const known = hosts.get(name), own = known?.id === id ? known : { id, addresses: [], untilMs: 0 };
+      const known = hosts.get(name),
+        own = known?.id === id ? known : { id, addresses: [], untilMs: 0 };
       hosts.set(name, own);
       const reply = (op: string, afterMs: number, event: () => FloatingIpReply): void =>
-        void scheduler.at(scheduler.nowMs() + afterMs, () => deliver({ type: 'host', port: 'floatingIp', op, event: event() }));
+        void scheduler.at(scheduler.nowMs() + afterMs, () =>
+          deliver({ type: 'host', port: 'floatingIp', op, event: event() }),
+        );
       return {
         hold({ addresses, lifetimeSeconds, announce }) {
           Object.assign(own, { addresses, untilMs: scheduler.nowMs() + lifetimeSeconds * 1_000 });

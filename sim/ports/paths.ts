@@ -54,14 +54,18 @@ const narrowPathBytes = 1_350;
 export function createSimPaths(scheduler: SimScheduler, passes: (from: PeerId, to: PeerId) => boolean): SimPaths {
   const nodes = new Map<string, { readonly node: SimPathNode; isOpen: boolean; heard: number }>();
   const blocks = new Set<PodTrafficBlock>();
-  const routers = new Map<string, string>(), contacts = new Map<string, Contacts>();
+  const routers = new Map<string, string>(),
+    contacts = new Map<string, Contacts>();
 
   const blocking = (a: string, b: string, what: PodTrafficBlock['drops']): readonly PodTrafficBlock[] =>
-    [...blocks].filter(({ node, other, drops = 'all' }) =>
-      drops === what && ((node === a && (other ?? b) === b) || (node === b && (other ?? a) === a)));
+    [...blocks].filter(
+      ({ node, other, drops = 'all' }) =>
+        drops === what && ((node === a && (other ?? b) === b) || (node === b && (other ?? a) === a)),
+    );
 
   function isLinked(from: string, to: string): boolean {
-    const a = nodes.get(from)?.node, b = nodes.get(to)?.node;
+    const a = nodes.get(from)?.node,
+      b = nodes.get(to)?.node;
     return a !== undefined && b !== undefined && passes(a.id, b.id);
   }
 
@@ -70,19 +74,28 @@ export function createSimPaths(scheduler: SimScheduler, passes: (from: PeerId, t
 
   /** The blocks that drop packets of any size on that route. */
   const cutting = ({ legs }: PodRoute): readonly PodTrafficBlock[] =>
-    legs.flatMap(({ from, to, isEncrypted }) => [...blocking(from, to, 'all'), ...isEncrypted ? [] : blocking(from, to, 'direct')]);
+    legs.flatMap(({ from, to, isEncrypted }) => [
+      ...blocking(from, to, 'all'),
+      ...(isEncrypted ? [] : blocking(from, to, 'direct')),
+    ]);
 
   /** Whether the network itself carries each leg in that direction. Only a tunnel gets through NAT, and not through two. */
   function isLaid({ legs }: PodRoute, backwards = false): boolean {
-    return legs.every(({ from, to, isEncrypted }) => (backwards ? isLinked(to, from) : isLinked(from, to))
-      && (routers.get(from) === routers.get(to) || (isEncrypted && !(routers.has(from) && routers.has(to)))))
-      && legs.slice(1).every(({ from }) => nodes.get(from)?.node.hasPods() === true);
+    return (
+      legs.every(
+        ({ from, to, isEncrypted }) =>
+          (backwards ? isLinked(to, from) : isLinked(from, to)) &&
+          (routers.get(from) === routers.get(to) || (isEncrypted && !(routers.has(from) && routers.has(to)))),
+      ) && legs.slice(1).every(({ from }) => nodes.get(from)?.node.hasPods() === true)
+    );
   }
 
-  const isNarrow = ({ legs, mtu }: PodRoute): boolean => mtu > narrowPathBytes && legs.some(({ from, to }) => blocking(from, to, 'large').length > 0);
+  const isNarrow = ({ legs, mtu }: PodRoute): boolean =>
+    mtu > narrowPathBytes && legs.some(({ from, to }) => blocking(from, to, 'large').length > 0);
 
   function probe(from: string, to: string, isTrial = false): ProbeOutcome {
-    const target = nodes.get(to), way = route(from, to, isTrial);
+    const target = nodes.get(to),
+      way = route(from, to, isTrial);
     if (target?.isOpen !== true || !target.node.answers() || way === null) return { passed: 'none' };
     if (cutting(way).length > 0 || blocking(from, to, 'probes').length > 0 || !isLaid(way)) return { passed: 'none' };
     if (!isTrial) target.heard += 1;
@@ -91,19 +104,29 @@ export function createSimPaths(scheduler: SimScheduler, passes: (from: PeerId, t
   }
 
   function connect(from: string, to: string, triesPods: boolean): ConnectOutcome {
-    const target = nodes.get(to), way = route(from, to);
+    const target = nodes.get(to),
+      way = route(from, to);
     const listens = triesPods ? target?.node.hasPods() : target?.isOpen && target.node.answers();
     if (listens !== true || way === null || !isLaid(way) || !isLaid(way, true)) return 'none';
     const found = cutting(way);
     if (found.length === 0) return 'pod';
     // The host's own connections don't pass its forward chain.
-    return found.every(({ node, other, drops = 'all' }) => node === from && other === undefined && drops === 'all') ? 'host' : 'none';
+    return found.every(({ node, other, drops = 'all' }) => node === from && other === undefined && drops === 'all')
+      ? 'host'
+      : 'none';
   }
 
   /** A node behind NAT has dialled all the others that it can. One that has left its NAT has too. */
   function meet(name: string): Contacts {
-    const others = [...nodes.values()].map(({ node }) => node).filter((node) => node.name !== name && !routers.has(node.name));
-    return new Map(others.map((node) => [node.id, { host: node.plan?.()?.self?.address ?? '', dialled: true, seenAs: routers.get(name) ?? null }]));
+    const others = [...nodes.values()]
+      .map(({ node }) => node)
+      .filter((node) => node.name !== name && !routers.has(node.name));
+    return new Map(
+      others.map((node) => [
+        node.id,
+        { host: node.plan?.()?.self?.address ?? '', dialled: true, seenAs: routers.get(name) ?? null },
+      ]),
+    );
   }
 
   return {
@@ -121,7 +144,11 @@ export function createSimPaths(scheduler: SimScheduler, passes: (from: PeerId, t
           own.heard = 0;
         },
         probeTrials(op, targets) {
-          reply(op, pathLimits.answerTimeoutMs, { type: 'probed', results: targets.map((target) => probe(node.name, target.node, true)), heard: 0 });
+          reply(op, pathLimits.answerTimeoutMs, {
+            type: 'probed',
+            results: targets.map((target) => probe(node.name, target.node, true)),
+            heard: 0,
+          });
         },
         connect(op, groups) {
           const results = groups.map(({ target, pods }) => connect(node.name, target.node, pods.length > 0));

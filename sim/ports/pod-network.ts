@@ -25,9 +25,17 @@ export const simNetworkConfig = networkConfigObject({ ...defaultNetworkConfig, c
 const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6005/TCP'] };
 
 export function createSimPodNetwork(hasHost = false): SimPodNetwork {
-  let plan: NetworkPlan | null = null, next = 0;
+  let plan: NetworkPlan | null = null,
+    next = 0;
   return {
-    port: { configure(given) { plan = given; }, lans: () => lansIn(plan), wireguard: () => wireguardIn(plan), ...hasHost && onRealHost },
+    port: {
+      configure(given) {
+        plan = given;
+      },
+      lans: () => lansIn(plan),
+      wireguard: () => wireguardIn(plan),
+      ...(hasHost && onRealHost),
+    },
     plan: () => plan,
     allocate(inUse) {
       const subnet = plan?.self?.subnet;
@@ -39,14 +47,18 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
       }
       return null;
     },
-    powerOff() { plan = null; },
+    powerOff() {
+      plan = null;
+    },
   };
 }
 
 /** Each host is on the /16 around its address. Only floating addresses and the choice of paths depend on that here. */
 function lansIn(plan: NetworkPlan | null): readonly Lan[] | null {
-  const address = plan?.self?.address ?? '', number = parseAddress(address);
-  if (number === null || (plan?.config?.virtualIP ?? plan?.config?.loadBalancerRange ?? plan?.routing) === undefined) return null;
+  const address = plan?.self?.address ?? '',
+    number = parseAddress(address);
+  if (number === null || (plan?.config?.virtualIP ?? plan?.config?.loadBalancerRange ?? plan?.routing) === undefined)
+    return null;
   return [{ range: subnetAround(number, 16), address }];
 }
 

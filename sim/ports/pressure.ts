@@ -8,7 +8,11 @@ import type { SimScheduler } from './heap.ts';
 export type Shortage = 'memory' | 'disk' | 'pids' | 'images';
 
 /** The last reading that showed a shortage, which run of the peer got it, and how many that run has had. */
-export interface Sighting { readonly atMs: number; readonly run: number; readonly count: number }
+export interface Sighting {
+  readonly atMs: number;
+  readonly run: number;
+  readonly count: number;
+}
 
 export interface SimPressure {
   open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
@@ -26,11 +30,16 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
   const seen = new Map<Shortage, Sighting>();
 
   function signals(): Record<PressureSignal, Supply> {
-    const supply = (shortage: Shortage | null, capacity: number, threshold: number, available = capacity / 2): Supply =>
-      ({
-        capacity, threshold,
-        available: shortage !== null && shortages.includes(shortage) ? threshold - missing : available,
-      });
+    const supply = (
+      shortage: Shortage | null,
+      capacity: number,
+      threshold: number,
+      available = capacity / 2,
+    ): Supply => ({
+      capacity,
+      threshold,
+      available: shortage !== null && shortages.includes(shortage) ? threshold - missing : available,
+    });
     return {
       'memory.available': supply('memory', 4 * gibibyte, 100 * 2 ** 20),
       'pid.available': supply('pids', 32_768, 1_000),
@@ -49,7 +58,8 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
           seen.set(shortage, { atMs: scheduler.nowMs(), run, count: last?.run === run ? last.count + 1 : 1 });
         }
         const event = {
-          signals: signals(), diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),
+          signals: signals(),
+          diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),
         };
         scheduler.at(scheduler.nowMs() + 1, () => deliver({ type: 'host', port: 'pressure', op, event }));
       },

@@ -17,7 +17,11 @@ export interface Relay {
 }
 
 /** `simulated` gets the answers to all requests that did not come through the relay. */
-export function createRelay(simulated: ClientsPort, scheduler: SimScheduler, deliver: (event: ClientsEvent) => void): Relay {
+export function createRelay(
+  simulated: ClientsPort,
+  scheduler: SimScheduler,
+  deliver: (event: ClientsEvent) => void,
+): Relay {
   const clients = new Map<RequestId, ClientsPort>();
   const to = (id: RequestId): ClientsPort => clients.get(id) ?? simulated;
   const soon = (event: ClientsEvent): void => void scheduler.at(scheduler.nowMs(), () => deliver(event));
@@ -34,7 +38,9 @@ export function createRelay(simulated: ClientsPort, scheduler: SimScheduler, del
       respond: (id, response) => (response.rest === undefined ? last(id) : to(id)).respond(id, response),
       open: (id, status, headers, first) => to(id).open(id, status, headers, first),
       chunk: (id, data) => to(id).chunk(id, data),
-      tell(ids, data) { for (const id of ids) to(id).chunk(id, data); },
+      tell(ids, data) {
+        for (const id of ids) to(id).chunk(id, data);
+      },
       end: (id) => last(id).end(id),
       breakOff: (id) => to(id).breakOff(id),
       upgrade: (id, streams) => to(id).upgrade(id, streams),
@@ -52,6 +58,8 @@ export function createRelay(simulated: ClientsPort, scheduler: SimScheduler, del
       if (event.type === 'request-closed') clients.delete(event.id);
       soon(event);
     },
-    breakOff() { for (const [id, client] of clients) client.breakOff(id); },
+    breakOff() {
+      for (const [id, client] of clients) client.breakOff(id);
+    },
   };
 }

@@ -41,7 +41,8 @@ const latencyMs = 2;
 export function createSimStorage({ schedule, random, faults, observe, writesEtcFiles }: SimStorageOptions): SimStorage {
   const files = new Map<string, string | null>();
   const pods = new Set<string>();
-  let runs = 0, hangs = 0;
+  let runs = 0,
+    hangs = 0;
   const blocked: { readonly pod: string; finish(): void }[] = [];
 
   const within = (root: string): string[] => [...files.keys()].filter((path) => `${path}/`.startsWith(`${root}/`));
@@ -64,7 +65,8 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
       return { ok: false, message: `the volume's data is missing: there is no directory ${path}` };
     }
     if (source.kind === 'nfs') return ensure(`/nfs/${source.server}${source.path}`);
-    if (source.kind === 'replicated' || source.kind === 'csi') return { ok: false, message: `a ${source.kind} volume is set up through its mount` };
+    if (source.kind === 'replicated' || source.kind === 'csi')
+      return { ok: false, message: `a ${source.kind} volume is set up through its mount` };
     // A simulated host has whatever path a pod expects.
     if (source.kind === 'host') return ensure(`/host${source.path}`, /^(Directory|$)/.test(source.type) ? null : '');
     if (source.kind === 'image') {
@@ -101,20 +103,26 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
         return { ok: true, path };
       }
       case 'measure': {
-        const used = (name: string): number => bytesIn(`/pods/${call.pod}/${name}`) + bytesIn(`/memory/${call.pod}/${name}`);
+        const used = (name: string): number =>
+          bytesIn(`/pods/${call.pod}/${name}`) + bytesIn(`/memory/${call.pod}/${name}`);
         return { ok: true, bytes: Object.fromEntries(call.names.map((name) => [name, used(name)])) };
       }
       case 'measure-local': {
         const path = `/volumes/${call.handle}`;
         return { ok: true, bytes: files.has(path) ? { [call.handle]: bytesIn(path) } : {} };
       }
-      case 'mount-point': case 'release-sub-paths': return { ok: true };
+      case 'mount-point':
+      case 'release-sub-paths':
+        return { ok: true };
       case 'tear-down':
         pods.delete(call.pod);
         return remove(`/pods/${call.pod}`, `/memory/${call.pod}`);
-      case 'list': return { ok: true, pods: [...pods].sort() };
-      case 'delete-local': return remove(`/volumes/${call.handle}`);
-      default: return unreachable(call);
+      case 'list':
+        return { ok: true, pods: [...pods].sort() };
+      case 'delete-local':
+        return remove(`/volumes/${call.handle}`);
+      default:
+        return unreachable(call);
     }
   }
 

@@ -13,18 +13,26 @@ export interface SimWatchdog {
 }
 
 /** The deadline is in the world's time. */
-interface GuardedPod { deadlineMs: number; readonly ids: Set<string>; readonly volumes: readonly string[] }
+interface GuardedPod {
+  deadlineMs: number;
+  readonly ids: Set<string>;
+  readonly volumes: readonly string[];
+}
 
 export function createSimWatchdog(
-  scheduler: SimScheduler, host: () => SimHost, driftPpm: () => number, killFront: (handle: string) => void = () => {},
+  scheduler: SimScheduler,
+  host: () => SimHost,
+  driftPpm: () => number,
+  killFront: (handle: string) => void = () => {},
 ): SimWatchdog {
   const pods = new Map<string, GuardedPod>();
 
   function enforce({ deadlineMs, ids, volumes }: GuardedPod): void {
     if (scheduler.nowMs() < deadlineMs) return;
     const { containers, sandboxes } = host().inspect();
-    const wasAlive = containers.some(({ id, state }) => ids.has(id) && state === 'running')
-      || sandboxes.some(({ id, running }) => ids.has(id) && running);
+    const wasAlive =
+      containers.some(({ id, state }) => ids.has(id) && state === 'running') ||
+      sandboxes.some(({ id, running }) => ids.has(id) && running);
     for (const { id, state } of containers) {
       if (!ids.has(id)) continue;
       // A start that is still on its way must fail.
@@ -46,7 +54,9 @@ export function createSimWatchdog(
         for (const id of [...order.sandboxes, ...order.containers]) pod.ids.add(id);
         const { watchdogIntervalMs } = fencingLimits;
         scheduler.at(Math.max(nowMs, pod.deadlineMs) + watchdogIntervalMs, () => enforce(pod));
-        scheduler.at(nowMs + watchdogIntervalMs, () => deliver({ type: 'host', port: 'watchdog', op, event: { problem: null } }));
+        scheduler.at(nowMs + watchdogIntervalMs, () =>
+          deliver({ type: 'host', port: 'watchdog', op, event: { problem: null } }),
+        );
       },
     }),
   };

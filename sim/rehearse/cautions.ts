@@ -9,19 +9,34 @@ export function cautionsOf({ traits, platform }: Snapshot, { applications, trial
   return applications.flatMap(({ id, name, replicas, autoscaler }) => {
     const { localData = [], isStateful = false } = traits[id] ?? {};
     const data = localData.find(({ isCertain }) => isCertain) ?? localData[0];
-    const weaknesses = impactsOn(id, trials).filter(({ outcome }) => isWeakness(outcome) && outcome.obstacle !== 'dependency');
+    const weaknesses = impactsOn(id, trials).filter(
+      ({ outcome }) => isWeakness(outcome) && outcome.obstacle !== 'dependency',
+    );
     const cautions: string[] = [];
     if (data?.isCertain) {
-      cautions.push(`${name} keeps its data in ${data.place}. ${data.staysOnNode ? 'A move to another node leaves it behind' : 'Any restart of its pod erases it'}:`
-        + ' back it up first, then put it on a PersistentVolumeClaim.');
+      cautions.push(
+        `${name} keeps its data in ${data.place}. ${data.staysOnNode ? 'A move to another node leaves it behind' : 'Any restart of its pod erases it'}:` +
+          ' back it up first, then put it on a PersistentVolumeClaim.',
+      );
     } else if (data !== undefined && weaknesses.length > 0) {
-      cautions.push(`${name} gets no fix, because it may keep data in ${data.place}. If not, annotate it with ${localDataAnnotation}: disposable.`);
-    } else if (isStateful && replicas === 1 && weaknesses.some(({ outcome }) => outcome.downSeconds === null && outcome.obstacle !== 'quorum')) {
-      const onShoal = platform === 'shoal' ? ' A claim with storageClassName: replicated follows its pod to another node.' : '';
-      cautions.push(`${name} holds data. A second replica helps only if the program itself replicates to it.${onShoal}`);
+      cautions.push(
+        `${name} gets no fix, because it may keep data in ${data.place}. If not, annotate it with ${localDataAnnotation}: disposable.`,
+      );
+    } else if (
+      isStateful &&
+      replicas === 1 &&
+      weaknesses.some(({ outcome }) => outcome.downSeconds === null && outcome.obstacle !== 'quorum')
+    ) {
+      const onShoal =
+        platform === 'shoal' ? ' A claim with storageClassName: replicated follows its pod to another node.' : '';
+      cautions.push(
+        `${name} holds data. A second replica helps only if the program itself replicates to it.${onShoal}`,
+      );
     }
     if (autoscaler !== undefined && autoscaler.min < replicas) {
-      cautions.push(`${name} is rehearsed with ${replicas} replicas, but its autoscaler may go down to ${autoscaler.min}.`);
+      cautions.push(
+        `${name} is rehearsed with ${replicas} replicas, but its autoscaler may go down to ${autoscaler.min}.`,
+      );
     }
     return cautions;
   });

@@ -29,36 +29,62 @@ export interface Fix {
 }
 
 /** A strategic merge patch of an object's spec. */
-interface Patch { readonly target: ObjectInput; readonly spec: object }
+interface Patch {
+  readonly target: ObjectInput;
+  readonly spec: object;
+}
 
 export const quorumId = 'quorum';
 
 /** A changed template rolls out: its pods are placed anew. */
 export async function applyFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<Snapshot> {
-  const { objects, platform, down } = snapshot, ownerOf = ownersAmong(objects.workloads);
-  const nodes = [...new Map([...snapshot.nodes, ...fixes.flatMap((fix) => fix.nodes ?? [])].map((node) => [node.name, node])).values()];
-  const patches = Map.groupBy(fixes.flatMap(({ patch }) => patch ?? []), ({ target }) => applicationId(target as KubeObject));
-  const patched = <T extends KubeObject>(object: T): T => (patches.get(applicationId(object)) ?? []).reduce(withPatch<T>, object);
-  const rolled = new Set([...patches].filter(([, own]) => own.some(({ spec }) => 'template' in spec)).map(([id]) => id));
-  const scales = new Map(fixes.flatMap(({ helps: [id = ''], patch }) => {
-    const replicas = numberAt(patch?.spec, 'replicas') ?? numberAt(patch?.spec, 'minReplicas');
-    return replicas === undefined ? [] : [[id, replicas]];
-  }));
+  const { objects, platform, down } = snapshot,
+    ownerOf = ownersAmong(objects.workloads);
+  const nodes = [
+    ...new Map(
+      [...snapshot.nodes, ...fixes.flatMap((fix) => fix.nodes ?? [])].map((node) => [node.name, node]),
+    ).values(),
+  ];
+  const patches = Map.groupBy(
+    fixes.flatMap(({ patch }) => patch ?? []),
+    ({ target }) => applicationId(target as KubeObject),
+  );
+  const patched = <T extends KubeObject>(object: T): T =>
+    (patches.get(applicationId(object)) ?? []).reduce(withPatch<T>, object);
+  const rolled = new Set(
+    [...patches].filter(([, own]) => own.some(({ spec }) => 'template' in spec)).map(([id]) => id),
+  );
+  const scales = new Map(
+    fixes.flatMap(({ helps: [id = ''], patch }) => {
+      const replicas = numberAt(patch?.spec, 'replicas') ?? numberAt(patch?.spec, 'minReplicas');
+      return replicas === undefined ? [] : [[id, replicas]];
+    }),
+  );
   const moved = new Set(fixes.map(({ move }) => move?.volume));
-  const daemons = nodes.length > snapshot.nodes.length ? objects.workloads.filter(({ kind }) => kind === 'DaemonSet') : [];
+  const daemons =
+    nodes.length > snapshot.nodes.length ? objects.workloads.filter(({ kind }) => kind === 'DaemonSet') : [];
   // Live nodes take over the votes of dead ones.
   const isVoter = ({ name }: ScenarioNode): number => Number(snapshot.voters.includes(name));
-  const voters = platform === 'kubernetes' ? [...new Set([...snapshot.voters, ...controlPlaneOf(nodes.slice(snapshot.nodes.length), [])])]
-    : spreadVoters(nodes.filter(({ name }) => !down.includes(name)).sort((a, b) => isVoter(b) - isVoter(a)));
+  const voters =
+    platform === 'kubernetes'
+      ? [...new Set([...snapshot.voters, ...controlPlaneOf(nodes.slice(snapshot.nodes.length), [])])]
+      : spreadVoters(nodes.filter(({ name }) => !down.includes(name)).sort((a, b) => isVoter(b) - isVoter(a)));
   const changed: Snapshot = {
-    ...snapshot, nodes, voters: fixes.some((fix) => fix.nodes !== undefined) ? voters : snapshot.voters,
+    ...snapshot,
+    nodes,
+    voters: fixes.some((fix) => fix.nodes !== undefined) ? voters : snapshot.voters,
     applications: snapshot.applications.map((each) => ({ ...each, replicas: scales.get(each.id) ?? each.replicas })),
     objects: {
       ...objects,
       foundation: objects.foundation.map((object) =>
-        (object.kind === 'PersistentVolume' && moved.has(object.metadata.name) ? asReplicated(object as PersistentVolume) : object)),
+        object.kind === 'PersistentVolume' && moved.has(object.metadata.name)
+          ? asReplicated(object as PersistentVolume)
+          : object,
+      ),
       pods: objects.pods.filter((pod) => !rolled.has(ownerOf(pod).id)),
-      workloads: objects.workloads.filter((each) => ownerOf(each).workload === each || !rolled.has(ownerOf(each).id)).map(patched),
+      workloads: objects.workloads
+        .filter((each) => ownerOf(each).workload === each || !rolled.has(ownerOf(each).id))
+        .map(patched),
       limits: objects.limits.map(patched),
     },
   };
@@ -75,7 +101,14 @@ function withPatch<T extends KubeObject>(object: T, { spec }: Patch): T {
 export function commandOf({ patch, move }: Fix): string | null {
   if (move !== undefined) return `shoal volume move -n ${move.namespace} ${move.claim}`;
   if (patch === undefined) return null;
-  const { target: { kind, metadata: { namespace = '', name } }, spec } = patch;
+  const {
+    target: {
+      kind,
+      metadata: { namespace = '', name },
+    },
+    spec,
+  } = patch;
   return ['kubectl', '-n', namespace, 'patch', `${kind.toLowerCase()}/${name}`, '-p', JSON.stringify({ spec })]
-    .map((word) => /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
+    .map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
+    .join(' ');
 }

@@ -32,30 +32,49 @@ export interface Loaded {
 
 /** `nodes` names the nodes of the rehearsal. Pods of a dump that ran on none of them are placed anew. */
 export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet<string>): Loaded {
-  const byId = new Map(manifests.map((manifest, i) => {
-    const object = stored(manifest, `m${i}`);
-    return [`${object.apiVersion.split('/')[0]}/${applicationId(object)}`, { object, isDumped: isDumped(manifest) }];
-  }));
-  const entries = [...byId.values()], all = entries.map(({ object }) => object);
+  const byId = new Map(
+    manifests.map((manifest, i) => {
+      const object = stored(manifest, `m${i}`);
+      return [`${object.apiVersion.split('/')[0]}/${applicationId(object)}`, { object, isDumped: isDumped(manifest) }];
+    }),
+  );
+  const entries = [...byId.values()],
+    all = entries.map(({ object }) => object);
   const ownerOf = ownersAmong(ofKind<Workload>(all, ...workloadKinds));
-  const hasPlacements = ofKind<Pod>(all, 'Pod').some(({ spec, status }) => status?.phase !== undefined && nodes.has(spec.nodeName ?? ''));
+  const hasPlacements = ofKind<Pod>(all, 'Pod').some(
+    ({ spec, status }) => status?.phase !== undefined && nodes.has(spec.nodeName ?? ''),
+  );
   const isNew = entries.filter((entry) => !entry.isDumped || !hasPlacements).map(({ object }) => object);
   const fresh = new Set(ofKind(isNew, ...workloadKinds, 'Job', 'Pod').map((object) => ownerOf(object).id));
-  const context = namingContext('j'), withJobPods = new Set(ofKind(all, 'Pod').map((pod) => ownerOf(pod).id));
+  const context = namingContext('j'),
+    withJobPods = new Set(ofKind(all, 'Pod').map((pod) => ownerOf(pod).id));
   const objects = entries.flatMap(({ object, isDumped: dumped }): KubeObject[] => {
-    if (object.kind === 'Job' && object.apiVersion === 'batch/v1' && !dumped && !withJobPods.has(applicationId(object))) {
-      const count = Math.min(numberAt(object, 'spec.parallelism') ?? 1, numberAt(object, 'spec.completions') ?? Infinity, modelLimits.podsMax + 1);
-      return Array.from({ length: at(object, 'spec.suspend') === true ? 0 : count },
-        () => unplaced(podFromTemplate(object, at(object, 'spec.template') as PodTemplateSpec, context)));
+    if (
+      object.kind === 'Job' &&
+      object.apiVersion === 'batch/v1' &&
+      !dumped &&
+      !withJobPods.has(applicationId(object))
+    ) {
+      const count = Math.min(
+        numberAt(object, 'spec.parallelism') ?? 1,
+        numberAt(object, 'spec.completions') ?? Infinity,
+        modelLimits.podsMax + 1,
+      );
+      return Array.from({ length: at(object, 'spec.suspend') === true ? 0 : count }, () =>
+        unplaced(podFromTemplate(object, at(object, 'spec.template') as PodTemplateSpec, context)),
+      );
     }
     if (object.kind !== 'Pod' && object.kind !== 'ReplicaSet') return [object];
     const { id, workload } = ownerOf(object);
     if (!fresh.has(id) || workload === object) return [object];
     // Its workload makes new pods.
     if (workload !== undefined || object.kind !== 'Pod') return [];
-    const { spec: { nodeName, ...spec }, status } = object as Pod;
+    const {
+      spec: { nodeName, ...spec },
+      status,
+    } = object as Pod;
     if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return [];
-    return [unplaced(dumped ? { ...object, spec } : object as Pod)];
+    return [unplaced(dumped ? { ...object, spec } : (object as Pod))];
   });
   return { objects, fresh, hasPlacements };
 }
@@ -66,11 +85,13 @@ const isDumped = ({ original }: Manifest): boolean => Boolean(original?.metadata
 
 /** Kinds that nothing here knows stay as they are. */
 function stored(manifest: Manifest, uid: string): KubeObject {
-  const given = manifest.original ?? manifest.object, { apiVersion, kind } = given, resource = builtIn.byKind(apiVersion, kind);
+  const given = manifest.original ?? manifest.object,
+    { apiVersion, kind } = given,
+    resource = builtIn.byKind(apiVersion, kind);
   const refuse = ({ problem }: Problem): BadInput =>
     new BadInput(`${manifest.locate(fieldAtFault(new ApiError(422, problem), given))}: ${problem.message}`);
   const { namespace, name = `${given.metadata.generateName ?? ''}${uid}`, ...rest } = given.metadata;
-  const metadata = { ...rest, name, ...resource?.namespaced !== false && { namespace: namespace || 'default' } };
+  const metadata = { ...rest, name, ...(resource?.namespaced !== false && { namespace: namespace || 'default' }) };
   const identified = <T extends object>(object: T & { metadata: object }): KubeObject =>
     ({ ...object, metadata: { ...unstored, uid, ...object.metadata } }) as unknown as KubeObject;
   if (resource === null) {
@@ -81,7 +102,12 @@ function stored(manifest: Manifest, uid: string): KubeObject {
     return identified({ ...given, metadata });
   }
   if (kind === 'Secret' || kind === 'CustomResourceDefinition') return identified({ apiVersion, kind, metadata });
-  const decoded = conform({ value: JSON.parse(JSON.stringify({ ...given, metadata })) as Json, duplicates: [] }, resource.schema, kind, resource.version);
+  const decoded = conform(
+    { value: JSON.parse(JSON.stringify({ ...given, metadata })) as Json, duplicates: [] },
+    resource.schema,
+    kind,
+    resource.version,
+  );
   if (isProblem(decoded)) throw refuse(decoded);
   const object = resource.defaults(identified(decoded.value as unknown as KubeObject));
   // A newer Kubernetes has accepted it, perhaps with fields that are unknown here.
@@ -89,8 +115,9 @@ function stored(manifest: Manifest, uid: string): KubeObject {
   const [complaint] = decoded.complaints;
   if (complaint !== undefined) throw refuse(badRequest(`${kind} "${name}": ${complaint}`));
   const created = resource.prepareCreate(object);
-  const causes = [...validateMetadata(created, null, resource), ...resource.validate(created, null)]
-    .filter(({ message }) => !message.includes('not supported by Shoal'));
+  const causes = [...validateMetadata(created, null, resource), ...resource.validate(created, null)].filter(
+    ({ message }) => !message.includes('not supported by Shoal'),
+  );
   if (causes.length > 0) throw refuse(invalid(resource, name, causes));
   return created;
 }

@@ -32,33 +32,46 @@ function moveVoters({ nodes, voters }: Snapshot, failure: Failure): Fix[] {
   const voting = nodes.filter(({ name }) => voters.includes(name));
   const zones = [...new Set([...zonesOf(nodes), 'new-1', 'new-2'])];
   const openings = zones.flatMap((zone) =>
-    Array.from({ length: spare - voting.filter((node) => zoneOf(node) === zone).length }, () => zone));
-  return voting.filter(({ name }) => failure.nodes.includes(name)).slice(spare).flatMap((node, i) => {
-    const zone = openings[i];
-    if (zone === undefined) return [];
-    const where = zonesOf(nodes).includes(zone) ? `zone ${zone}` : `an additional zone (${zone})`;
-    return {
-      description: `Move ${node.name} to ${where}, so that no zone holds a majority of the voters`,
-      helps: [quorumId],
-      nodes: [{ ...node, labels: { ...node.labels, [zoneLabel]: zone } }],
-    };
-  });
+    Array.from({ length: spare - voting.filter((node) => zoneOf(node) === zone).length }, () => zone),
+  );
+  return voting
+    .filter(({ name }) => failure.nodes.includes(name))
+    .slice(spare)
+    .flatMap((node, i) => {
+      const zone = openings[i];
+      if (zone === undefined) return [];
+      const where = zonesOf(nodes).includes(zone) ? `zone ${zone}` : `an additional zone (${zone})`;
+      return {
+        description: `Move ${node.name} to ${where}, so that no zone holds a majority of the voters`,
+        helps: [quorumId],
+        nodes: [{ ...node, labels: { ...node.labels, [zoneLabel]: zone } }],
+      };
+    });
 }
 
 /** Covers the trial that lacks the most. If others still lack room, the next round adds more. */
 export function capacityFixes(snapshot: Snapshot, weaknesses: readonly Weakness[]): Fix[] {
-  const shortages = weaknesses.flatMap((weakness) => weakness.impacts
-    .filter(({ outcome: { obstacle } }) => obstacle === 'room' || (obstacle === 'pinned' && unpin(weakness).length === 0))
-    .map(({ trial: { failure }, outcome }) => {
-      const pods = weakness.ready - (outcome.timeline.at(-1)?.ready ?? 0);
-      return { id: weakness.id, failure, nodes: pods / podsPerNode(weakness, largestOf(snapshot, failure)) };
-    }));
+  const shortages = weaknesses.flatMap((weakness) =>
+    weakness.impacts
+      .filter(
+        ({ outcome: { obstacle } }) => obstacle === 'room' || (obstacle === 'pinned' && unpin(weakness).length === 0),
+      )
+      .map(({ trial: { failure }, outcome }) => {
+        const pods = weakness.ready - (outcome.timeline.at(-1)?.ready ?? 0);
+        return { id: weakness.id, failure, nodes: pods / podsPerNode(weakness, largestOf(snapshot, failure)) };
+      }),
+  );
   const [worst] = [...Map.groupBy(shortages, ({ failure }) => failure)]
     .map(([failure, own]) => ({ failure, count: Math.ceil(own.reduce((sum, { nodes }) => sum + nodes, 0)) }))
     .sort((a, b) => b.count - a.count);
   if (worst === undefined || worst.count < 1) return [];
   const { failure, count } = worst;
-  return addNodes(snapshot, failure, Math.min(count, failure.nodes.length), shortages.map(({ id }) => id));
+  return addNodes(
+    snapshot,
+    failure,
+    Math.min(count, failure.nodes.length),
+    shortages.map(({ id }) => id),
+  );
 }
 
 function podsPerNode({ workload }: Weakness, { capacity }: ScenarioNode): number {
@@ -66,25 +79,39 @@ function podsPerNode({ workload }: Weakness, { capacity }: ScenarioNode): number
   return Math.floor(Math.min(capacity.pods, capacity.cpuMilli / cpuMilli, capacity.memoryBytes / memoryBytes)) || 1;
 }
 
-const largestOf = ({ nodes }: Snapshot, failure: Failure): ScenarioNode => nodes
-  .filter(({ name }) => failure.nodes.includes(name))
-  .reduce((a, b) => (b.capacity.memoryBytes > a.capacity.memoryBytes ? b : a));
+const largestOf = ({ nodes }: Snapshot, failure: Failure): ScenarioNode =>
+  nodes
+    .filter(({ name }) => failure.nodes.includes(name))
+    .reduce((a, b) => (b.capacity.memoryBytes > a.capacity.memoryBytes ? b : a));
 
 /** Copies of a failed node, in the smallest other zone. */
 function addNodes(snapshot: Snapshot, failure: Failure, count: number, helps: readonly string[]): Fix[] {
   // Only members help a quorum.
-  const model = largestOf(helps.includes(quorumId) ? { ...snapshot, nodes: membersOf(snapshot.nodes) } : snapshot, failure);
+  const model = largestOf(
+    helps.includes(quorumId) ? { ...snapshot, nodes: membersOf(snapshot.nodes) } : snapshot,
+    failure,
+  );
   const size = (zone: string): number => snapshot.nodes.filter((node) => zoneOf(node) === zone).length;
-  const [zone] = zonesOf(snapshot.nodes).filter((each) => each !== zoneOf(model)).sort((a, b) => size(a) - size(b));
+  const [zone] = zonesOf(snapshot.nodes)
+    .filter((each) => each !== zoneOf(model))
+    .sort((a, b) => size(a) - size(b));
   const names = Array.from({ length: snapshot.nodes.length + count }, (_, i) => `added-${i + 1}`)
-    .filter((name) => snapshot.nodes.every((node) => node.name !== name)).slice(0, count);
+    .filter((name) => snapshot.nodes.every((node) => node.name !== name))
+    .slice(0, count);
   const zoneLabels = zone === undefined ? {} : { [zoneLabel]: zone };
   const { cpuMilli, memoryBytes } = model.capacity;
-  return [{
-    description: `Add ${plural(count, 'node')} like ${model.name} (${cpuMilli / 1000} CPU, ${memoryText(memoryBytes)})`
-      + `${zone === undefined ? '' : ` in zone ${zone}`}, here called ${names.join(', ')}`,
-    helps,
-    nodes: names.map((name) =>
-      ({ ...model, name, unschedulable: false, labels: { ...model.labels, ...zoneLabels, [hostnameLabel]: name } })),
-  }];
+  return [
+    {
+      description:
+        `Add ${plural(count, 'node')} like ${model.name} (${cpuMilli / 1000} CPU, ${memoryText(memoryBytes)})` +
+        `${zone === undefined ? '' : ` in zone ${zone}`}, here called ${names.join(', ')}`,
+      helps,
+      nodes: names.map((name) => ({
+        ...model,
+        name,
+        unschedulable: false,
+        labels: { ...model.labels, ...zoneLabels, [hostnameLabel]: name },
+      })),
+    },
+  ];
 }

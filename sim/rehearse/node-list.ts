@@ -29,7 +29,11 @@ export function nodeGroupsOf(manifests: readonly Manifest[]): ScenarioInput['nod
     const { metadata, spec, status } = check(object, nodeObject, locate);
     const { cpu, memory, pods = '110', ...resources } = status.allocatable;
     return {
-      ...metadata, cpu, memory, resources, pods: Number(pods),
+      ...metadata,
+      cpu,
+      memory,
+      resources,
+      pods: Number(pods),
       taints: spec.taints.filter(({ key }) => !isOutageKey(key) && key !== taintUnschedulable),
     };
   });

@@ -9,7 +9,9 @@ import { shortPath } from './copy/types.ts';
 import { impactsOn, isAlreadyDown as isDown, severity, verdict, weakFrom } from './report.ts';
 import type { Findings, Impact, Outcome, Rehearsal, RehearsedApplication } from './report.ts';
 
-interface Ranked extends RehearsedApplication { readonly impacts: readonly Impact[] }
+interface Ranked extends RehearsedApplication {
+  readonly impacts: readonly Impact[];
+}
 
 /** Failures listed in the terminal for one application. The other formats have them all. */
 const impactsShownMax = 4;
@@ -26,8 +28,13 @@ export function rehearsalText(rehearsal: Rehearsal): string {
     ...ranked(rehearsal).flatMap(({ name, impacts }) => section(name, lastingImpacts(impacts))),
     ...section('Could not be judged', unknowns),
     ...section('Cautions', cautions),
-    ...section('Suggested fixes', fixes.flatMap(({ description, command }, i) =>
-      [`${i + 1}. ${description}`, ...command === null ? [] : [`   ${command}`]])),
+    ...section(
+      'Suggested fixes',
+      fixes.flatMap(({ description, command }, i) => [
+        `${i + 1}. ${description}`,
+        ...(command === null ? [] : [`   ${command}`]),
+      ]),
+    ),
     ...section('Rehearsed again with these fixes', improvements(rehearsal)),
     ...section('What applications need', requirements(rehearsal)),
     ...section('Assumptions', assumptions),
@@ -38,40 +45,53 @@ export function rehearsalText(rehearsal: Rehearsal): string {
 export function rehearsalCsv({ applications, trials }: Rehearsal): string {
   return csvText([
     ['application', 'failure', 'verdict', 'downSeconds', 'degradedSeconds', 'quorumLost', 'why'],
-    ...applications.flatMap((application) => trials.map(({ failure, outcomes, quorumLost }) => {
-      const outcome = outcomes[application.id];
-      const unaffected = isDown(application) ? null : 0;
-      const { downSeconds = unaffected, degradedSeconds = unaffected, why = '' } = outcome ?? {};
-      const result = verdictOf(application, outcome);
-      return [application.id, failure.title, result, downSeconds, degradedSeconds, quorumLost, why];
-    })),
+    ...applications.flatMap((application) =>
+      trials.map(({ failure, outcomes, quorumLost }) => {
+        const outcome = outcomes[application.id];
+        const unaffected = isDown(application) ? null : 0;
+        const { downSeconds = unaffected, degradedSeconds = unaffected, why = '' } = outcome ?? {};
+        const result = verdictOf(application, outcome);
+        return [application.id, failure.title, result, downSeconds, degradedSeconds, quorumLost, why];
+      }),
+    ),
   ]);
 }
 
 export function rehearsalPage(rehearsal: Rehearsal): string {
-  return htmlPage('Shoal rehearsal', html`
+  return htmlPage(
+    'Shoal rehearsal',
+    html`
     <h1>Rehearsal</h1>
     <p class="${rehearsal.survives ? 'good' : 'bad'}"><b>${headline(rehearsal)}</b></p>
     ${htmlTable(overview(rehearsal))}
     ${listSection('The quorum is lost when', quorumLosses(rehearsal))}
     ${listSection('Could not be judged', rehearsal.unknowns ?? [])}
     ${listSection('Cautions', rehearsal.cautions ?? [])}
-    ${listSection('Suggested fixes', rehearsal.fixes.map(({ description, command }) =>
-      html`${description}${command === null ? '' : html`<pre>${command}</pre>`}`))}
+    ${listSection(
+      'Suggested fixes',
+      rehearsal.fixes.map(
+        ({ description, command }) => html`${description}${command === null ? '' : html`<pre>${command}</pre>`}`,
+      ),
+    )}
     ${listSection('Rehearsed again with these fixes', improvements(rehearsal))}
     ${ranked(rehearsal).map(applicationSection)}
     ${listSection('What applications need', requirements(rehearsal))}
-    ${listSection('Assumptions', rehearsal.assumptions)}`);
+    ${listSection('Assumptions', rehearsal.assumptions)}`,
+  );
 }
 
 function applicationSection({ name, impacts }: Ranked): Markup {
   const [worst] = impacts;
   if (worst === undefined) return html``;
-  const { failure: { kind, nodes }, durationSeconds } = worst.trial;
+  const {
+    failure: { kind, nodes },
+    durationSeconds,
+  } = worst.trial;
   const action = kind === 'drain' ? kind : 'kill';
   const fault = { action, target: nodes.join(', '), nodes, from: 0, to: durationSeconds } as const;
   const rows = impacts.map(({ trial, outcome }) => [
-    trial.failure.title, html`<span class="${severity(outcome) >= weakFrom ? 'bad' : 'warn'}">${verdict(outcome)}</span>`,
+    trial.failure.title,
+    html`<span class="${severity(outcome) >= weakFrom ? 'bad' : 'warn'}">${verdict(outcome)}</span>`,
     outcome.why,
   ]);
   return html`<h2>${name}</h2>${chartLegend}
@@ -80,21 +100,26 @@ function applicationSection({ name, impacts }: Ranked): Markup {
 }
 
 function headline({ survives, result, trials, namespaces }: Findings & Pick<Rehearsal, 'namespaces'>): string {
-  const [only] = trials.length === 1 ? trials : [], where = namespaces && `the namespace${namespaces.length === 1 ? '' : 's'} ${namespaces.join(', ')}`;
+  const [only] = trials.length === 1 ? trials : [],
+    where = namespaces && `the namespace${namespaces.length === 1 ? '' : 's'} ${namespaces.join(', ')}`;
   const failures = only === undefined ? plural(trials.length, 'failure') : `1 failure (${only.failure.title})`;
-  if (survives) return `${where === undefined ? 'The cluster' : `Every application in ${where}`} survives ${only ? '' : 'all '}${failures}.`;
+  if (survives)
+    return `${where === undefined ? 'The cluster' : `Every application in ${where}`} survives ${only ? '' : 'all '}${failures}.`;
   const scope = where === undefined ? '' : `, for ${where}`;
-  if (result === 'unknown') return `Unknown: a rehearsal of ${failures}${scope} found no weakness, but could not judge everything.`;
+  if (result === 'unknown')
+    return `Unknown: a rehearsal of ${failures}${scope} found no weakness, but could not judge everything.`;
   return `Weaknesses found in a rehearsal of ${failures}${scope}.`;
 }
 
 function requirements({ applications }: Findings): string[] {
   return applications.flatMap(({ name, needs, dependsOn = [], autoscaler, stopSeconds = 0 }) => {
     const facts = [
-      ...needs === undefined ? [] : [`needs ${plural(needs.replicas, 'replica')} (${needs.source})`],
-      ...autoscaler === undefined ? [] : [`its autoscaler keeps ${autoscaler.min} to ${autoscaler.max} replicas`],
-      ...dependsOn.length === 0 ? [] : [`depends on ${dependsOn.map(({ service }) => shortPath(service)).join(', ')} (${dependsOn[0]?.source})`],
-      ...stopSeconds === 0 ? [] : [`takes up to ${stopSeconds} s to stop`],
+      ...(needs === undefined ? [] : [`needs ${plural(needs.replicas, 'replica')} (${needs.source})`]),
+      ...(autoscaler === undefined ? [] : [`its autoscaler keeps ${autoscaler.min} to ${autoscaler.max} replicas`]),
+      ...(dependsOn.length === 0
+        ? []
+        : [`depends on ${dependsOn.map(({ service }) => shortPath(service)).join(', ')} (${dependsOn[0]?.source})`]),
+      ...(stopSeconds === 0 ? [] : [`takes up to ${stopSeconds} s to stop`]),
     ];
     return facts.length === 0 ? [] : `${name}: ${facts.join('; ')}`;
   });
@@ -106,26 +131,45 @@ const quorumLosses = ({ trials }: Findings): string[] =>
 const verdictOf = (application: RehearsedApplication, outcome: Outcome | undefined): string =>
   isDown(application) ? 'already down' : verdict(outcome);
 
-const ranked = ({ applications, trials }: Findings): Ranked[] => applications
-  .map((application) => ({ ...application, impacts: impactsOn(application.id, trials) }))
-  .sort((a, b) => Number(isDown(b)) - Number(isDown(a)) || severity(b.impacts[0]?.outcome) - severity(a.impacts[0]?.outcome));
+const ranked = ({ applications, trials }: Findings): Ranked[] =>
+  applications
+    .map((application) => ({ ...application, impacts: impactsOn(application.id, trials) }))
+    .sort(
+      (a, b) =>
+        Number(isDown(b)) - Number(isDown(a)) || severity(b.impacts[0]?.outcome) - severity(a.impacts[0]?.outcome),
+    );
 
 function overview(findings: Findings): string[][] {
-  return [['Application', 'Ready', 'Start-up', 'Worst case', 'When'], ...ranked(findings).map((application) => {
-    const { name, ready, replicas, startup, impacts: [worst] } = application;
-    return [
-      name, `${ready}/${replicas}`, `${startup.seconds} s ${startup.source}`, verdictOf(application, worst?.outcome),
-      worst?.trial.failure.title ?? '-',
-    ];
-  })];
+  return [
+    ['Application', 'Ready', 'Start-up', 'Worst case', 'When'],
+    ...ranked(findings).map((application) => {
+      const {
+        name,
+        ready,
+        replicas,
+        startup,
+        impacts: [worst],
+      } = application;
+      return [
+        name,
+        `${ready}/${replicas}`,
+        `${startup.seconds} s ${startup.source}`,
+        verdictOf(application, worst?.outcome),
+        worst?.trial.failure.title ?? '-',
+      ];
+    }),
+  ];
 }
 
 /** Leaves out replicas that are simply replaced while others serve. Each different verdict is shown before any repeats. */
 function lastingImpacts(impacts: readonly Impact[]): string[] {
   const lasting = impacts.filter(({ outcome }) => outcome.obstacle !== null || severity(outcome) >= weakFrom);
-  const firsts = [...Map.groupBy(lasting, ({ outcome }) => verdict(outcome).replace(/\d+/, '')).values()].map(([first]) => first);
+  const firsts = [...Map.groupBy(lasting, ({ outcome }) => verdict(outcome).replace(/\d+/, '')).values()].map(
+    ([first]) => first,
+  );
   const shown = new Set([...new Set([...firsts, ...lasting])].slice(0, impactsShownMax));
-  const lines = lasting.filter((impact) => shown.has(impact))
+  const lines = lasting
+    .filter((impact) => shown.has(impact))
     .map(({ trial, outcome }) => `${trial.failure.title}: ${verdict(outcome)} (${outcome.why})`);
   const hidden = lasting.length - lines.length;
   return hidden === 0 ? lines : [...lines, `and ${hidden} more; see -o csv or --page`];
@@ -134,11 +178,16 @@ function lastingImpacts(impacts: readonly Impact[]): string[] {
 function improvements({ trials, afterFixes, namespaces }: Rehearsal): string[] {
   if (afterFixes === null) return [];
   const changes = ranked(afterFixes).flatMap((application) => {
-    const before = impactsOn(application.id, trials)[0]?.outcome, after = application.impacts[0]?.outcome;
+    const before = impactsOn(application.id, trials)[0]?.outcome,
+      after = application.impacts[0]?.outcome;
     if (Math.max(severity(before), severity(after)) < weakFrom && !isDown(application)) return [];
     return `${application.name}: ${isDown(application) ? 'has no ready replica' : `${verdict(after)} at worst`}`;
   });
   const losses = quorumLosses(afterFixes).map((title) => `The quorum is still lost when ${title}.`);
   const isWeak = !afterFixes.survives && afterFixes.result !== 'unknown';
-  return [...changes, ...losses, isWeak ? 'Some weaknesses remain.' : headline({ ...afterFixes, ...namespaces && { namespaces } })];
+  return [
+    ...changes,
+    ...losses,
+    isWeak ? 'Some weaknesses remain.' : headline({ ...afterFixes, ...(namespaces && { namespaces }) }),
+  ];
 }

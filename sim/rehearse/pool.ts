@@ -23,9 +23,9 @@ export function createPool(size: number): Pool {
   let closed = false;
 
   async function ask(lane: number, request: TrialRequest): Promise<Trial | null> {
-    const worker = workers[lane - 1] ??= new Worker(workerFile);
+    const worker = (workers[lane - 1] ??= new Worker(workerFile));
     worker.postMessage(request);
-    const [reply] = await once(worker, 'message') as [TrialReply];
+    const [reply] = (await once(worker, 'message')) as [TrialReply];
     if (reply !== null && 'badInput' in reply) throw new BadInput(reply.badInput);
     return reply;
   }
@@ -35,22 +35,24 @@ export function createPool(size: number): Pool {
       const queue = failures.entries();
       const trials: Trial[] = [];
       let done = 0;
-      await Promise.all(Array.from({ length: Math.min(size, failures.length) }, async (_, lane) => {
-        const bench = lane === 0 ? await openBench(snapshot) : null;
-        if (bench === null) await ask(lane, { snapshot });
-        try {
-          for (const [i, failure] of queue) {
-            if (closed) return;
-            trials[i] = bench?.run(failure) ?? await ask(lane, { failure }) as Trial;
-            onTrial(done += 1);
-            // Lets the other lanes' replies in.
-            await setImmediate();
+      await Promise.all(
+        Array.from({ length: Math.min(size, failures.length) }, async (_, lane) => {
+          const bench = lane === 0 ? await openBench(snapshot) : null;
+          if (bench === null) await ask(lane, { snapshot });
+          try {
+            for (const [i, failure] of queue) {
+              if (closed) return;
+              trials[i] = bench?.run(failure) ?? ((await ask(lane, { failure })) as Trial);
+              onTrial((done += 1));
+              // Lets the other lanes' replies in.
+              await setImmediate();
+            }
+          } finally {
+            bench?.close();
           }
-        } finally {
-          bench?.close();
-        }
-        if (bench === null) await ask(lane, {});
-      }));
+          if (bench === null) await ask(lane, {});
+        }),
+      );
       return trials;
     },
     async close() {

@@ -47,15 +47,19 @@ const parallelFrom = 1_000_000;
 /** By default, because each thread holds a copy of the cluster. */
 const workersMax = 8;
 
-export async function rehearse(source: ScenarioSource | Inventory | Files, options: RehearseOptions = {}): Promise<Rehearsal> {
+export async function rehearse(
+  source: ScenarioSource | Inventory | Files,
+  options: RehearseOptions = {},
+): Promise<Rehearsal> {
   const { snapshot, assumptions, unknowns: doubts } = await subjectOf(source, options);
   const { namespaces = [], failures: choices = [] } = options;
   const empty = namespaces.find((namespace) => snapshot.applications.every(({ id }) => namespaceOf(id) !== namespace));
   if (empty !== undefined) throw new BadInput(`the namespace "${empty}" has no applications`);
-  const isJudged = (namespace: string): boolean => namespaces.length === 0 || namespace === '' || namespaces.includes(namespace);
+  const isJudged = (namespace: string): boolean =>
+    namespaces.length === 0 || namespace === '' || namespaces.includes(namespace);
   const unknowns = doubts.filter(([namespace]) => isJudged(namespace)).map(([, text]) => text);
   const failuresIn = (subject: Snapshot): ReturnType<typeof failuresOf> =>
-    (choices.length > 0 ? chosenFailures(subject, choices) : failuresOf(subject, options.pairs ?? false));
+    choices.length > 0 ? chosenFailures(subject, choices) : failuresOf(subject, options.pairs ?? false);
   const isSmall = failuresIn(snapshot).length * snapshot.objects.pods.length < parallelFrom;
   const { workers = isSmall ? 1 : Math.min(availableParallelism(), workersMax) } = options;
   if (!Number.isInteger(workers) || workers < 1) throw new BadInput('the number of workers must be 1 or more');
@@ -63,11 +67,14 @@ export async function rehearse(source: ScenarioSource | Inventory | Files, optio
   let round = 0;
 
   async function examine(subject: Snapshot): Promise<Findings> {
-    const failures = failuresIn(subject), total = failures.length;
+    const failures = failuresIn(subject),
+      total = failures.length;
     const all = await pool.run(subject, failures, (done) => options.onProgress?.({ round, done, total }));
     round += 1;
-    const trials = all.map((trial) =>
-      ({ ...trial, outcomes: Object.fromEntries(Object.entries(trial.outcomes).filter(([id]) => isJudged(namespaceOf(id)))) }));
+    const trials = all.map((trial) => ({
+      ...trial,
+      outcomes: Object.fromEntries(Object.entries(trial.outcomes).filter(([id]) => isJudged(namespaceOf(id)))),
+    }));
     const applications = subject.applications.filter(({ id }) => isJudged(namespaceOf(id)));
     const isWeak = applications.some(isAlreadyDown) || trials.some(hasWeakness);
     const survives = !isWeak && unknowns.length === 0 && trials.every(isSurvived);
@@ -78,8 +85,12 @@ export async function rehearse(source: ScenarioSource | Inventory | Files, optio
     const original = { fixes: [], snapshot, findings: await examine(snapshot) };
     const { fixes, findings } = options.fixes === false ? original : await findRemedy(original, examine);
     return {
-      ...original.findings, platform: snapshot.platform, voters: snapshot.voters, ...namespaces.length > 0 && { namespaces },
-      assumptions, cautions: cautionsOf(snapshot, original.findings),
+      ...original.findings,
+      platform: snapshot.platform,
+      voters: snapshot.voters,
+      ...(namespaces.length > 0 && { namespaces }),
+      assumptions,
+      cautions: cautionsOf(snapshot, original.findings),
       fixes: fixes.map((fix) => ({ description: fix.description, command: commandOf(fix) })),
       afterFixes: fixes.length === 0 ? null : findings,
     };
@@ -88,7 +99,10 @@ export async function rehearse(source: ScenarioSource | Inventory | Files, optio
   }
 }
 
-async function subjectOf(source: ScenarioSource | Inventory | Files, { scheduler, timings }: RehearseOptions): Promise<Subject> {
+async function subjectOf(
+  source: ScenarioSource | Inventory | Files,
+  { scheduler, timings }: RehearseOptions,
+): Promise<Subject> {
   const choice = timings === undefined ? undefined : parseTimingsChoice(timings);
   if (typeof source === 'string' && hasObjects(source)) return fromFiles({ files: [source] }, scheduler, choice);
   if (typeof source !== 'string' && 'files' in source) return fromFiles(source, scheduler, choice);
@@ -102,6 +116,7 @@ function hasObjects(path: string): boolean {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) return false;
   // Parsing a large dump only to recognise it would double the time.
-  if (stats.isDirectory() || (stats.size < scenarioLimits.fileBytesMax && /^kind: /m.test(readFileSync(path, 'utf8')))) return true;
+  if (stats.isDirectory() || (stats.size < scenarioLimits.fileBytesMax && /^kind: /m.test(readFileSync(path, 'utf8'))))
+    return true;
   return at(readDocuments(path)[0]?.value, 'kind') !== undefined;
 }

@@ -11,14 +11,19 @@ import type { Snapshot } from './snapshot.ts';
 import { volumeFixes } from './volume-fixes.ts';
 import { workloadFixes } from './workload-fixes.ts';
 
-export interface Attempt { readonly fixes: readonly Fix[]; readonly snapshot: Snapshot; readonly findings: Findings }
+export interface Attempt {
+  readonly fixes: readonly Fix[];
+  readonly snapshot: Snapshot;
+  readonly findings: Findings;
+}
 
 /** Enough for fixes that build on each other: nodes for a quorum, then replicas, then spreading, then room. */
 const roundsMax = 4;
 
 /** Returns `original` if nothing helps. */
 export async function findRemedy(
-  original: Attempt, examine: (snapshot: Snapshot) => Promise<Findings>,
+  original: Attempt,
+  examine: (snapshot: Snapshot) => Promise<Findings>,
 ): Promise<Attempt> {
   async function attempt(fixes: readonly Fix[]): Promise<Attempt> {
     const snapshot = await applyFixes(original.snapshot, fixes);
@@ -38,7 +43,8 @@ export async function findRemedy(
   for (;;) {
     const { fixes, findings } = current;
     const useful = fixes.filter((fix) =>
-      fix.helps.some((id) => improves(id, proposedFor.get(fix) ?? findings, findings)));
+      fix.helps.some((id) => improves(id, proposedFor.get(fix) ?? findings, findings)),
+    );
     if (useful.length === 0) return original;
     if (useful.length === fixes.length) return current;
     current = await attempt(useful);
@@ -50,12 +56,17 @@ function propose({ snapshot, findings: { applications, trials } }: Attempt): Fix
   const weaknesses = applications.flatMap((application) => {
     const workload = workloads.get(application.id);
     const impacts = impactsOn(application.id, trials).filter(({ outcome }) => isWeakness(outcome));
-    return workload === undefined || workload.kind === 'DaemonSet' ? [] : { ...application, ...snapshot.traits[application.id], workload, impacts };
+    return workload === undefined || workload.kind === 'DaemonSet'
+      ? []
+      : { ...application, ...snapshot.traits[application.id], workload, impacts };
   });
   // A lost quorum hides every other obstacle.
   const forQuorum = quorumFixes(snapshot, trials);
   if (forQuorum.length > 0) return forQuorum;
-  return [...capacityFixes(snapshot, weaknesses), ...weaknesses.flatMap((each) => [...workloadFixes(snapshot, each), ...volumeFixes(snapshot, each)])];
+  return [
+    ...capacityFixes(snapshot, weaknesses),
+    ...weaknesses.flatMap((each) => [...workloadFixes(snapshot, each), ...volumeFixes(snapshot, each)]),
+  ];
 }
 
 function improves(id: string, before: Findings, after: Findings): boolean {
@@ -66,6 +77,7 @@ function improves(id: string, before: Findings, after: Findings): boolean {
     return application === undefined ? Infinity : application.replicas - application.ready;
   };
   const weaknesses = ({ trials }: Findings): number => trials.filter(({ outcomes }) => isWeakness(outcomes[id])).length;
-  const isBetter = worst(after) < worst(before) || (worst(after) === worst(before) && weaknesses(after) < weaknesses(before));
+  const isBetter =
+    worst(after) < worst(before) || (worst(after) === worst(before) && weaknesses(after) < weaknesses(before));
   return isBetter && unready(after) <= unready(before);
 }

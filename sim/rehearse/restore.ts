@@ -23,7 +23,10 @@ const adoptionMs = 200;
 const seedsTriedMax = 30;
 
 export function withRestored<T>(snapshot: Snapshot, script: (cluster: Cluster) => Promise<T>): Promise<T> {
-  const images = [{ match: ballastImage, run: scenarioLimits.durationMsMax }, { match: '*', startup: 0, run: 0 }];
+  const images = [
+    { match: ballastImage, run: scenarioLimits.durationMsMax },
+    { match: '*', startup: 0, run: 0 },
+  ];
   return withCluster({ ...snapshot, images }, async (cluster) => {
     await restoreNodes(cluster, snapshot);
     await restoreObjects(cluster, snapshot);
@@ -48,14 +51,24 @@ export async function seedElecting(leader: string | undefined, snapshot: Snapsho
 async function restoreNodes(cluster: Cluster, { down }: Snapshot): Promise<void> {
   await prepareNodes(cluster);
   createInjector(cluster)('kill', down);
-  await waitUntil(cluster, () => list<Node>(cluster.state(), resources.nodes)
-    .every((node) => (readyStatus(node) === 'True') !== down.includes(node.metadata.name)));
+  await waitUntil(cluster, () =>
+    list<Node>(cluster.state(), resources.nodes).every(
+      (node) => (readyStatus(node) === 'True') !== down.includes(node.metadata.name),
+    ),
+  );
 }
 
 async function restoreObjects(cluster: Cluster, snapshot: Snapshot): Promise<void> {
   const objects = standInsOf(snapshot);
-  const create = (standIns: readonly StandIn[]): Promise<void> => applyManifests(cluster, standIns.map((object) =>
-    ({ object, locate: () => `cannot reproduce ${object.kind} ${object.metadata.name} in the simulator` })), 'create');
+  const create = (standIns: readonly StandIn[]): Promise<void> =>
+    applyManifests(
+      cluster,
+      standIns.map((object) => ({
+        object,
+        locate: () => `cannot reproduce ${object.kind} ${object.metadata.name} in the simulator`,
+      })),
+      'create',
+    );
   await create(objects.foundation);
   await create(objects.pods);
   await create(objects.workloads.filter(({ kind }) => kind === 'ReplicaSet'));
@@ -67,10 +80,11 @@ async function restoreObjects(cluster: Cluster, snapshot: Snapshot): Promise<voi
 /** Resolves to the applications that don't become as ready as they were. */
 async function settleAsBefore(cluster: Cluster, { applications }: Snapshot): Promise<Workload[]> {
   const wanted = new Map(applications.map(({ id, ready }) => [id, ready]));
-  const lagging = (): Workload[] => listApplications(cluster.state()).filter((workload) => {
-    const { ready, desired } = countReplicas(cluster, workload);
-    return ready < Math.min(desired, wanted.get(applicationId(workload)) ?? 0);
-  });
+  const lagging = (): Workload[] =>
+    listApplications(cluster.state()).filter((workload) => {
+      const { ready, desired } = countReplicas(cluster, workload);
+      return ready < Math.min(desired, wanted.get(applicationId(workload)) ?? 0);
+    });
   await settle(cluster, { isDone: () => lagging().length === 0 });
   return lagging();
 }

@@ -42,38 +42,77 @@ export interface Settings extends Pick<ClusterSpec, 'seed' | 'scheduler' | 'base
 }
 
 const foundationKinds = [
-  'PriorityClass', 'RuntimeClass', 'StorageClass', 'CSIDriver', 'CSINode', 'PersistentVolume', 'PersistentVolumeClaim',
+  'PriorityClass',
+  'RuntimeClass',
+  'StorageClass',
+  'CSIDriver',
+  'CSINode',
+  'PersistentVolume',
+  'PersistentVolumeClaim',
 ];
 
 /** Pods that have no status yet are kept, for `populate` to place. */
-export function takeSnapshot(inventory: Inventory, settings: Settings, startups: ReadonlyMap<string, Startup> = new Map()): Snapshot {
-  const { objects } = inventory, { seed, scheduler, baseDir, files, timingsChoice } = settings;
-  const copies = <T extends KubeObject>(...kinds: string[]): T[] => kinds.flatMap((kind) => ofKind<T>(objects, kind)).map(redact);
-  const membership = membershipOf(inventory, settings), { nodes, down, platform } = membership;
+export function takeSnapshot(
+  inventory: Inventory,
+  settings: Settings,
+  startups: ReadonlyMap<string, Startup> = new Map(),
+): Snapshot {
+  const { objects } = inventory,
+    { seed, scheduler, baseDir, files, timingsChoice } = settings;
+  const copies = <T extends KubeObject>(...kinds: string[]): T[] =>
+    kinds.flatMap((kind) => ofKind<T>(objects, kind)).map(redact);
+  const membership = membershipOf(inventory, settings),
+    { nodes, down, platform } = membership;
   const up = new Set(nodes.map(({ name }) => name).filter((name) => !down.includes(name)));
   const active = ofKind<Pod>(objects, 'Pod').filter(isActive);
   const pods = active.filter(({ spec, status }) => status?.phase === undefined || up.has(spec.nodeName ?? ''));
-  const workloads = workloadKinds.flatMap((kind) => ofKind<Workload>(objects, kind))
-    .filter(({ apiVersion, spec, metadata }) => /^(apps\/)?v1$/.test(apiVersion) && spec.replicas !== 0 && metadata.deletionTimestamp === undefined);
-  const estimate = startupEstimator(files?.images ?? []), running = new Set(pods);
+  const workloads = workloadKinds
+    .flatMap((kind) => ofKind<Workload>(objects, kind))
+    .filter(
+      ({ apiVersion, spec, metadata }) =>
+        /^(apps\/)?v1$/.test(apiVersion) && spec.replicas !== 0 && metadata.deletionTimestamp === undefined,
+    );
+  const estimate = startupEstimator(files?.images ?? []),
+    running = new Set(pods);
   const described = describeApplications({
-    objects, workloads,
+    objects,
+    workloads,
     // A pod on a dead node is no longer ready, whatever it last said.
     pods: active.map((pod) => (running.has(pod) ? pod : { ...pod, status: {} })),
-    startupOf: (id, own, spec) => startups.get(id) ?? (files === undefined || own.some(({ status }) => status?.phase !== undefined)
-      ? measureStartup(own) : { seconds: estimate(spec), source: 'assumed' }),
+    startupOf: (id, own, spec) =>
+      startups.get(id) ??
+      (files === undefined || own.some(({ status }) => status?.phase !== undefined)
+        ? measureStartup(own)
+        : { seconds: estimate(spec), source: 'assumed' }),
   });
   const { preset, given } = timingsChoice ?? {};
-  const own = files?.timings ?? (platform === 'shoal' ? parseTimings(inventory.timings) : timingsOfKubernetes(ofKind(objects, 'Node')));
+  const own =
+    files?.timings ??
+    (platform === 'shoal' ? parseTimings(inventory.timings) : timingsOfKubernetes(ofKind(objects, 'Node')));
   const base = preset === undefined ? own : { shoal: parseTimings({}), kubernetes: kubernetesTimings }[preset];
   return {
-    seed, scheduler, baseDir, ...membership, images: [],
+    seed,
+    scheduler,
+    baseDir,
+    ...membership,
+    images: [],
     timings: { ...base, ...given },
-    overridesTolerations: preset !== undefined || given?.tolerationSeconds !== undefined || files?.timings !== undefined,
+    overridesTolerations:
+      preset !== undefined || given?.tolerationSeconds !== undefined || files?.timings !== undefined,
     // Inventories of earlier releases have neither Services nor RuntimeClasses.
-    complete: files !== undefined ? [] : ['PriorityClass', ...['RuntimeClass', 'Service'].filter((kind) => inventory.unread?.includes(kind) === false)],
-    copies: Object.fromEntries((inventory.volumes ?? []).map(({ name, copies: own, requiredCopies }) =>
-      [name, { nodes: own.filter(({ state }) => state === 'InSync').map(({ node }) => node), required: requiredCopies }])),
+    complete:
+      files !== undefined
+        ? []
+        : [
+            'PriorityClass',
+            ...['RuntimeClass', 'Service'].filter((kind) => inventory.unread?.includes(kind) === false),
+          ],
+    copies: Object.fromEntries(
+      (inventory.volumes ?? []).map(({ name, copies: own, requiredCopies }) => [
+        name,
+        { nodes: own.filter(({ state }) => state === 'InSync').map(({ node }) => node), required: requiredCopies },
+      ]),
+    ),
     applications: described.map(({ application }) => application),
     traits: Object.fromEntries(described.map(({ application, traits }) => [application.id, traits])),
     objects: {
@@ -90,22 +129,38 @@ type Membership = Pick<Snapshot, 'platform' | 'nodes' | 'voters' | 'leader' | 'd
 
 function membershipOf({ objects, members }: Inventory, { files, timingsChoice }: Settings): Membership {
   const found = files?.nodes === undefined ? ofKind<Node>(objects, 'Node') : [];
-  const platform = (members === null ? files?.platform ?? platformOf(found) : 'shoal') ?? timingsChoice?.preset ?? 'shoal';
+  const platform =
+    (members === null ? (files?.platform ?? platformOf(found)) : 'shoal') ?? timingsChoice?.preset ?? 'shoal';
   // The first nodes to join are the likeliest voters.
   if (members === null && platform === 'shoal') found.sort((a, b) => createdMs(a) - createdMs(b));
   const nodes = files?.nodes ?? found.map(describeNode);
   const down = found.filter((node) => readyStatus(node) !== 'True').map(({ metadata }) => metadata.name);
   const up = nodes.filter(({ name }) => !down.includes(name));
-  if (up.length === 0) throw new BadInput(`a rehearsal needs a node that is Ready, but the cluster has ${nodes.length === 0 ? 'no nodes' : 'none'}`);
+  if (up.length === 0)
+    throw new BadInput(
+      `a rehearsal needs a node that is Ready, but the cluster has ${nodes.length === 0 ? 'no nodes' : 'none'}`,
+    );
   const isNamed = ({ name }: ScenarioNode): number => Number(files?.voters?.includes(name) ?? false);
-  const voters = platform === 'kubernetes' ? controlPlaneOf(nodes, ofKind(objects, 'Pod'))
-    : members?.filter(({ voter }) => voter).map(({ name }) => name) ?? spreadVoters(up.toSorted((a, b) => isNamed(b) - isNamed(a)));
+  const voters =
+    platform === 'kubernetes'
+      ? controlPlaneOf(nodes, ofKind(objects, 'Pod'))
+      : (members?.filter(({ voter }) => voter).map(({ name }) => name) ??
+        spreadVoters(up.toSorted((a, b) => isNamed(b) - isNamed(a))));
   const isLeaderless = members?.every(({ leader }) => !leader) ?? false;
-  if (isLeaderless || (voters.length > 0 && up.filter(({ name }) => voters.includes(name)).length < quorum(voters.length))) {
-    throw new BadInput(`the cluster has no quorum of Ready nodes right now; see ${platform === 'shoal' ? '`shoal status`' : '`kubectl get nodes`'}, then try again`);
+  if (
+    isLeaderless ||
+    (voters.length > 0 && up.filter(({ name }) => voters.includes(name)).length < quorum(voters.length))
+  ) {
+    throw new BadInput(
+      `the cluster has no quorum of Ready nodes right now; see ${platform === 'shoal' ? '`shoal status`' : '`kubectl get nodes`'}, then try again`,
+    );
   }
-  const runtimes = Object.fromEntries((platform === 'shoal' ? found : [])
-    .map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.['containerRuntimeVersion'] ?? '']));
+  const runtimes = Object.fromEntries(
+    (platform === 'shoal' ? found : []).map(({ metadata, status }) => [
+      metadata.name,
+      status?.nodeInfo?.['containerRuntimeVersion'] ?? '',
+    ]),
+  );
   return { platform, nodes, voters, down, runtimes, leader: members?.find(({ leader }) => leader)?.name ?? voters[0] };
 }
 
@@ -120,9 +175,15 @@ function timingsOfKubernetes(nodes: readonly Node[]): Timings {
 
 /** Also those that objects only refer to. Each has the label that the API server gives it. */
 function namespacesOf(objects: readonly KubeObject[]): KubeObject[] {
-  const known = new Map(ofKind(objects, 'Namespace').map((namespace) => [namespace.metadata.name, redact(namespace).metadata]));
+  const known = new Map(
+    ofKind(objects, 'Namespace').map((namespace) => [namespace.metadata.name, redact(namespace).metadata]),
+  );
   return [...new Set([...known.keys(), ...objects.flatMap(({ metadata }) => metadata.namespace || [])])].map((name) => {
     const metadata = known.get(name) ?? { ...unstored, name };
-    return { apiVersion: 'v1', kind: 'Namespace', metadata: { ...metadata, labels: { ...metadata.labels, 'kubernetes.io/metadata.name': name } } };
+    return {
+      apiVersion: 'v1',
+      kind: 'Namespace',
+      metadata: { ...metadata, labels: { ...metadata.labels, 'kubernetes.io/metadata.name': name } },
+    };
   });
 }

@@ -38,7 +38,11 @@ export interface Files {
 
 const placedAnew = 'Pods are where the scheduler puts them in an empty cluster.';
 
-export function fromInventory(inventory: Inventory, scheduler: SchedulerSpec | undefined, timingsChoice?: TimingsChoice): Promise<Subject> {
+export function fromInventory(
+  inventory: Inventory,
+  scheduler: SchedulerSpec | undefined,
+  timingsChoice?: TimingsChoice,
+): Promise<Subject> {
   return subjectOf(inventory, { seed: 1, scheduler, baseDir: '.', timingsChoice }, new Set(), []);
 }
 
@@ -47,27 +51,50 @@ export function fromScenario(scenario: Scenario, timingsChoice?: TimingsChoice):
   const unused = (['faults', 'changes', 'controllers', 'expect'] as const).filter((key) => scenario[key].length > 0);
   const { objects, fresh, hasPlacements } = loadChecked(manifests, nodes);
   const notes = [
-    ...hasPlacements ? [] : [placedAnew], ...listing('These sections apply only to `shoal sim run`', unused), ...unusedImageRules(scenario, objects),
+    ...(hasPlacements ? [] : [placedAnew]),
+    ...listing('These sections apply only to `shoal sim run`', unused),
+    ...unusedImageRules(scenario, objects),
   ];
   const files = { nodes: nodes.map(withPlatformLabels), voters, images, timings };
   return subjectOf({ objects, members: null, timings: {} }, { ...scenario, timingsChoice, files }, fresh, notes);
 }
 
-export function fromFiles(source: Files, scheduler: SchedulerSpec | undefined, timingsChoice?: TimingsChoice): Promise<Subject> {
-  const isNode = ({ object }: Manifest): boolean => object.kind === 'Node', isCount = /^\d+$/.test(source.nodes ?? '');
+export function fromFiles(
+  source: Files,
+  scheduler: SchedulerSpec | undefined,
+  timingsChoice?: TimingsChoice,
+): Promise<Subject> {
+  const isNode = ({ object }: Manifest): boolean => object.kind === 'Node',
+    isCount = /^\d+$/.test(source.nodes ?? '');
   const given = collectManifests(source.files, '.', () => '-f');
-  const listed = source.nodes === undefined || isCount ? given.filter((each) => isNode(each) && !isCount)
-    : collectManifests([source.nodes], '.', () => '--nodes');
-  if (listed.length === 0 && !isCount) throw new BadInput('the files have no Nodes; add --nodes with a number, or with the output of `kubectl get nodes -o yaml`');
+  const listed =
+    source.nodes === undefined || isCount
+      ? given.filter((each) => isNode(each) && !isCount)
+      : collectManifests([source.nodes], '.', () => '--nodes');
+  if (listed.length === 0 && !isCount)
+    throw new BadInput(
+      'the files have no Nodes; add --nodes with a number, or with the output of `kubectl get nodes -o yaml`',
+    );
   const groups = isCount ? readNodeList(source.nodes ?? '') : nodeGroupsOf(listed);
   // A Node's name may be longer than that of a scenario's group.
-  const nodes = expandNodes(groups.map(({ name = 'node', ...group }) => ({ ...check(group, nodeGroup, () => '--nodes'), name })));
+  const nodes = expandNodes(
+    groups.map(({ name = 'node', ...group }) => ({ ...check(group, nodeGroup, () => '--nodes'), name })),
+  );
   const { objects, fresh, hasPlacements } = loadChecked([...listed, ...given.filter((each) => !isNode(each))], nodes);
   const platform = platformOf(listed.map(({ original, object }) => (original ?? object) as Node));
-  const files = { images: [], platform, ...!hasPlacements && { nodes: nodes.map(withPlatformLabels) } };
-  const timings = ofKind<Node & { data?: Record<string, string> }>(objects, 'ConfigMap').find(({ metadata }) => metadata.name === 'shoal-timings');
-  const notes = [hasPlacements ? 'Budgets, Services and webhooks that the files lack are assumed not to exist.' : placedAnew];
-  return subjectOf({ objects, members: null, timings: timings?.data ?? {} }, { seed: 1, scheduler, baseDir: '.', timingsChoice, files }, fresh, notes);
+  const files = { images: [], platform, ...(!hasPlacements && { nodes: nodes.map(withPlatformLabels) }) };
+  const timings = ofKind<Node & { data?: Record<string, string> }>(objects, 'ConfigMap').find(
+    ({ metadata }) => metadata.name === 'shoal-timings',
+  );
+  const notes = [
+    hasPlacements ? 'Budgets, Services and webhooks that the files lack are assumed not to exist.' : placedAnew,
+  ];
+  return subjectOf(
+    { objects, members: null, timings: timings?.data ?? {} },
+    { seed: 1, scheduler, baseDir: '.', timingsChoice, files },
+    fresh,
+    notes,
+  );
 }
 
 function loadChecked(manifests: readonly Manifest[], nodes: readonly ScenarioNode[]): ReturnType<typeof loadManifests> {
@@ -75,14 +102,25 @@ function loadChecked(manifests: readonly Manifest[], nodes: readonly ScenarioNod
   return loadManifests(manifests, new Set(nodes.map(({ name }) => name)));
 }
 
-const withPlatformLabels = (node: ScenarioNode): ScenarioNode =>
-  ({ ...node, labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels } });
+const withPlatformLabels = (node: ScenarioNode): ScenarioNode => ({
+  ...node,
+  labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels },
+});
 
-async function subjectOf(inventory: Inventory, settings: Settings, fresh: ReadonlySet<string>, notes: readonly string[]): Promise<Subject> {
+async function subjectOf(
+  inventory: Inventory,
+  settings: Settings,
+  fresh: ReadonlySet<string>,
+  notes: readonly string[],
+): Promise<Subject> {
   const taken = takeSnapshot(inventory, settings);
   // An autoscaler adds these replicas as soon as it looks.
-  const scaled = new Map(taken.objects.workloads.map((workload) => [applicationId(workload), workload.spec.replicas ?? 1]));
-  const raised = taken.applications.filter(({ id, ready, replicas }) => ready > 0 && replicas > (scaled.get(id) ?? Infinity));
+  const scaled = new Map(
+    taken.objects.workloads.map((workload) => [applicationId(workload), workload.spec.replicas ?? 1]),
+  );
+  const raised = taken.applications.filter(
+    ({ id, ready, replicas }) => ready > 0 && replicas > (scaled.get(id) ?? Infinity),
+  );
   const { snapshot, assumptions } = await completed(taken, new Set([...fresh, ...raised.map(({ id }) => id)]));
   return {
     snapshot,

@@ -17,21 +17,38 @@ export type StandIn = ObjectInput & Readonly<Record<string, unknown>>;
 export const ballastImage = 'shoal.dev/ballast';
 
 const placementFields = [
-  'affinity', 'hostNetwork', 'nodeName', 'nodeSelector', 'priorityClassName', 'schedulingGates',
-  'terminationGracePeriodSeconds', 'tolerations', 'topologySpreadConstraints',
+  'affinity',
+  'hostNetwork',
+  'nodeName',
+  'nodeSelector',
+  'priorityClassName',
+  'schedulingGates',
+  'terminationGracePeriodSeconds',
+  'tolerations',
+  'topologySpreadConstraints',
 ];
 
 /** In the order in which they are restored. Workloads adopt the pods; limits apply only to later pods. */
-export function standInsOf({ objects, applications }: Snapshot): Record<'foundation' | 'pods' | 'workloads' | 'limits', StandIn[]> {
-  const ownerOf = ownersAmong(objects.workloads), all = <T extends KubeObject>(kind: string): T[] => ofKind<T>(objects.foundation, kind);
+export function standInsOf({
+  objects,
+  applications,
+}: Snapshot): Record<'foundation' | 'pods' | 'workloads' | 'limits', StandIn[]> {
+  const ownerOf = ownersAmong(objects.workloads),
+    all = <T extends KubeObject>(kind: string): T[] => ofKind<T>(objects.foundation, kind);
   const startups = new Map(applications.map(({ id, startup }) => [id, startup.seconds]));
   return {
     foundation: [
       ...all('Namespace').map(standIn),
       // Every cluster has these classes already.
-      ...all('PriorityClass').filter(({ metadata }) => !metadata.name.startsWith('system-')).map(standIn),
-      ...all('StorageClass').filter(({ metadata }) => metadata.name !== 'local').map(standIn),
-      ...all<PersistentVolume>('PersistentVolume').filter(({ status }) => status?.phase !== 'Released').map(volumeStandIn),
+      ...all('PriorityClass')
+        .filter(({ metadata }) => !metadata.name.startsWith('system-'))
+        .map(standIn),
+      ...all('StorageClass')
+        .filter(({ metadata }) => metadata.name !== 'local')
+        .map(standIn),
+      ...all<PersistentVolume>('PersistentVolume')
+        .filter(({ status }) => status?.phase !== 'Released')
+        .map(volumeStandIn),
       ...all<PersistentVolumeClaim>('PersistentVolumeClaim').map(claimStandIn),
     ],
     pods: objects.pods.map((pod) => podStandIn(pod, ['job', 'operator'].includes(ownerOf(pod).controller))),
@@ -47,7 +64,8 @@ function only<T>(record: Record<string, T> | object | undefined, keep: (key: str
 export function standIn(object: KubeObject): StandIn {
   const { name, namespace, labels, annotations } = object.metadata;
   const metadata = {
-    name, namespace,
+    name,
+    namespace,
     // Stand-ins have no security context, so they would not be admitted.
     labels: only(labels, (key) => !key.startsWith('pod-security.kubernetes.io/')),
     annotations: only(annotations, (key) => /^(shoal\.dev|storageclass\.kubernetes\.io)\//.test(key)),
@@ -82,7 +100,7 @@ export function workloadStandIn(workload: Workload, startupSeconds: number): Sta
       spec: reduceSpec(template.spec, startupSeconds > 0 ? { startupProbe } : {}),
     },
     // The reduced template has a new revision hash, which must not start a rollout.
-    ...'updateStrategy' in workload.spec ? { updateStrategy: { type: 'OnDelete' } } : {},
+    ...('updateStrategy' in workload.spec ? { updateStrategy: { type: 'OnDelete' } } : {}),
   };
   return { ...standIn(workload), spec };
 }
@@ -90,10 +108,13 @@ export function workloadStandIn(workload: Workload, startupSeconds: number): Sta
 function reduceSpec(spec: PodSpec, overrides: Partial<Container>): object {
   const volumes = (spec.volumes ?? []).filter((volume) => volume.persistentVolumeClaim ?? volume.hostPath);
   const reduce = ({ name, image, ports, resources, restartPolicy, volumeMounts = [] }: Container): object => ({
-    name, image, restartPolicy,
+    name,
+    image,
+    restartPolicy,
     ports: ports?.filter(({ hostPort }) => hostPort !== undefined || spec.hostNetwork),
     resources: { requests: resources?.requests, limits: resources?.limits },
-    volumeMounts: volumeMounts.filter((mount) => volumes.some((volume) => volume.name === mount.name))
+    volumeMounts: volumeMounts
+      .filter((mount) => volumes.some((volume) => volume.name === mount.name))
       .map((mount) => ({ name: mount.name, mountPath: mount.mountPath, readOnly: mount.readOnly })),
   });
   return {
@@ -108,7 +129,9 @@ function reduceSpec(spec: PodSpec, overrides: Partial<Container>): object {
 export function volumeStandIn(volume: PersistentVolume): StandIn {
   const { accessModes, capacity, nodeAffinity, claimRef } = volume.spec;
   const spec = {
-    accessModes, capacity, nodeAffinity,
+    accessModes,
+    capacity,
+    nodeAffinity,
     storageClassName: classNameOf(volume),
     claimRef: claimRef && { namespace: claimRef.namespace, name: claimRef.name },
     hostPath: { path: `/volumes/${volume.metadata.name}` },

@@ -12,7 +12,10 @@ const plausibleSecondsMax = 900;
 
 /** The median over the pods that have been ready since their first start. */
 export function measureStartup(pods: readonly Pod[]): Startup {
-  const times = pods.map(startupSeconds).filter((seconds) => seconds <= plausibleSecondsMax).sort((a, b) => a - b);
+  const times = pods
+    .map(startupSeconds)
+    .filter((seconds) => seconds <= plausibleSecondsMax)
+    .sort((a, b) => a - b);
   const seconds = times[Math.floor(times.length / 2)];
   return seconds === undefined ? { seconds: assumedSeconds, source: 'assumed' } : { seconds, source: 'measured' };
 }

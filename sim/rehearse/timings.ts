@@ -6,14 +6,19 @@ import { check } from '../scenario/file.ts';
 import { timings } from '../scenario/values.ts';
 import type { Platform } from './report.ts';
 
-export interface TimingsChoice { readonly preset: Platform | undefined; readonly given: Partial<Timings> }
+export interface TimingsChoice {
+  readonly preset: Platform | undefined;
+  readonly given: Partial<Timings>;
+}
 
 /** Takes `kubernetes,nodeGrace=20s`. The names are those of a scenario's `timings`. */
 export function parseTimingsChoice(text: string): TimingsChoice {
   const parts = text.split(',').map((part) => part.trim());
   const [preset, second] = parts.filter((part) => !part.includes('='));
   if (second !== undefined || (preset !== undefined && preset !== 'shoal' && preset !== 'kubernetes')) {
-    throw new BadInput(`--timings: expected shoal, kubernetes, or timings such as nodeGrace=20s,toleration=1m, not "${text}"`);
+    throw new BadInput(
+      `--timings: expected shoal, kubernetes, or timings such as nodeGrace=20s,toleration=1m, not "${text}"`,
+    );
   }
   const pairs = Object.fromEntries(parts.filter((part) => part.includes('=')).map((part) => part.split(/=(.*)/, 2)));
   const all = check(pairs, timings, (path) => ['--timings', ...path].join(' '));

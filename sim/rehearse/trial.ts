@@ -16,7 +16,8 @@ export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
   const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
   const names = nodes.map(({ name }) => name);
   const zones = zonesOf(nodes).map((zone): Failure => ({
-    kind: 'zone', title: `zone ${zone} fails`,
+    kind: 'zone',
+    title: `zone ${zone} fails`,
     nodes: nodes.filter((node) => zoneOf(node) === zone).map(({ name }) => name),
   }));
   return [
@@ -25,7 +26,8 @@ export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
     ...zones.filter((zone) => zone.nodes.length < nodes.length),
     ...names.map((name): Failure => ({ kind: 'drain', title: `${name} is drained`, nodes: [name] })),
     ...(pairs ? names : []).flatMap((a, i) =>
-      names.slice(i + 1).map((b): Failure => ({ kind: 'pair', title: `${a} and ${b} fail`, nodes: [a, b] }))),
+      names.slice(i + 1).map((b): Failure => ({ kind: 'pair', title: `${a} and ${b} fail`, nodes: [a, b] })),
+    ),
   ];
 }
 
@@ -34,21 +36,27 @@ export function chosenFailures(snapshot: Snapshot, choices: readonly string[]): 
   const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
   return choices.flatMap((choice): Failure[] => {
     const [, kind, list] = /^(node|zone|drain)(?:[=/ ](.+))?$/.exec(choice) ?? [];
-    if (kind === undefined) throw new BadInput(`--failure: expected node=NAME, zone=NAME or drain=NAME, not "${choice}"`);
+    if (kind === undefined)
+      throw new BadInput(`--failure: expected node=NAME, zone=NAME or drain=NAME, not "${choice}"`);
     if (list === undefined) {
       const all = failuresOf(snapshot, false).filter((failure) => failure.kind === kind);
       if (all.length === 0) throw new BadInput('--failure zone: the nodes are not in several zones');
       return all;
     }
-    const names = [...new Set(list.split(','))], known = kind === 'zone' ? zonesOf(nodes) : nodes.map(({ name }) => name);
+    const names = [...new Set(list.split(','))],
+      known = kind === 'zone' ? zonesOf(nodes) : nodes.map(({ name }) => name);
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined) {
       const advice = known.length === 0 ? '' : `, such as ${known.slice(0, 3).join(', ')}`;
-      throw new BadInput(`--failure: "${unknown}" is not a ${kind === 'zone' ? 'zone' : 'Ready node'} of this cluster${advice}`);
+      throw new BadInput(
+        `--failure: "${unknown}" is not a ${kind === 'zone' ? 'zone' : 'Ready node'} of this cluster${advice}`,
+      );
     }
-    const subject = names.join(' and '), isOne = names.length === 1;
+    const subject = names.join(' and '),
+      isOne = names.length === 1;
     if (kind === 'drain') return [{ kind, title: `${subject} ${isOne ? 'is' : 'are'} drained`, nodes: names }];
-    if (kind === 'node') return [{ kind: isOne ? 'node' : 'pair', title: `${subject} ${isOne ? 'fails' : 'fail'}`, nodes: names }];
+    if (kind === 'node')
+      return [{ kind: isOne ? 'node' : 'pair', title: `${subject} ${isOne ? 'fails' : 'fail'}`, nodes: names }];
     const members = nodes.filter((node) => names.includes(zoneOf(node) ?? '')).map(({ name }) => name);
     return [{ kind: 'zone', title: isOne ? `zone ${subject} fails` : `zones ${subject} fail`, nodes: members }];
   });
@@ -80,13 +88,17 @@ export async function runTrial(snapshot: Snapshot, failure: Failure): Promise<Tr
 function trialOf(model: Model, failure: Failure): Trial {
   const first = play(model, failure, 'largest');
   if (!first.hadChoice) return first.trial;
-  const { trial: second } = play(model, failure, 'smallest'), outcomes = { ...first.trial.outcomes };
+  const { trial: second } = play(model, failure, 'smallest'),
+    outcomes = { ...first.trial.outcomes };
   for (const id of new Set([...Object.keys(outcomes), ...Object.keys(second.outcomes)])) {
-    const one = outcomes[id], other = second.outcomes[id];
+    const one = outcomes[id],
+      other = second.outcomes[id];
     const [better, worse] = severity(other) > severity(one) ? [one, other] : [other, one];
     if (worse === undefined) continue;
     const isChance = isWeakness(worse) && !isWeakness(better);
-    outcomes[id] = isChance ? { ...worse, why: `${worse.why}; that depends on which pods the scheduler takes first` } : worse;
+    outcomes[id] = isChance
+      ? { ...worse, why: `${worse.why}; that depends on which pods the scheduler takes first` }
+      : worse;
   }
   return { ...first.trial, outcomes, durationSeconds: Math.max(first.trial.durationSeconds, second.durationSeconds) };
 }
@@ -98,11 +110,19 @@ function play(model: Model, failure: Failure, order: Order): { trial: Trial; had
   const run = new Run(model, failure, order);
   try {
     run.play();
-    const outcomes = judge(run), { hasQuorum, electionSeconds } = run.outage;
-    const lastChange = Object.values(outcomes).reduce((last, { timeline }) => Math.max(last, timeline.at(-1)?.at ?? 0), 0);
-    const durationSeconds = lastChange + tailSeconds, without = hasQuorum ? electionSeconds : durationSeconds;
+    const outcomes = judge(run),
+      { hasQuorum, electionSeconds } = run.outage;
+    const lastChange = Object.values(outcomes).reduce(
+      (last, { timeline }) => Math.max(last, timeline.at(-1)?.at ?? 0),
+      0,
+    );
+    const durationSeconds = lastChange + tailSeconds,
+      without = hasQuorum ? electionSeconds : durationSeconds;
     const quorumOutages = without === 0 ? [] : [{ from: 0, to: without }];
-    return { trial: { failure, quorumOutages, durationSeconds, quorumLost: !hasQuorum, outcomes }, hadChoice: run.hadChoice };
+    return {
+      trial: { failure, quorumOutages, durationSeconds, quorumLost: !hasQuorum, outcomes },
+      hadChoice: run.hadChoice,
+    };
   } finally {
     model.placer.rollBack();
   }

@@ -8,7 +8,10 @@ import { openBench } from './trial.ts';
 import type { Bench } from './trial.ts';
 
 /** First a snapshot, then its failures one by one, then neither. */
-export interface TrialRequest { readonly snapshot?: Snapshot; readonly failure?: Failure }
+export interface TrialRequest {
+  readonly snapshot?: Snapshot;
+  readonly failure?: Failure;
+}
 
 export type TrialReply = Trial | null | { readonly badInput: string };
 
@@ -17,7 +20,7 @@ let bench: Bench | null = null;
 async function serve({ snapshot, failure }: TrialRequest): Promise<Trial | null> {
   if (snapshot !== undefined) bench = await openBench(snapshot);
   else if (failure === undefined) bench?.close();
-  return failure === undefined ? null : bench?.run(failure) ?? null;
+  return failure === undefined ? null : (bench?.run(failure) ?? null);
 }
 
 parentPort?.on('message', async (request: TrialRequest) => {

@@ -21,18 +21,29 @@ export interface Weakness extends RehearsedApplication, Partial<Traits> {
 
 export function workloadFixes(snapshot: Snapshot, weakness: Weakness): Fix[] {
   if (!mayChange(weakness)) return [];
-  return [...unpin(weakness), ...spread(snapshot, weakness), ...scaleUp(snapshot, weakness), ...relaxBudgets(snapshot, weakness)];
+  return [
+    ...unpin(weakness),
+    ...spread(snapshot, weakness),
+    ...scaleUp(snapshot, weakness),
+    ...relaxBudgets(snapshot, weakness),
+  ];
 }
 
 /** A rollout or an eviction would erase what its pods keep locally, and an operator would undo a patch. */
-const mayChange = ({ localData = [], workload }: Weakness): boolean => localData.length === 0 && controllerOf(workload) === null;
+const mayChange = ({ localData = [], workload }: Weakness): boolean =>
+  localData.length === 0 && controllerOf(workload) === null;
 
-const patching = ({ id, workload }: Weakness, description: string, spec: object): Fix[] =>
-  [{ description, helps: [id], patch: { target: workload, spec } }];
+const patching = ({ id, workload }: Weakness, description: string, spec: object): Fix[] => [
+  { description, helps: [id], patch: { target: workload, spec } },
+];
 
 /** Outages that more or better spread replicas could prevent: those in which it lost pods of its own. */
-const outagesOf = ({ impacts, ready, needs }: Weakness): Impact[] => impacts.filter(({ outcome }) =>
-  outcome.obstacle !== 'claim' && outcome.timeline.some((sample) => sample.ready < Math.min(ready, needs?.replicas ?? 1)));
+const outagesOf = ({ impacts, ready, needs }: Weakness): Impact[] =>
+  impacts.filter(
+    ({ outcome }) =>
+      outcome.obstacle !== 'claim' &&
+      outcome.timeline.some((sample) => sample.ready < Math.min(ready, needs?.replicas ?? 1)),
+  );
 
 export function unpin(weakness: Weakness): Fix[] {
   if (!mayChange(weakness) || !weakness.impacts.some(({ outcome }) => outcome.obstacle === 'pinned')) return [];
@@ -40,41 +51,73 @@ export function unpin(weakness: Weakness): Fix[] {
   const remove = (what: string, spec: object): Fix[] =>
     patching(weakness, `Remove ${what} from ${weakness.name}`, { template: { spec } });
   return [
-    ...nodeName === undefined ? [] : remove('nodeName', { nodeName: null }),
-    ...[hostnameLabel, zoneLabel].filter((key) => key in nodeSelector)
+    ...(nodeName === undefined ? [] : remove('nodeName', { nodeName: null })),
+    ...[hostnameLabel, zoneLabel]
+      .filter((key) => key in nodeSelector)
       .flatMap((key) => remove(`the node selector ${key}`, { nodeSelector: { [key]: null } })),
   ];
 }
 
 function scaleUp(snapshot: Snapshot, weakness: Weakness): Fix[] {
-  const { id, name, workload, autoscaler, needs } = weakness, outages = outagesOf(weakness);
+  const { id, name, workload, autoscaler, needs } = weakness,
+    outages = outagesOf(weakness);
   const replicas = (needs?.replicas ?? 1) + (outages.some(({ trial }) => trial.failure.kind === 'pair') ? 2 : 1);
   if (outages.length === 0 || weakness.replicas >= replicas || !mayRunTwice(snapshot, weakness)) return [];
   if (autoscaler === undefined) return patching(weakness, `Run ${replicas} replicas of ${name}`, { replicas });
   if (autoscaler.kind !== 'HorizontalPodAutoscaler') return [];
-  const target = { apiVersion: 'autoscaling/v2', kind: autoscaler.kind, metadata: { namespace: workload.metadata.namespace, name: autoscaler.name } };
-  const spec = { minReplicas: replicas, ...autoscaler.max < replicas && { maxReplicas: replicas } };
-  return [{ description: `Let the autoscaler keep at least ${replicas} replicas of ${name}`, helps: [id], patch: { target, spec } }];
+  const target = {
+    apiVersion: 'autoscaling/v2',
+    kind: autoscaler.kind,
+    metadata: { namespace: workload.metadata.namespace, name: autoscaler.name },
+  };
+  const spec = { minReplicas: replicas, ...(autoscaler.max < replicas && { maxReplicas: replicas }) };
+  return [
+    {
+      description: `Let the autoscaler keep at least ${replicas} replicas of ${name}`,
+      helps: [id],
+      patch: { target, spec },
+    },
+  ];
 }
 
 /** A second database would start empty behind the same Service, and a second writer could corrupt a volume. */
 function mayRunTwice({ objects }: Snapshot, { workload, isStateful }: Weakness): boolean {
-  const claims = ofKind<PersistentVolumeClaim>(objects.foundation, 'PersistentVolumeClaim')
-    .filter(({ metadata }) => metadata.namespace === workload.metadata.namespace);
+  const claims = ofKind<PersistentVolumeClaim>(objects.foundation, 'PersistentVolumeClaim').filter(
+    ({ metadata }) => metadata.namespace === workload.metadata.namespace,
+  );
   const isShared = (name: string): boolean =>
-    claims.some(({ metadata, spec }) => metadata.name === name && spec.accessModes?.some((mode) => mode.endsWith('Many')));
-  return !isStateful && workload.kind !== 'StatefulSet' && textAt(workload, 'spec.strategy.type') !== 'Recreate'
-    && (workload.spec.template?.spec.volumes ?? []).every(({ persistentVolumeClaim: claim }) => claim === undefined || isShared(claim.claimName));
+    claims.some(
+      ({ metadata, spec }) => metadata.name === name && spec.accessModes?.some((mode) => mode.endsWith('Many')),
+    );
+  return (
+    !isStateful &&
+    workload.kind !== 'StatefulSet' &&
+    textAt(workload, 'spec.strategy.type') !== 'Recreate' &&
+    (workload.spec.template?.spec.volumes ?? []).every(
+      ({ persistentVolumeClaim: claim }) => claim === undefined || isShared(claim.claimName),
+    )
+  );
 }
 
 /** A single replica is only scaled up at first, because the scheduler usually spreads new ones by itself. */
 function spread(snapshot: Snapshot, weakness: Weakness): Fix[] {
-  const { kind, spec: { selector, template } } = weakness.workload;
+  const {
+    kind,
+    spec: { selector, template },
+  } = weakness.workload;
   const outages = outagesOf(weakness);
-  if (outages.length === 0 || weakness.replicas < 2 || scaleUp(snapshot, weakness).length > 0 || unpin(weakness).length > 0) return [];
-  const hasZoneSpread = template?.spec.topologySpreadConstraints
-    ?.some(({ topologyKey, whenUnsatisfiable }) => topologyKey === zoneLabel && whenUnsatisfiable === 'DoNotSchedule');
-  const byZone = !hasZoneSpread && snapshot.nodes.every(zoneOf) && outages.some(({ trial }) => trial.failure.kind === 'zone');
+  if (
+    outages.length === 0 ||
+    weakness.replicas < 2 ||
+    scaleUp(snapshot, weakness).length > 0 ||
+    unpin(weakness).length > 0
+  )
+    return [];
+  const hasZoneSpread = template?.spec.topologySpreadConstraints?.some(
+    ({ topologyKey, whenUnsatisfiable }) => topologyKey === zoneLabel && whenUnsatisfiable === 'DoNotSchedule',
+  );
+  const byZone =
+    !hasZoneSpread && snapshot.nodes.every(zoneOf) && outages.some(({ trial }) => trial.failure.kind === 'zone');
   const constraint = {
     topologyKey: byZone ? zoneLabel : hostnameLabel,
     maxSkew: 1,
@@ -83,7 +126,7 @@ function spread(snapshot: Snapshot, weakness: Weakness): Fix[] {
     nodeTaintsPolicy: 'Honor',
     labelSelector: selector,
     // Otherwise the old pods of a rollout skew the new ones.
-    ...kind === 'Deployment' ? { matchLabelKeys: ['pod-template-hash'] } : {},
+    ...(kind === 'Deployment' ? { matchLabelKeys: ['pod-template-hash'] } : {}),
   };
   const description = `Spread ${weakness.name} over ${byZone ? 'zones' : 'nodes'}`;
   return patching(weakness, description, { template: { spec: { topologySpreadConstraints: [constraint] } } });
@@ -96,8 +139,11 @@ function relaxBudgets({ objects }: Snapshot, weakness: Weakness): Fix[] {
   if (!impacts.some(({ outcome }) => outcome.obstacle === 'budget') || weakness.replicas < spareFrom) return [];
   const budgets = objects.limits.filter(({ kind }) => kind === 'PodDisruptionBudget') as unknown as Budget[];
   return budgets
-    .filter(({ metadata, spec }) => metadata.namespace === workload.metadata.namespace
-      && matchesSelector(spec.selector, workload.spec.template?.metadata?.labels))
+    .filter(
+      ({ metadata, spec }) =>
+        metadata.namespace === workload.metadata.namespace &&
+        matchesSelector(spec.selector, workload.spec.template?.metadata?.labels),
+    )
     .map((target) => ({
       description: `Let the disruption budget ${target.metadata.name} evict one pod of ${name}`,
       helps: [id],

@@ -7,7 +7,12 @@ import { conditionOf, isReady } from '../../cluster/objects/conditions.ts';
 import { controllerOf, resources } from '../../cluster/objects/objects.ts';
 import { isActive } from '../../cluster/objects/pod-state.ts';
 import type {
-  Condition, KubeEvent, KubeObject, LabelSelector, Pod, PodTemplateSpec,
+  Condition,
+  KubeEvent,
+  KubeObject,
+  LabelSelector,
+  Pod,
+  PodTemplateSpec,
 } from '../../cluster/objects/types.ts';
 import { dependents, get, list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
@@ -46,20 +51,23 @@ const resourceOf = ({ apiVersion, kind }: Omit<KubeObject, 'metadata'>): Resourc
 export const isWorkload = (object: Omit<KubeObject, 'metadata'>): boolean => resourceOf(object) !== undefined;
 
 /** `default/Deployment/web`. */
-export const applicationId = ({ kind, metadata }: KubeObject): string => `${metadata.namespace}/${kind}/${metadata.name}`;
+export const applicationId = ({ kind, metadata }: KubeObject): string =>
+  `${metadata.namespace}/${kind}/${metadata.name}`;
 
-export const listApplications = (state: State): Workload[] => [...workloadResources.values()]
-  .flatMap((resource) => list<Workload>(state, resource))
-  .filter((workload) => applicationOf(state, workload) === workload);
+export const listApplications = (state: State): Workload[] =>
+  [...workloadResources.values()]
+    .flatMap((resource) => list<Workload>(state, resource))
+    .filter((workload) => applicationOf(state, workload) === workload);
 
 /** The application that the object is, or is part of. */
 export function applicationOf(state: State, object: KubeObject): Workload | null {
   if (!isWorkload(object) || runsToCompletion(object)) return null;
   const reference = controllerOf(object);
   const resource = reference === null ? undefined : resourceOf(reference);
-  const canBeControlled = object.kind === 'Pod'
-    ? reference?.kind !== 'Pod'
-    : object.kind === 'ReplicaSet' && reference?.kind === 'Deployment';
+  const canBeControlled =
+    object.kind === 'Pod'
+      ? reference?.kind !== 'Pod'
+      : object.kind === 'ReplicaSet' && reference?.kind === 'Deployment';
   if (reference === null || resource === undefined || !canBeControlled) return object as Workload;
   const owner = get(state, objectKey(resource, object.metadata.namespace ?? '', reference.name));
   return owner === null ? null : applicationOf(state, owner);
@@ -74,7 +82,9 @@ export function currentVersion(state: State, workload: Workload): Workload | nul
 
 export function podsOf(state: State, workload: Workload): Pod[] {
   const owned = (owner: KubeObject, kind: string): KubeObject[] =>
-    dependents(state, owner.metadata.uid).map(({ object }) => object).filter((object) => object.kind === kind);
+    dependents(state, owner.metadata.uid)
+      .map(({ object }) => object)
+      .filter((object) => object.kind === kind);
   if (workload.kind === 'Pod') return [currentVersion(state, workload) ?? []].flat() as Pod[];
   return [workload, ...owned(workload, 'ReplicaSet')].flatMap((owner) => owned(owner, 'Pod')) as Pod[];
 }
@@ -110,14 +120,21 @@ export function missingReason(cluster: Cluster, workload: Workload): string {
   const pod = podsOf(cluster.state(), workload).find((each) => isActive(each) && !isAvailable(cluster, each));
   if (pod === undefined) {
     const conditions = currentVersion(cluster.state(), workload)?.status?.conditions;
-    return conditionOf(conditions, 'ReplicaFailure')?.message ?? lastWarning(cluster, workload) ?? 'it has too few pods';
+    return (
+      conditionOf(conditions, 'ReplicaFailure')?.message ?? lastWarning(cluster, workload) ?? 'it has too few pods'
+    );
   }
   const { conditions, initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const waiting = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.waiting?.message);
-  return conditionOf(conditions, 'PodScheduled')?.message ?? waiting?.state?.waiting?.message
-    ?? lastWarning(cluster, pod) ?? `pod ${pod.metadata.name} is not ready`;
+  return (
+    conditionOf(conditions, 'PodScheduled')?.message ??
+    waiting?.state?.waiting?.message ??
+    lastWarning(cluster, pod) ??
+    `pod ${pod.metadata.name} is not ready`
+  );
 }
 
 const lastWarning = (cluster: Cluster, { metadata }: KubeObject): string | undefined =>
-  list<KubeEvent>(cluster.state(), resources.events, metadata.namespace)
-    .findLast(({ type, involvedObject }) => type === 'Warning' && involvedObject.uid === metadata.uid)?.message;
+  list<KubeEvent>(cluster.state(), resources.events, metadata.namespace).findLast(
+    ({ type, involvedObject }) => type === 'Warning' && involvedObject.uid === metadata.uid,
+  )?.message;

@@ -26,13 +26,18 @@ export const isSkipped = ({ object }: Manifest): boolean => callsOut.has(object.
 
 /** Definitions go first and workloads last. Missing namespaces are created. Only `apply` keeps the order. */
 export async function applyManifests(
-  cluster: Cluster, manifests: readonly Manifest[], verb: 'apply' | 'create' = 'apply',
+  cluster: Cluster,
+  manifests: readonly Manifest[],
+  verb: 'apply' | 'create' = 'apply',
 ): Promise<void> {
-  const stages = Object.groupBy(manifests.filter((each) => !isSkipped(each)), ({ object }) => {
-    if (object.kind === 'Namespace' || object.kind === 'CustomResourceDefinition') return 'definitions';
-    return isWorkload(object) ? 'workloads' : 'others';
-  });
-  const definitions = [...missingNamespaces(cluster, manifests), ...stages.definitions ?? []];
+  const stages = Object.groupBy(
+    manifests.filter((each) => !isSkipped(each)),
+    ({ object }) => {
+      if (object.kind === 'Namespace' || object.kind === 'CustomResourceDefinition') return 'definitions';
+      return isWorkload(object) ? 'workloads' : 'others';
+    },
+  );
+  const definitions = [...missingNamespaces(cluster, manifests), ...(stages.definitions ?? [])];
   for (const manifest of definitions) await writeManifest(cluster, manifest, 'apply');
   if (definitions.length > 0) await cluster.sleep(establishMs);
   for (const manifest of stages.others ?? []) await writeManifest(cluster, manifest, 'apply');
@@ -55,14 +60,18 @@ function missingNamespaces(cluster: Cluster, manifests: readonly Manifest[]): Ma
 
 /** Rejects with `BadInput`, which names the field's line, if the API refuses the write. */
 export async function writeManifest(
-  cluster: Cluster, { object, locate }: Manifest, verb: 'apply' | 'create' | 'patch' | 'delete',
+  cluster: Cluster,
+  { object, locate }: Manifest,
+  verb: 'apply' | 'create' | 'patch' | 'delete',
 ): Promise<void> {
   if (verb !== 'delete') checkSize(cluster.spec.nodes, { object, locate });
   const method = object.metadata.name === undefined ? 'create' : verb;
   try {
-    await retrying<unknown>(cluster, () => method === 'patch'
-      ? mergeInto(cluster, scoped(cluster, object))
-      : cluster.client[method](scoped(cluster, object)));
+    await retrying<unknown>(cluster, () =>
+      method === 'patch'
+        ? mergeInto(cluster, scoped(cluster, object))
+        : cluster.client[method](scoped(cluster, object)),
+    );
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     throw new BadInput(`${locate(fieldAtFault(error, object))}: ${error.message}`);
@@ -74,11 +83,17 @@ async function mergeInto({ client }: Cluster, object: ObjectInput): Promise<void
   const { namespace, name = '' } = object.metadata;
   const url = `${await client.pathOf(object, namespace || 'default')}/${encodeURIComponent(name)}`;
   const send = (path: string, type: string): Promise<unknown> =>
-    client.request('PATCH', `${path}?fieldManager=shoal-sim&fieldValidation=Strict`, object, `application/${type}+json`);
-  const merge = (path: string): Promise<unknown> => send(path, 'strategic-merge-patch').catch((error: unknown) => {
-    if (error instanceof ApiError && error.code === 415) return send(path, 'merge-patch');
-    throw error;
-  });
+    client.request(
+      'PATCH',
+      `${path}?fieldManager=shoal-sim&fieldValidation=Strict`,
+      object,
+      `application/${type}+json`,
+    );
+  const merge = (path: string): Promise<unknown> =>
+    send(path, 'strategic-merge-patch').catch((error: unknown) => {
+      if (error instanceof ApiError && error.code === 415) return send(path, 'merge-patch');
+      throw error;
+    });
   await merge(url);
   // A kind without this subresource has taken its status already.
   if ('status' in object) await merge(`${url}/status`).catch(nullIfMissing);
@@ -87,7 +102,9 @@ async function mergeInto({ client }: Cluster, object: ObjectInput): Promise<void
 /** Charts often put a namespace on cluster-scoped objects. kubectl drops it. */
 function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
   const resource = registryOf(cluster.state()).byKind(object.apiVersion, object.kind);
-  return resource?.namespaced === false ? { ...object, metadata: { ...object.metadata, namespace: undefined } } : object;
+  return resource?.namespaced === false
+    ? { ...object, metadata: { ...object.metadata, namespace: undefined } }
+    : object;
 }
 
 export function fieldAtFault({ reason, details, message }: ApiError, object: unknown): YamlPath {

@@ -72,7 +72,11 @@ export interface LiveSetup {
 }
 
 /** Starts the peers, and advances simulated time until `script` is done. */
-export async function withCluster<T>(spec: ClusterSpec, script: (cluster: Cluster) => Promise<T>, live?: LiveSetup): Promise<T> {
+export async function withCluster<T>(
+  spec: ClusterSpec,
+  script: (cluster: Cluster) => Promise<T>,
+  live?: LiveSetup,
+): Promise<T> {
   const scheduler = await loadPolicy(spec.scheduler, spec.baseDir);
   try {
     const cluster = createCluster(spec, scheduler.policy, live);
@@ -92,7 +96,8 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   const nowMs = (): number => world.heap.nowMs();
 
   const programs = createPrograms(spec.images, {
-    state, nowMs,
+    state,
+    nowMs,
     after: (ms, work) => world.heap.at(nowMs() + ms, work),
     changed: (pod) => events.emit('containers', pod),
   });
@@ -100,15 +105,25 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   const host = { ...programs.host, ...live?.host, wallMs: () => Math.floor(epochMs + nowMs()) };
   const workers = spec.nodes.filter(isWorker);
   const nodes = [...membersOf(spec.nodes), ...workers].map((node) => {
-    const { name, capacity } = node, reserved = reservedLabels(node);
+    const { name, capacity } = node,
+      reserved = reservedLabels(node);
     const labels = Object.fromEntries(Object.entries(node.labels).filter(([key]) => !(key in reserved)));
-    return { name, voter: spec.voters.includes(name), config: { capacity, labels, schedulingPolicy, ...live?.config }, host };
+    return {
+      name,
+      voter: spec.voters.includes(name),
+      config: { capacity, labels, schedulingPolicy, ...live?.config },
+      host,
+    };
   });
   const clocks = nodes.map(() => ({ driftPpm: 0, wallSkewMs: epochMs - worldEpochMs }));
-  const world: World = createWorld({ ...scalePlan({ seed: spec.seed, peers: nodes.length }), clocks, ...workers.length > 0 && { workers: workers.length } }, {
-    nodes: nodes.sort((a, b) => Number(b.voter) - Number(a.voter)),
-    createChecker: () => observer(follow),
-  });
+  const world: World = createWorld(
+    {
+      ...scalePlan({ seed: spec.seed, peers: nodes.length }),
+      clocks,
+      ...(workers.length > 0 && { workers: workers.length }),
+    },
+    { nodes: nodes.sort((a, b) => Number(b.voter) - Number(a.voter)), createChecker: () => observer(follow) },
+  );
   const loop = createLoop(world, epochMs);
   const byName = new Map(world.machines.map((machine) => [machine.name, machine]));
 
@@ -122,19 +137,33 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   }
 
   const responsive = (): Machine[] =>
-    world.machines.filter((machine) => machine.life?.paused === false && !machine.isWorker && !offline.has(machine.name));
+    world.machines.filter(
+      (machine) => machine.life?.paused === false && !machine.isWorker && !offline.has(machine.name),
+    );
 
   function leader(): Machine | undefined {
     const candidates = responsive();
     return candidates.find(({ life }) => {
       const log = life?.peer.log();
-      return log?.role === 'leader' && log.ready
-        && candidates.filter(({ id }) => log.voters.includes(id)).length >= quorum(log.voters.length);
+      return (
+        log?.role === 'leader' &&
+        log.ready &&
+        candidates.filter(({ id }) => log.voters.includes(id)).length >= quorum(log.voters.length)
+      );
     });
   }
 
   return {
-    spec, world, loop, programs, events, offline, state, nowMs, responsive, leader,
+    spec,
+    world,
+    loop,
+    programs,
+    events,
+    offline,
+    state,
+    nowMs,
+    responsive,
+    leader,
     client: createClient(createTransport(world, loop, leader), 'shoal-sim'),
     sleep: (ms) => sleep(loop, ms),
     machine: (node) => present(byName.get(node), `node ${node}`),
@@ -144,7 +173,9 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
 /** A checker that checks nothing, and shows each peer to `after` once it has handled an event. */
 function observer(after: (peer: Observed) => void): Checker {
   const ignore = (): void => {};
-  const silenced = Object.entries(createChecker(ignore, []))
-    .map(([name, member]) => [name, typeof member === 'function' ? ignore : member]);
+  const silenced = Object.entries(createChecker(ignore, [])).map(([name, member]) => [
+    name,
+    typeof member === 'function' ? ignore : member,
+  ]);
   return { ...Object.fromEntries(silenced), after };
 }

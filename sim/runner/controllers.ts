@@ -15,7 +15,9 @@ const restartMs = 1_000;
 
 /** Returns a function that judges the controller's conduct so far. */
 export function hostController(
-  cluster: Cluster, hosted: HostedController, log: (message: string) => void,
+  cluster: Cluster,
+  hosted: HostedController,
+  log: (message: string) => void,
 ): () => ControllerVerdict {
   const { controller, crashRate, lostReplyRate, watchDelay } = hosted;
   const { loop } = cluster;
@@ -52,7 +54,8 @@ export function hostController(
       return response;
     },
     stream(path, onText, onEnd) {
-      let dueMs = 0, closed = false;
+      let dueMs = 0,
+        closed = false;
       const delay = (deliver: () => void): void => {
         dueMs = Math.max(dueMs, cluster.nowMs() + random() * watchDelay);
         cluster.world.heap.at(dueMs, () => {
@@ -60,7 +63,11 @@ export function hostController(
           if (!closed) deliver();
         });
       };
-      const close = direct.stream(path, (text) => delay(() => onText(text)), () => delay(onEnd));
+      const close = direct.stream(
+        path,
+        (text) => delay(() => onText(text)),
+        () => delay(onEnd),
+      );
       return () => {
         closed = true;
         close();

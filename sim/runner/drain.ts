@@ -20,10 +20,12 @@ export async function drain(cluster: Cluster, node: string, isOver: () => boolea
   while (!isOver()) {
     const left = podsToDrain(cluster, node).filter(({ metadata }) => found.has(metadata.uid));
     if (left.length === 0) return;
-    await Promise.allSettled(left.map(({ metadata: { namespace, name } }) => {
-      const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name } };
-      return cluster.client.request('POST', `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
-    }));
+    await Promise.allSettled(
+      left.map(({ metadata: { namespace, name } }) => {
+        const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name } };
+        return cluster.client.request('POST', `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
+      }),
+    );
     await cluster.sleep(evictionRetryMs);
   }
   // The cordon may have been committed after the fault ended.

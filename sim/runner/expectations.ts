@@ -15,7 +15,9 @@ import type { ObjectQuery } from './select.ts';
 export type { ObjectQuery };
 
 /** The committed state of the cluster. Don't modify the objects. */
-export interface ClusterView { list<T extends KubeObject>(query: ObjectQuery): T[] }
+export interface ClusterView {
+  list<T extends KubeObject>(query: ObjectQuery): T[];
+}
 
 /** Fails by throwing or by returning false. */
 export type Check = (cluster: ClusterView) => boolean | void;
@@ -27,7 +29,9 @@ export function watchExpectation(cluster: Cluster, expectation: Expectation, loc
   const { app, objects, maxTimeWithoutQuorum } = expectation;
   const judgeObjects = objects === undefined ? () => [] : watchObjects(cluster, objects, expectation, locate);
   return ({ applications, secondsWithoutQuorum }) => [
-    ...app === undefined ? [] : named(app, applications, locate).flatMap((each) => judgeApplication(each, expectation)),
+    ...(app === undefined
+      ? []
+      : named(app, applications, locate).flatMap((each) => judgeApplication(each, expectation))),
     ...judgeObjects(),
     ...atMost('time without a quorum', secondsWithoutQuorum, inSeconds(maxTimeWithoutQuorum), ' s'),
   ];
@@ -61,7 +65,8 @@ export function watchCheck(cluster: Cluster, expected: string, check: Check, whe
 
 function named(wanted: string, applications: readonly ApplicationResult[], locate: Locate): ApplicationResult[] {
   const found = applications.filter(({ namespace, kind, name }) =>
-    ['*', name, `${namespace}/${name}`, `${namespace}/${kind}/${name}`].includes(wanted));
+    ['*', name, `${namespace}/${name}`, `${namespace}/${kind}/${name}`].includes(wanted),
+  );
   if (found.length > 0) return found;
   const known = applications.map(displayName).join(', ') || 'none';
   throw new BadInput(`${locate(['app'])}: there is no application "${wanted}"; the cluster has ${known}`);
@@ -71,14 +76,18 @@ function judgeApplication(application: ApplicationResult, limits: Expectation): 
   const name = displayName(application);
   const { minReady, replicas, timeline } = application;
   const isWhole = application.recovered && (timeline.at(-1)?.ready ?? 0) >= replicas;
-  const recoverySeconds = isWhole ? application.readySeconds ?? 0 : Infinity;
+  const recoverySeconds = isWhole ? (application.readySeconds ?? 0) : Infinity;
   const lowest = timeline.find(({ ready }) => ready === minReady)?.at;
   return [
-    ...limits.minReady === undefined ? [] : [{
-      expected: `${name}: ready replicas at least ${limits.minReady}`,
-      actual: `${minReady} at ${lowest} s`,
-      passed: minReady >= limits.minReady,
-    }],
+    ...(limits.minReady === undefined
+      ? []
+      : [
+          {
+            expected: `${name}: ready replicas at least ${limits.minReady}`,
+            actual: `${minReady} at ${lowest} s`,
+            passed: minReady >= limits.minReady,
+          },
+        ]),
     ...atMost(`${name}: downtime`, application.downtimeSeconds, inSeconds(limits.maxDowntime), ' s'),
     ...atMost(`${name}: replica-seconds missing`, application.replicaSecondsMissing, limits.maxReplicaSecondsMissing),
     ...atMost(`${name}: recovery`, recoverySeconds, inSeconds(limits.recoversWithin), ' s'),
@@ -88,7 +97,10 @@ function judgeApplication(application: ApplicationResult, limits: Expectation): 
 }
 
 function watchObjects(
-  cluster: Cluster, query: ObjectQuery, limits: Expectation, locate: Locate,
+  cluster: Cluster,
+  query: ObjectQuery,
+  limits: Expectation,
+  locate: Locate,
 ): () => ExpectationResult[] {
   const subject = `${query.kind} objects${query.selector === undefined ? '' : ` with ${query.selector}`}`;
   const count = (): number | undefined => selectObjects(cluster.state(), query)?.length;
@@ -101,11 +113,11 @@ function watchObjects(
     if (last === undefined) throw new BadInput(`${locate(['objects'])}: ${unknownKind(query)}`);
     const expected = `${subject}: ${limits.finally} at the end`;
     const atEnd = { expected, actual: `${last}`, passed: last === limits.finally };
-    return [...atMost(`${subject}:`, most, limits.atMost), ...limits.finally === undefined ? [] : [atEnd]];
+    return [...atMost(`${subject}:`, most, limits.atMost), ...(limits.finally === undefined ? [] : [atEnd])];
   };
 }
 
-const inSeconds = (ms: number | undefined): number | undefined => ms === undefined ? undefined : ms / 1000;
+const inSeconds = (ms: number | undefined): number | undefined => (ms === undefined ? undefined : ms / 1000);
 
 function atMost(subject: string, value: number, limit: number | undefined, unit = ''): ExpectationResult[] {
   if (limit === undefined) return [];

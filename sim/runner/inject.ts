@@ -80,10 +80,17 @@ export function createInjector(cluster: Cluster): Inject {
     };
   }
 
-  const each = (begin: (machine: Machine) => Undo) => (machines: readonly Machine[]): Undo =>
-    together(machines.map((machine) => begin(machine)));
+  const each =
+    (begin: (machine: Machine) => Undo) =>
+    (machines: readonly Machine[]): Undo =>
+      together(machines.map((machine) => begin(machine)));
   const actions = {
-    kill, isolate, crash: each(crash), shutdown: each(shutdown), pause: each(pause), drain: each(startDrain),
+    kill,
+    isolate,
+    crash: each(crash),
+    shutdown: each(shutdown),
+    pause: each(pause),
+    drain: each(startDrain),
   };
 
   return (action, nodes) => {
@@ -96,7 +103,10 @@ export function createInjector(cluster: Cluster): Inject {
   };
 }
 
-const together = (undos: readonly Undo[]): Undo => () => undos.forEach((undo) => undo());
+const together =
+  (undos: readonly Undo[]): Undo =>
+  () =>
+    undos.forEach((undo) => undo());
 
 function adjust(counts: Map<string, number>, name: string, change: 1 | -1): number {
   const count = (counts.get(name) ?? 0) + change;

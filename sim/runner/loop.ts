@@ -27,11 +27,14 @@ export function createLoop(world: World, epochMs: number = worldEpochMs): Loop {
   const { heap } = world;
   let woken = false;
   const errors: unknown[] = [];
-  const wake = (): void => { woken = true; };
+  const wake = (): void => {
+    woken = true;
+  };
   const spawn = (task: Promise<unknown>): void => void task.catch((error: unknown) => errors.push(error));
 
   return {
-    wake, spawn,
+    wake,
+    spawn,
     now: () => Math.floor(epochMs + heap.nowMs()),
     after(ms, work) {
       const task = heap.at(heap.nowMs() + ms, () => {
@@ -42,7 +45,11 @@ export function createLoop(world: World, epochMs: number = worldEpochMs): Loop {
     },
     async drive(task, pace = flatOut) {
       let done = false;
-      spawn(task.then(() => { done = true; }));
+      spawn(
+        task.then(() => {
+          done = true;
+        }),
+      );
       for (;;) {
         const untilMs = await pace(heap.nowMs());
         if (errors.length > 0) throw errors[0];

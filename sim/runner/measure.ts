@@ -32,7 +32,8 @@ export function startMeasuring(cluster: Cluster): () => Measures {
   const outages = watchQuorum(cluster, elapsedMs);
 
   function recount(workload: Workload): Tally {
-    const id = applicationId(workload), counts = countReplicas(cluster, workload);
+    const id = applicationId(workload),
+      counts = countReplicas(cluster, workload);
     const tally = tracked.get(id)?.tally ?? createTally(elapsedMs(), counts);
     tracked.set(id, { workload, tally });
     tally.count(elapsedMs(), counts, isBelowBudget(cluster, workload));
@@ -64,38 +65,52 @@ export function startMeasuring(cluster: Cluster): () => Measures {
   });
 
   return () => ({
-    applications: [...tracked.values()].map(({ workload: { kind, metadata: { namespace = '', name } }, tally }) =>
-      ({ namespace, kind, name, ...tally.measures(elapsedMs()) })),
+    applications: [...tracked.values()].map(
+      ({
+        workload: {
+          kind,
+          metadata: { namespace = '', name },
+        },
+        tally,
+      }) => ({ namespace, kind, name, ...tally.measures(elapsedMs()) }),
+    ),
     quorumOutages: outages.map(({ fromMs, toMs = elapsedMs() }) => ({ from: toSeconds(fromMs), to: toSeconds(toMs) })),
     secondsWithoutQuorum: toSeconds(outages.reduce((sum, { fromMs, toMs = elapsedMs() }) => sum + toMs - fromMs, 0)),
   });
 }
 
-const isBinding = ({ object, previous }: Change): boolean => object.kind === 'Pod'
-  && (object as Pod).spec.nodeName !== undefined && (previous as Pod | null)?.spec.nodeName === undefined;
+const isBinding = ({ object, previous }: Change): boolean =>
+  object.kind === 'Pod' &&
+  (object as Pod).spec.nodeName !== undefined &&
+  (previous as Pod | null)?.spec.nodeName === undefined;
 
 export function budgetsOf(state: State, { metadata, spec }: Workload): Budget[] {
   const { labels } = spec.template?.metadata ?? metadata;
-  return list<Budget>(state, resources.podDisruptionBudgets, metadata.namespace)
-    .filter((budget) => matchesSelector(budget.spec.selector, labels));
+  return list<Budget>(state, resources.podDisruptionBudgets, metadata.namespace).filter((budget) =>
+    matchesSelector(budget.spec.selector, labels),
+  );
 }
 
 function isBelowBudget(cluster: Cluster, workload: Workload): boolean {
   return budgetsOf(cluster.state(), workload).some(({ spec, status }) => {
-    const healthy = list<Pod>(cluster.state(), resources.pods, workload.metadata.namespace)
-      .filter((pod) => matchesSelector(spec.selector, pod.metadata.labels) && isAvailable(cluster, pod));
+    const healthy = list<Pod>(cluster.state(), resources.pods, workload.metadata.namespace).filter(
+      (pod) => matchesSelector(spec.selector, pod.metadata.labels) && isAvailable(cluster, pod),
+    );
     return healthy.length < (status?.desiredHealthy ?? 0);
   });
 }
 
-interface Outage { readonly fromMs: number; toMs?: number }
+interface Outage {
+  readonly fromMs: number;
+  toMs?: number;
+}
 
 function watchQuorum(cluster: Cluster, elapsedMs: () => number): readonly Outage[] {
   const outages: Outage[] = [];
   let open: Outage | null = null;
   function poll(): void {
     const hasQuorum = cluster.leader() !== undefined;
-    if (open === null && !hasQuorum) outages.push(open = { fromMs: elapsedMs() });
+    if (open === null && !hasQuorum) outages.push((open = { fromMs: elapsedMs() }));
     if (open !== null && hasQuorum) {
       open.toMs = elapsedMs();
       open = null;

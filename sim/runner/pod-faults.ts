@@ -18,8 +18,9 @@ const killedCode = 137;
 export function findPod(cluster: Cluster, target: string): Pod | undefined {
   const query = parsePodTarget(target);
   if (query === null) return undefined;
-  const pods = (selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query }) ?? [])
-    .filter((pod) => isActive(pod) && pod.spec.nodeName !== undefined);
+  const pods = (selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query }) ?? []).filter(
+    (pod) => isActive(pod) && pod.spec.nodeName !== undefined,
+  );
   return pods[hash32(cluster.spec.seed, hashText(target), Math.floor(cluster.nowMs())) % pods.length];
 }
 
@@ -28,12 +29,15 @@ export async function injectPodFault(cluster: Cluster, fault: PodFault, pod: Pod
   cluster.events.emit('podFault', pod);
   if (fault === 'crash') {
     const { host } = cluster.machine(pod.spec.nodeName ?? '');
-    for (const container of host.inspect().containers) if (container.pod.uid === uid) host.exit(container.id, killedCode);
+    for (const container of host.inspect().containers)
+      if (container.pod.uid === uid) host.exit(container.id, killedCode);
     return;
   }
   const options = { gracePeriodSeconds: 0, preconditions: { uid } };
   try {
-    await retrying(cluster, () => cluster.client.request('DELETE', `/api/v1/namespaces/${namespace}/pods/${name}`, options));
+    await retrying(cluster, () =>
+      cluster.client.request('DELETE', `/api/v1/namespaces/${namespace}/pods/${name}`, options),
+    );
   } catch (error) {
     const wasGone = error instanceof ApiError && (error.code === 404 || error.code === 409);
     if (!wasGone) throw error;

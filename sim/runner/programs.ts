@@ -40,8 +40,8 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   let busyUntilMs = 0;
 
   function timeOf(image: string, phase: 'pull' | 'startup' | 'run'): number | undefined {
-    const matching = rulesByImage.get(image)
-      ?? matchers.filter(({ pattern }) => pattern.matches(image)).map(({ rule }) => rule);
+    const matching =
+      rulesByImage.get(image) ?? matchers.filter(({ pattern }) => pattern.matches(image)).map(({ rule }) => rule);
     rulesByImage.set(image, matching);
     return matching.find((rule) => rule[phase] !== undefined)?.[phase];
   }
@@ -57,7 +57,8 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   function runMs({ pod, name, image }: ContainerSpec): number | null {
     const spec = podOf(pod)?.spec;
     const init = spec?.initContainers?.find((container) => container.name === name);
-    if (init === undefined) return spec?.restartPolicy === 'Always' ? null : timeOf(image, 'run') ?? defaultTimesMs.job;
+    if (init === undefined)
+      return spec?.restartPolicy === 'Always' ? null : (timeOf(image, 'run') ?? defaultTimesMs.job);
     return init.restartPolicy === 'Always' ? null : busyFor(timeOf(image, 'run') ?? defaultTimesMs.init);
   }
 
@@ -74,7 +75,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   return {
     host: {
       behaviourOf: behaviour,
-      pullMs: (image, cached) => cached ? 0 : busyFor(timeOf(image, 'pull') ?? defaultTimesMs.pull),
+      pullMs: (image, cached) => (cached ? 0 : busyFor(timeOf(image, 'pull') ?? defaultTimesMs.pull)),
       observe(what, { pod, name, image, attempt }) {
         const key = `${pod.uid}/${name}`;
         if (what !== 'started') {
@@ -96,4 +97,9 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
 
 /** `nginx` also matches `nginx:1.27` and `nginx@sha256:…`. */
 export const patternOf = (glob: string): RE2JS =>
-  RE2JS.compile(`${glob.split('*').map((part) => RE2JS.quote(part)).join('.*')}([:@][^/]*)?`);
+  RE2JS.compile(
+    `${glob
+      .split('*')
+      .map((part) => RE2JS.quote(part))
+      .join('.*')}([:@][^/]*)?`,
+  );

@@ -33,7 +33,11 @@ export interface FaultResult extends Interval {
   readonly nodes: readonly string[];
 }
 
-export interface ExpectationResult { readonly expected: string; readonly actual: string; readonly passed: boolean }
+export interface ExpectationResult {
+  readonly expected: string;
+  readonly actual: string;
+  readonly passed: boolean;
+}
 
 export interface ControllerResult {
   readonly name: string;

@@ -49,33 +49,50 @@ export function runLoaded(scenario: Scenario, options: RunOptions): Promise<Scen
   const { seed = scenario.seed } = options;
   if (!Number.isSafeInteger(seed) || seed < 0) throw new BadInput(`the seed must be a whole number, not ${seed}`);
   if (scenario.program !== undefined) {
-    throw new BadInput(`${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim test\``);
+    throw new BadInput(
+      `${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim test\``,
+    );
   }
   let stopProgress = (): void => {};
   return withCluster({ ...scenario, seed }, (cluster) => {
     let originMs: number | null = null;
-    const timer = setInterval(() => options.onProgress?.({
-      elapsedMs: originMs === null ? null : cluster.nowMs() - originMs,
-      pods: list(cluster.state(), resources.pods).length,
-    }), progressMs).unref();
+    const timer = setInterval(
+      () =>
+        options.onProgress?.({
+          elapsedMs: originMs === null ? null : cluster.nowMs() - originMs,
+          pods: list(cluster.state(), resources.pods).length,
+        }),
+      progressMs,
+    ).unref();
     stopProgress = () => clearInterval(timer);
-    return play(cluster, scenario, options, () => { originMs = cluster.nowMs(); });
+    return play(cluster, scenario, options, () => {
+      originMs = cluster.nowMs();
+    });
   }).finally(() => stopProgress());
 }
 
-async function play(cluster: Cluster, scenario: Scenario, options: RunOptions, onReady: () => void): Promise<ScenarioResult> {
+async function play(
+  cluster: Cluster,
+  scenario: Scenario,
+  options: RunOptions,
+  onReady: () => void,
+): Promise<ScenarioResult> {
   await prepareNodes(cluster);
   await applyManifests(cluster, scenario.manifests);
   const judges = [
     ...scenario.expect.map((each, i) =>
-      watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path]))),
+      watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
+    ),
     ...(['always', 'finally'] as const).flatMap((when) =>
-      Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when))),
+      Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when)),
+    ),
   ];
   const log: { atMs: number; message: string }[] = [];
-  const controllers = scenario.controllers.map((controller) => hostController(cluster, controller, (message) => {
-    if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
-  }));
+  const controllers = scenario.controllers.map((controller) =>
+    hostController(cluster, controller, (message) => {
+      if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
+    }),
+  );
   await settle(cluster);
   const warnings = setupWarnings(cluster, scenario);
 
@@ -86,7 +103,9 @@ async function play(cluster: Cluster, scenario: Scenario, options: RunOptions, o
   const measures = measured();
   const verdicts = controllers.map((verdict) => verdict());
   const expectations = [
-    ...judges.flatMap((judge) => judge(measures)), ...timeline.expectations, ...verdicts.flatMap(({ failures }) => failures),
+    ...judges.flatMap((judge) => judge(measures)),
+    ...timeline.expectations,
+    ...verdicts.flatMap(({ failures }) => failures),
   ];
   return {
     name: scenario.name,
@@ -98,7 +117,10 @@ async function play(cluster: Cluster, scenario: Scenario, options: RunOptions, o
     expectations,
     controllers: verdicts.map(({ result }) => result),
     warnings: [
-      ...warnings, ...timeline.warnings, ...verdicts.flatMap((each) => each.warnings), ...imageWarnings(cluster, scenario),
+      ...warnings,
+      ...timeline.warnings,
+      ...verdicts.flatMap((each) => each.warnings),
+      ...imageWarnings(cluster, scenario),
     ],
     log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
     placements: placementsOf(cluster),
@@ -107,7 +129,8 @@ async function play(cluster: Cluster, scenario: Scenario, options: RunOptions, o
 }
 
 export function setupWarnings(cluster: Cluster, { manifests, changes }: Scenario): string[] {
-  const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)].filter(isSkipped)
+  const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
+    .filter(isSkipped)
     .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
   const unready = listApplications(cluster.state()).flatMap((workload) => {
     const { ready, desired } = countReplicas(cluster, workload);
@@ -118,11 +141,16 @@ export function setupWarnings(cluster: Cluster, { manifests, changes }: Scenario
   return [...skipped, ...unready];
 }
 
-export const imageWarnings = (cluster: Cluster, { images, locate }: Scenario): string[] => images.flatMap((rule, i) =>
-  cluster.programs.wasUsed(rule) ? [] : `${locate(['images', i])}: "${rule.match}" matched no container's image`);
+export const imageWarnings = (cluster: Cluster, { images, locate }: Scenario): string[] =>
+  images.flatMap((rule, i) =>
+    cluster.programs.wasUsed(rule) ? [] : `${locate(['images', i])}: "${rule.match}" matched no container's image`,
+  );
 
 function placementsOf(cluster: Cluster): Record<string, string> {
   const pods = list<Pod>(cluster.state(), resources.pods).filter(isActive);
-  return Object.fromEntries(pods.flatMap(({ metadata, spec: { nodeName } }) =>
-    nodeName === undefined ? [] : [[`${metadata.namespace}/${metadata.name}`, nodeName]]));
+  return Object.fromEntries(
+    pods.flatMap(({ metadata, spec: { nodeName } }) =>
+      nodeName === undefined ? [] : [[`${metadata.namespace}/${metadata.name}`, nodeName]],
+    ),
+  );
 }

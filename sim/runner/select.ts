@@ -21,8 +21,10 @@ export function selectObjects<T extends KubeObject>(state: State, query: ObjectQ
   if (resource === null) return null;
   const parsed = parseLabelSelector(selector);
   if (!parsed.ok) throw new Error(`"${selector}" is not a label selector`);
-  return list<T>(state, nameOfResource(resource), resource.namespaced ? namespace : undefined).filter(({ metadata }) =>
-    (name === undefined || metadata.name === name) && matchesRequirements(parsed.value, metadata.labels));
+  return list<T>(state, nameOfResource(resource), resource.namespaced ? namespace : undefined).filter(
+    ({ metadata }) =>
+      (name === undefined || metadata.name === name) && matchesRequirements(parsed.value, metadata.labels),
+  );
 }
 
 export const unknownKind = ({ apiVersion, kind }: Kind): string => `the cluster has no kind "${kind}" in ${apiVersion}`;

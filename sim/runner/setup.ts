@@ -19,14 +19,16 @@ const quietMs = 1_000;
 
 export async function prepareNodes(cluster: Cluster): Promise<void> {
   const { nodes, timings } = cluster.spec;
-  const ready = (): Node[] => list<Node>(cluster.state(), resources.nodes).filter((node) => readyStatus(node) === 'True');
+  const ready = (): Node[] =>
+    list<Node>(cluster.state(), resources.nodes).filter((node) => readyStatus(node) === 'True');
   await waitUntil(cluster, () => cluster.leader() !== undefined && ready().length === nodes.length);
   for (const { name, taints, unschedulable = false } of nodes) {
     if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
   }
   for (const node of nodes) {
     const metadata = { name: node.name, labels: reservedLabels(node) };
-    if (Object.keys(metadata.labels).length > 0) await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata }, { metadata }));
+    if (Object.keys(metadata.labels).length > 0)
+      await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata }, { metadata }));
   }
   if (timings === undefined) return;
   const data = Object.fromEntries(Object.entries(timings).map(([key, seconds]) => [key, String(seconds)]));
@@ -61,7 +63,9 @@ export async function settle(cluster: Cluster, options: SettleOptions = {}): Pro
     if (current !== pods) {
       pods = current;
       for (const pod of pods.filter(({ spec }) => spec.restartPolicy === 'Always')) {
-        milestones.add(`${pod.metadata.uid} ${pod.spec.nodeName} ${pod.status?.phase} ${isReady(pod)} ${isActive(pod)}`);
+        milestones.add(
+          `${pod.metadata.uid} ${pod.spec.nodeName} ${pod.status?.phase} ${isReady(pod)} ${isActive(pod)}`,
+        );
       }
     }
     if (milestones.size > known) progressMs = cluster.nowMs();
@@ -75,18 +79,24 @@ export async function settle(cluster: Cluster, options: SettleOptions = {}): Pro
 function allReady(cluster: Cluster): boolean {
   return listApplications(cluster.state()).every((workload) => {
     const { desired, ready } = countReplicas(cluster, workload);
-    return ready === desired && podsOf(cluster.state(), workload).filter(isActive).length === desired
-      && (workload.status?.updatedReplicas ?? desired) === desired;
+    return (
+      ready === desired &&
+      podsOf(cluster.state(), workload).filter(isActive).length === desired &&
+      (workload.status?.updatedReplicas ?? desired) === desired
+    );
   });
 }
 
 /** How long probes and `minReadySeconds` can hold things up without any visible change. */
 export function longestDelayMs(cluster: Cluster, pods: readonly Pod[]): number {
-  const probeSeconds = pods.filter((pod) => !isAvailable(cluster, pod))
-    .flatMap(({ spec }) => [...spec.initContainers ?? [], ...spec.containers])
+  const probeSeconds = pods
+    .filter((pod) => !isAvailable(cluster, pod))
+    .flatMap(({ spec }) => [...(spec.initContainers ?? []), ...spec.containers])
     .flatMap(({ startupProbe, readinessProbe }) => [startupProbe ?? {}, readinessProbe ?? {}])
-    .map(({ initialDelaySeconds = 0, periodSeconds = 0, successThreshold = 1 }) =>
-      initialDelaySeconds + periodSeconds * successThreshold);
+    .map(
+      ({ initialDelaySeconds = 0, periodSeconds = 0, successThreshold = 1 }) =>
+        initialDelaySeconds + periodSeconds * successThreshold,
+    );
   const readySeconds = listApplications(cluster.state()).map(({ spec }) => spec.minReadySeconds ?? 0);
   return [...probeSeconds, ...readySeconds].reduce((a, b) => Math.max(a, b), 0) * 1000;
 }

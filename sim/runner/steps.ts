@@ -28,11 +28,16 @@ export function startStep(cluster: Cluster, step: Step): RunningStep {
 
   async function run(): Promise<string | null> {
     switch (step.action) {
-      case 'apply': return applyManifests(cluster, step.manifests).then(() => null);
-      case 'sleep': return cluster.sleep(step.forMs).then(() => null);
-      case 'patch': return patch(cluster, step.manifests);
-      case 'wait': return waitWhile(() => waitingReason(cluster.state(), step.wait), step.timeoutMs);
-      case 'delete': return waitWhile(await remove(cluster, step.manifests), step.timeoutMs);
+      case 'apply':
+        return applyManifests(cluster, step.manifests).then(() => null);
+      case 'sleep':
+        return cluster.sleep(step.forMs).then(() => null);
+      case 'patch':
+        return patch(cluster, step.manifests);
+      case 'wait':
+        return waitWhile(() => waitingReason(cluster.state(), step.wait), step.timeoutMs);
+      case 'delete':
+        return waitWhile(await remove(cluster, step.manifests), step.timeoutMs);
       default: {
         const pod = findPod(cluster, step.target);
         if (pod === undefined) return 'no such pod was running';
@@ -63,7 +68,11 @@ function waitForCommit(cluster: Cluster, reason: () => string | null, timeoutMs:
 }
 
 function current(cluster: Cluster, { object, locate }: Manifest): KubeObject | undefined {
-  const { apiVersion, kind, metadata: { namespace, name } } = object;
+  const {
+    apiVersion,
+    kind,
+    metadata: { namespace, name },
+  } = object;
   if (name === undefined) throw new BadInput(`${locate(['metadata', 'name'])}: this field is required`);
   return selectObjects(cluster.state(), { apiVersion, kind, namespace: namespace || 'default', name })?.[0];
 }
@@ -84,15 +93,18 @@ async function patch(cluster: Cluster, manifests: readonly Manifest[]): Promise<
 
 /** Asks for the deletions. The function that it resolves to says which object is left, or null. */
 async function remove(cluster: Cluster, manifests: readonly Manifest[]): Promise<() => string | null> {
-  const doomed = manifests.filter((each) => !isSkipped(each)).map((manifest) => {
-    const uid = current(cluster, manifest)?.metadata.uid;
-    return { manifest, uid, missing: uid === undefined ? absence(cluster, manifest) : null };
-  });
+  const doomed = manifests
+    .filter((each) => !isSkipped(each))
+    .map((manifest) => {
+      const uid = current(cluster, manifest)?.metadata.uid;
+      return { manifest, uid, missing: uid === undefined ? absence(cluster, manifest) : null };
+    });
   for (const { manifest, uid } of doomed) if (uid !== undefined) await writeManifest(cluster, manifest, 'delete');
   // A controller may already have made a new object of the same name.
-  return () => doomed.flatMap(({ manifest, uid, missing }) => {
-    const object = current(cluster, manifest);
-    if (object === undefined || object.metadata.uid !== uid) return missing ?? [];
-    return `${manifest.object.kind} ${object.metadata.name} ${stillThere(object)}`;
-  })[0] ?? null;
+  return () =>
+    doomed.flatMap(({ manifest, uid, missing }) => {
+      const object = current(cluster, manifest);
+      if (object === undefined || object.metadata.uid !== uid) return missing ?? [];
+      return `${manifest.object.kind} ${object.metadata.name} ${stillThere(object)}`;
+    })[0] ?? null;
 }

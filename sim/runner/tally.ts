@@ -27,7 +27,9 @@ export function createTally(startMs: number, first: ReplicaCounts): Tally {
   let previous = first;
   let open: Incident | null = null;
   let faultMs: number | null = null;
-  let podsMoved = 0, budgetViolations = 0, wasBelowBudget = false;
+  let podsMoved = 0,
+    budgetViolations = 0,
+    wasBelowBudget = false;
 
   function followIncident(atMs: number, { ready, desired, reported }: ReplicaCounts): void {
     if (open === null && ready < Math.min(previous.ready, desired)) {
@@ -46,11 +48,15 @@ export function createTally(startMs: number, first: ReplicaCounts): Tally {
     return times.length === 0 ? null : toSeconds(times.reduce((a, b) => Math.max(a, b)));
   }
 
-  const integral = (endMs: number, height: (counts: ReplicaCounts) => number): number => toSeconds(
-    samples.reduce((sum, sample, i) => sum + height(sample) * ((samples[i + 1]?.atMs ?? endMs) - sample.atMs), 0));
+  const integral = (endMs: number, height: (counts: ReplicaCounts) => number): number =>
+    toSeconds(
+      samples.reduce((sum, sample, i) => sum + height(sample) * ((samples[i + 1]?.atMs ?? endMs) - sample.atMs), 0),
+    );
 
   return {
-    blame(atMs) { faultMs = atMs; },
+    blame(atMs) {
+      faultMs = atMs;
+    },
     count(atMs, counts, belowBudget) {
       followIncident(atMs, counts);
       if (belowBudget && !wasBelowBudget && open !== null) budgetViolations += 1;

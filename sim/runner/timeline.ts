@@ -31,7 +31,8 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
       return targets.forEach((target) => hitPod(action, target, toSeconds(atMs)));
     }
     const hit = targets.flatMap<{ name: string }>((target) =>
-      target === 'leader' ? cluster.leader() ?? [] : targetNodes(target, spec.nodes));
+      target === 'leader' ? (cluster.leader() ?? []) : targetNodes(target, spec.nodes),
+    );
     const nodes = [...new Set(hit.map(({ name }) => name))];
     const endMs = Math.min(scenario.durationMs, atMs + (forMs ?? Infinity));
     const fault = { action, target: targets.join(', '), nodes, from: toSeconds(atMs), to: toSeconds(endMs) };
@@ -49,7 +50,13 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
   function hitPod(action: PodFault, target: string, at: number): void {
     const pod = findPod(cluster, target);
     if (pod === undefined) return void warnings.push(`there was no running ${target} to ${action} at ${at} s`);
-    faults.push({ action, target: `pod ${displayName(pod.metadata)}`, nodes: [pod.spec.nodeName ?? ''], from: at, to: at });
+    faults.push({
+      action,
+      target: `pod ${displayName(pod.metadata)}`,
+      nodes: [pod.spec.nodeName ?? ''],
+      from: at,
+      to: at,
+    });
     loop.spawn(injectPodFault(cluster, action, pod));
   }
 
@@ -57,7 +64,8 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
     active.delete(fault);
     for (const node of fault.action === 'drain' ? fault.nodes : []) {
       const [left] = podsToDrain(cluster, node);
-      if (left !== undefined) warnings.push(`the drain of ${node} did not finish: ${left.metadata.name} was still there`);
+      if (left !== undefined)
+        warnings.push(`the drain of ${node} did not finish: ${left.metadata.name} was still there`);
     }
   }
 
@@ -73,7 +81,8 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
 
 /** Starts each step at its time, or after the one before. The function that it returns reports those that fell short. */
 function playSteps(cluster: Cluster, steps: readonly Step[]): () => Omit<Played, 'faults'> {
-  const running = new Map<Step, RunningStep>(), outcomes = new Map<Step, string | null>();
+  const running = new Map<Step, RunningStep>(),
+    outcomes = new Map<Step, string | null>();
   let previous = Promise.resolve(true);
   for (const step of steps) {
     const mayStart = step.atMs === null ? previous : cluster.sleep(step.atMs).then(() => true);
@@ -87,7 +96,8 @@ function playSteps(cluster: Cluster, steps: readonly Step[]): () => Omit<Played,
     cluster.loop.spawn(previous);
   }
   return () => {
-    const expectations: ExpectationResult[] = [], warnings: string[] = [];
+    const expectations: ExpectationResult[] = [],
+      warnings: string[] = [];
     for (const [i, step] of steps.entries()) {
       const name = `step ${i + 1}, ${describeStep(step)},`;
       const actual = outcomes.has(step) ? outcomes.get(step) : running.get(step)?.obstacle();

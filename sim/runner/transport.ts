@@ -15,25 +15,31 @@ export function createTransport(world: World, loop: Loop, choose: () => Machine 
     const peer = choose();
     if (peer === undefined) return loop.after(1, () => ears.broken('connection refused'));
     const { pathname: path, search } = new URL(url, 'https://peer');
-    const headers = { accept: 'application/json', ...contentType === undefined ? {} : { 'content-type': contentType } };
+    const headers = {
+      accept: 'application/json',
+      ...(contentType === undefined ? {} : { 'content-type': contentType }),
+    };
     const bytes = body === undefined ? null : encoder.encode(body);
     return world.request(peer.number, { method, path, query: search.slice(1), headers, body: bytes }, ears).close;
   }
 
-  const waking = <T>(handle: (value: T) => void) => (value: T): void => {
-    loop.wake();
-    handle(value);
-  };
+  const waking =
+    <T>(handle: (value: T) => void) =>
+    (value: T): void => {
+      loop.wake();
+      handle(value);
+    };
 
   return {
-    request: (request) => new Promise((resolve, reject) => {
-      const fail = (reason: string): void => reject(new Error(reason));
-      const close = send(request, { answer: waking(resolve), broken: waking(fail) });
-      loop.after(sdkLimits.requestTimeoutMs, () => {
-        close();
-        fail('the request timed out');
-      });
-    }),
+    request: (request) =>
+      new Promise((resolve, reject) => {
+        const fail = (reason: string): void => reject(new Error(reason));
+        const close = send(request, { answer: waking(resolve), broken: waking(fail) });
+        loop.after(sdkLimits.requestTimeoutMs, () => {
+          close();
+          fail('the request timed out');
+        });
+      }),
     stream(path, onText, onEnd) {
       const end = (): void => waking<void>(onEnd)();
       return send({ method: 'GET', path }, { chunk: waking(onText), answer: end, broken: end, end });

@@ -28,8 +28,9 @@ export function stillThere({ metadata: { finalizers = [], deletionTimestamp } }:
 function shortfall(object: KubeObject, goal: WaitGoal): string | null {
   if (goal.type === 'condition') return conditionShortfall(object, goal.condition, goal.status);
   if (goal.type !== 'jsonpath') return goal.type === 'create' ? null : stillThere(object);
-  const values = resultsOf(goal.path, object as unknown as Json)
-    .map((value) => typeof value === 'string' ? value : JSON.stringify(value));
+  const values = resultsOf(goal.path, object as unknown as Json).map((value) =>
+    typeof value === 'string' ? value : JSON.stringify(value),
+  );
   if (values.length === 0) return 'has no such field';
   return goal.value === null || values.every((value) => value === goal.value) ? null : `has ${values.join(', ')}`;
 }
@@ -39,7 +40,8 @@ function conditionShortfall(object: KubeObject, type: string, wanted: string): s
   const same = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
   const condition = listAt(object, 'status.conditions').find((each) => same(textAt(each, 'type'), type));
   if (condition === undefined) return `has no condition ${type}`;
-  const observed = numberAt(condition, 'observedGeneration') ?? numberAt(object, 'status.observedGeneration') ?? Infinity;
+  const observed =
+    numberAt(condition, 'observedGeneration') ?? numberAt(object, 'status.observedGeneration') ?? Infinity;
   if (observed < (object.metadata.generation ?? 0)) return 'has a status that is older than its spec';
   const status = textAt(condition, 'status');
   return same(status, wanted) ? null : `has ${type}=${status}`;

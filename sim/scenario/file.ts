@@ -10,7 +10,10 @@ import { scenarioLimits } from './limits.ts';
 /** Names the place of a field for an error message: `web.yaml:12: faults[0].kill`. */
 export type Locate = (path: YamlPath) => string;
 
-export interface Checked<T> { readonly value: T; readonly locate: Locate }
+export interface Checked<T> {
+  readonly value: T;
+  readonly locate: Locate;
+}
 
 /** Reads a file with one document. Throws `BadInput` unless it matches the schema. */
 export function readChecked<Schema extends z.ZodType>(file: string, schema: Schema): Checked<z.output<Schema>> {
@@ -32,7 +35,7 @@ export function check<Schema extends z.ZodType>(value: unknown, schema: Schema, 
 
 export function locator(placeOf: Locate): Locate {
   return (path) => {
-    const field = path.map((step) => typeof step === 'number' ? `[${step}]` : `.${step}`).join('');
+    const field = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
     return field === '' ? placeOf(path) : `${placeOf(path)}: ${field.replace(/^\./, '')}`;
   };
 }
@@ -77,11 +80,15 @@ function describe(issue: z.core.$ZodIssue, parent: YamlPath, locate: Locate): st
 function causesOf(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] | undefined {
   if (issue.code === 'invalid_key') return issue.issues;
   if (issue.code !== 'invalid_union') return undefined;
-  const near = issue.errors.filter((issues) =>
-    !issues.some(({ code, path }) => path.length === 0 && (code === 'invalid_type' || code === 'invalid_value')));
+  const near = issue.errors.filter(
+    (issues) =>
+      !issues.some(({ code, path }) => path.length === 0 && (code === 'invalid_type' || code === 'invalid_value')),
+  );
   // Among several mappings, the one that knows most of the fields is the one that was meant.
-  const unknown = near.map((issues) =>
-    issues.flatMap((each) => each.code === 'unrecognized_keys' && each.path.length === 0 ? each.keys : []).length);
+  const unknown = near.map(
+    (issues) =>
+      issues.flatMap((each) => (each.code === 'unrecognized_keys' && each.path.length === 0 ? each.keys : [])).length,
+  );
   const nearest = near.filter((_, i) => unknown[i] === Math.min(...unknown));
   return nearest.length === 1 ? nearest[0] : undefined;
 }

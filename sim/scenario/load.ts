@@ -39,7 +39,9 @@ export interface ClusterSpec {
   readonly baseDir: string;
 }
 
-export interface HostedController extends ControllerFaults { readonly controller: Controller }
+export interface HostedController extends ControllerFaults {
+  readonly controller: Controller;
+}
 
 /** A controller that is a program of its own. */
 export interface ProgramSpec {
@@ -61,8 +63,10 @@ export interface Scenario extends ClusterSpec {
   readonly locate: Locate;
 }
 
-type ControllerInput = Omit<Extract<NonNullable<ScenarioInput['controllers']>[number], { module: unknown }>, 'module'>
-  & { readonly module: string | Controller };
+type ControllerInput = Omit<
+  Extract<NonNullable<ScenarioInput['controllers']>[number], { module: unknown }>,
+  'module'
+> & { readonly module: string | Controller };
 
 /** A file name, or the same content as an object, whose paths are relative to the working directory. */
 export type ScenarioSource = string | (Omit<ScenarioInput, 'controllers'> & { controllers?: ControllerInput[] });
@@ -78,7 +82,9 @@ export async function loadScenario(source: ScenarioSource): Promise<Scenario> {
 }
 
 export const defaultVoters = (nodes: readonly ScenarioNode[]): string[] =>
-  membersOf(nodes).slice(0, votersFor(membersOf(nodes).length)).map(({ name }) => name);
+  membersOf(nodes)
+    .slice(0, votersFor(membersOf(nodes).length))
+    .map(({ name }) => name);
 
 async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promise<Scenario> {
   if (file.nodes.reduce((sum, group) => sum + (group.count ?? 1), 0) > limits.membersMax) {
@@ -90,17 +96,32 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   const { name = 'scenario', seed, images, timings, scheduler, faults, expect, exec } = file;
   const program = file.controllers.find((each) => 'program' in each);
   return {
-    name, seed, images, timings, scheduler, faults, expect, exec, nodes, baseDir, locate,
+    name,
+    seed,
+    images,
+    timings,
+    scheduler,
+    faults,
+    expect,
+    exec,
+    nodes,
+    baseDir,
+    locate,
     durationMs: file.duration,
     voters: file.voters ?? defaultVoters(nodes),
     manifests: collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path])),
     changes: file.changes.map((step, i) => loadStep(step, baseDir, (path) => locate(['changes', i, ...path]))),
     program: program && { command: program.program, env: program.env, dir: baseDir },
-    controllers: await Promise.all(file.controllers.flatMap((each, i) => {
-      if ('program' in each) return [];
-      const { module, ...rates } = each;
-      return loadController(module, baseDir, locate(['controllers', i, 'module'])).then((controller) => ({ ...rates, controller }));
-    })),
+    controllers: await Promise.all(
+      file.controllers.flatMap((each, i) => {
+        if ('program' in each) return [];
+        const { module, ...rates } = each;
+        return loadController(module, baseDir, locate(['controllers', i, 'module'])).then((controller) => ({
+          ...rates,
+          controller,
+        }));
+      }),
+    ),
   };
 }
 
@@ -113,22 +134,25 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
       names.add(name);
     }
   }
-  const members = membersOf(nodes).length, votes = votersFor(members);
+  const members = membersOf(nodes).length,
+    votes = votersFor(members);
   if (members === 0) yield [['workers'], `at least one of the ${nodes.length} nodes must be a member`];
   if (file.voters !== undefined && new Set(file.voters).size !== votes) {
     yield [['voters'], `a cluster of ${members}${members < nodes.length ? ' members' : ''} needs exactly ${votes}`];
   }
   for (const [i, name] of (file.voters ?? []).entries()) {
     if (!names.has(name)) yield [['voters', i], `there is no node "${name}"`];
-    if (nodes.some((node) => node.name === name && isWorker(node))) yield [['voters', i], `${name} is a worker, and workers don't vote`];
+    if (nodes.some((node) => node.name === name && isWorker(node)))
+      yield [['voters', i], `${name} is a worker, and workers don't vote`];
   }
-  const [, secondProgram] = file.controllers.flatMap((each, i) => 'program' in each ? [i] : []);
-  if (secondProgram !== undefined) yield [['controllers', secondProgram], 'a scenario runs one program; start several from a script'];
+  const [, secondProgram] = file.controllers.flatMap((each, i) => ('program' in each ? [i] : []));
+  if (secondProgram !== undefined)
+    yield [['controllers', secondProgram], 'a scenario runs one program; start several from a script'];
   const tooLate = `the run ends at ${file.duration / 1000}s; raise "duration"`;
   for (const [i, { at = 0 }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
   for (const [i, { action, targets, atMs }] of file.faults.entries()) {
     if (atMs >= file.duration) yield [['faults', i, 'at'], tooLate];
-    for (const error of targets.flatMap((target) => isPodTarget(target) ? [] : targetError(target, nodes) ?? [])) {
+    for (const error of targets.flatMap((target) => (isPodTarget(target) ? [] : (targetError(target, nodes) ?? [])))) {
       yield [['faults', i, action], error];
     }
   }

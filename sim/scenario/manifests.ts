@@ -15,10 +15,12 @@ export interface Manifest {
   readonly locate: Locate;
 }
 
-export const manifestList = z.array(z.union(
-  [z.string().min(1), z.looseObject({ apiVersion: z.string(), kind: z.string() })],
-  'expected a file, a folder or a Kubernetes object',
-));
+export const manifestList = z.array(
+  z.union(
+    [z.string().min(1), z.looseObject({ apiVersion: z.string(), kind: z.string() })],
+    'expected a file, a folder or a Kubernetes object',
+  ),
+);
 
 /** Just enough to address the object. The API server validates the rest. */
 const envelope = z.looseObject({
@@ -39,15 +41,23 @@ export function collectManifests(entries: readonly unknown[], baseDir: string, l
 function filesAt(path: string, place: string): string[] {
   try {
     if (!statSync(path).isDirectory()) return [path];
-    return readdirSync(path).filter((name) => /^[^.].*\.(ya?ml|json)$/.test(name)).sort().map((name) => join(path, name));
+    return readdirSync(path)
+      .filter((name) => /^[^.].*\.(ya?ml|json)$/.test(name))
+      .sort()
+      .map((name) => join(path, name));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     throw new BadInput(`${place}: cannot read ${path}: ${code === 'ENOENT' ? 'no such file or folder' : message}`);
   }
 }
 
-const readManifests = (file: string): Manifest[] => readDocuments(file)
-  .flatMap((document) => unpack(document.value, locator((path) => `${file}:${document.lineOf(path)}`)));
+const readManifests = (file: string): Manifest[] =>
+  readDocuments(file).flatMap((document) =>
+    unpack(
+      document.value,
+      locator((path) => `${file}:${document.lineOf(path)}`),
+    ),
+  );
 
 function unpack(value: unknown, locate: Locate): Manifest[] {
   const { kind, items } = (value ?? {}) as { kind?: unknown; items?: unknown };

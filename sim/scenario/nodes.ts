@@ -18,8 +18,10 @@ const taint = z.strictObject({
   effect: z.enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute']),
 });
 
-const extendedResource = labelKey
-  .refine((name) => !['cpu', 'memory', 'pods'].includes(name), 'set this on the group itself, not under resources');
+const extendedResource = labelKey.refine(
+  (name) => !['cpu', 'memory', 'pods'].includes(name),
+  'set this on the group itself, not under resources',
+);
 
 export const nodeGroup = z.strictObject({
   name: objectName.max(63).default('node').describe('With a count, the nodes are named NAME-1, NAME-2 and so on.'),
@@ -50,7 +52,7 @@ export function expandNodes(groups: readonly NodeGroup[]): ScenarioNode[] {
     return Array.from({ length: group.count ?? 1 }, (_, i) => {
       const name = group.count === undefined ? group.name : `${group.name}-${i + 1}`;
       const zone = group.zones[i % group.zones.length];
-      const labels = { [hostnameLabel]: name, ...group.labels, ...zone === undefined ? {} : { [zoneLabel]: zone } };
+      const labels = { [hostnameLabel]: name, ...group.labels, ...(zone === undefined ? {} : { [zoneLabel]: zone }) };
       return { name, group: group.name, capacity, labels, taints: group.taints };
     });
   });
@@ -79,7 +81,9 @@ export function reservedLabels(node: ScenarioNode): Readonly<Record<string, stri
 
 /** Makes workers of the last `count` nodes. */
 export const withWorkers = (nodes: readonly ScenarioNode[], count: number): ScenarioNode[] =>
-  nodes.map((node, at) => (at < nodes.length - count ? node : { ...node, labels: { ...node.labels, [workerLabel]: 'true' } }));
+  nodes.map((node, at) =>
+    at < nodes.length - count ? node : { ...node, labels: { ...node.labels, [workerLabel]: 'true' } },
+  );
 
 export const zoneOf = (node: ScenarioNode): string | undefined => node.labels[zoneLabel];
 

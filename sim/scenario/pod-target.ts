@@ -7,7 +7,8 @@ import { checkedString } from './values.ts';
 export type PodTarget = { readonly namespace: string } & ({ readonly name: string } | { readonly selector: string });
 
 export const podTarget = checkedString((text) =>
-  parsePodTarget(text) === null ? 'expected "pod NAME", "pod NAMESPACE/NAME" or "pod LABEL=VALUE"' : null);
+  parsePodTarget(text) === null ? 'expected "pod NAME", "pod NAMESPACE/NAME" or "pod LABEL=VALUE"' : null,
+);
 
 export const isPodTarget = (target: string): boolean => target.startsWith('pod ');
 

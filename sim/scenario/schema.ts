@@ -19,7 +19,8 @@ const imageRule = z.strictObject({
 const chance = z.number().min(0).max(1).default(0);
 
 const controller = z.strictObject({
-  module: z.union([z.string().min(1), z.record(z.string(), z.unknown())], 'expected the path of a module')
+  module: z
+    .union([z.string().min(1), z.record(z.string(), z.unknown())], 'expected the path of a module')
     .describe('A module whose default export is a controller. In code, also the controller itself.'),
   crashRate: chance.describe('The chance that the controller crashes just after a write, and restarts.'),
   lostReplyRate: chance.describe('The chance that a write takes effect but its reply is lost.'),
@@ -27,14 +28,19 @@ const controller = z.strictObject({
 });
 
 const program = z.strictObject({
-  program: z.array(z.string()).min(1).refine(([file]) => file !== '', 'the first word must name a program')
+  program: z
+    .array(z.string())
+    .min(1)
+    .refine(([file]) => file !== '', 'the first word must name a program')
     .describe("An operator's command, run in this file's folder. $(KUBECONFIG) stands for the kubeconfig's path."),
   env: z.record(z.string(), z.string()).default({}).describe('Further environment variables.'),
 });
 
 const controllerOrProgram = z.union([controller, program], {
-  error: ({ input }) => typeof input === 'object' && input !== null && !('module' in input) && !('program' in input)
-    ? 'give "module" or "program"' : undefined,
+  error: ({ input }) =>
+    typeof input === 'object' && input !== null && !('module' in input) && !('program' in input)
+      ? 'give "module" or "program"'
+      : undefined,
 });
 
 const execRule = z.strictObject({
@@ -58,46 +64,60 @@ const objectLimits = {
   finally: count.optional().describe('Their exact number at the end.'),
 };
 
-const expectation = z.strictObject({
-  app: z.string().optional().describe('NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME of a workload, or * for all.'),
-  ...appLimits,
-  objects: z.strictObject({
-    apiVersion: z.string(),
-    kind: z.string(),
-    namespace: z.string().optional(),
-    selector: labelSelector.optional(),
-  }).optional(),
-  ...objectLimits,
-  maxTimeWithoutQuorum: duration.optional(),
-}).superRefine((given: Readonly<Record<string, unknown>>, context) => {
-  const reject = (message: string): void => context.addIssue({ code: 'custom', message });
-  if (Object.keys(given).length === 0) reject('give "app", "objects" or "maxTimeWithoutQuorum"');
-  for (const [subject, limits] of Object.entries({ app: Object.keys(appLimits), objects: Object.keys(objectLimits) })) {
-    const limit = limits.find((name) => given[name] !== undefined);
-    if (given[subject] === undefined && limit !== undefined) reject(`"${limit}" needs "${subject}"`);
-    if (given[subject] !== undefined && limit === undefined) reject(`"${subject}" needs one of ${limits.join(', ')}`);
-  }
-});
+const expectation = z
+  .strictObject({
+    app: z.string().optional().describe('NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME of a workload, or * for all.'),
+    ...appLimits,
+    objects: z
+      .strictObject({
+        apiVersion: z.string(),
+        kind: z.string(),
+        namespace: z.string().optional(),
+        selector: labelSelector.optional(),
+      })
+      .optional(),
+    ...objectLimits,
+    maxTimeWithoutQuorum: duration.optional(),
+  })
+  .superRefine((given: Readonly<Record<string, unknown>>, context) => {
+    const reject = (message: string): void => context.addIssue({ code: 'custom', message });
+    if (Object.keys(given).length === 0) reject('give "app", "objects" or "maxTimeWithoutQuorum"');
+    for (const [subject, limits] of Object.entries({
+      app: Object.keys(appLimits),
+      objects: Object.keys(objectLimits),
+    })) {
+      const limit = limits.find((name) => given[name] !== undefined);
+      if (given[subject] === undefined && limit !== undefined) reject(`"${limit}" needs "${subject}"`);
+      if (given[subject] !== undefined && limit === undefined) reject(`"${subject}" needs one of ${limits.join(', ')}`);
+    }
+  });
 
-export const scenarioSchema = z.strictObject({
-  $schema: z.string().optional().describe('For editors.'),
-  name: z.string().optional(),
-  seed: count.default(1),
-  duration: positiveDuration.refine((ms) => ms <= scenarioLimits.durationMsMax, 'must be at most 1d').prefault('5m')
-    .describe('Simulated time, counted from when the applications have started.'),
-  nodes: z.array(nodeGroup).min(1),
-  workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
-  voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
-  manifests: manifestList.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
-  images: z.array(imageRule).default([]),
-  timings: timings.optional(),
-  scheduler: schedulerSchema.optional(),
-  controllers: z.array(controllerOrProgram).default([]),
-  exec: z.array(execRule).default([]).describe('Answers to commands that are run in pods, for `sim serve` and `sim test`.'),
-  changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
-  faults: z.array(faultRule).default([]),
-  expect: z.array(expectation).default([]),
-}).meta({ title: 'Shoal scenario' });
+export const scenarioSchema = z
+  .strictObject({
+    $schema: z.string().optional().describe('For editors.'),
+    name: z.string().optional(),
+    seed: count.default(1),
+    duration: positiveDuration
+      .refine((ms) => ms <= scenarioLimits.durationMsMax, 'must be at most 1d')
+      .prefault('5m')
+      .describe('Simulated time, counted from when the applications have started.'),
+    nodes: z.array(nodeGroup).min(1),
+    workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
+    voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
+    manifests: manifestList.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
+    images: z.array(imageRule).default([]),
+    timings: timings.optional(),
+    scheduler: schedulerSchema.optional(),
+    controllers: z.array(controllerOrProgram).default([]),
+    exec: z
+      .array(execRule)
+      .default([])
+      .describe('Answers to commands that are run in pods, for `sim serve` and `sim test`.'),
+    changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
+    faults: z.array(faultRule).default([]),
+    expect: z.array(expectation).default([]),
+  })
+  .meta({ title: 'Shoal scenario' });
 
 export type ScenarioInput = z.input<typeof scenarioSchema>;
 export type ScenarioFile = z.output<typeof scenarioSchema>;

@@ -8,9 +8,13 @@ import type { ScenarioNode } from './nodes.ts';
 
 /** The field that says how many pods run at once, by kind. */
 const countFields = new Map([
-  ['Deployment', 'spec.replicas'], ['ReplicaSet', 'spec.replicas'], ['StatefulSet', 'spec.replicas'],
-  ['ReplicationController', 'spec.replicas'], ['HorizontalPodAutoscaler', 'spec.minReplicas'],
-  ['Job', 'spec.parallelism'], ['CronJob', 'spec.jobTemplate.spec.parallelism'],
+  ['Deployment', 'spec.replicas'],
+  ['ReplicaSet', 'spec.replicas'],
+  ['StatefulSet', 'spec.replicas'],
+  ['ReplicationController', 'spec.replicas'],
+  ['HorizontalPodAutoscaler', 'spec.minReplicas'],
+  ['Job', 'spec.parallelism'],
+  ['CronJob', 'spec.jobTemplate.spec.parallelism'],
 ]);
 
 export function checkSize(nodes: readonly ScenarioNode[], { object, locate }: Manifest): void {
@@ -19,6 +23,8 @@ export function checkSize(nodes: readonly ScenarioNode[], { object, locate }: Ma
   const wanted = numberAt(object, field) ?? 0;
   const room = nodes.reduce((sum, { capacity }) => sum + Number(capacity.pods), 0);
   if (wanted <= room + scenarioLimits.surplusPodsMax) return;
-  throw new BadInput(`${locate(field.split('.'))}: ${wanted} pods are too many to simulate on nodes that hold ${room}; `
-    + 'lower it, add nodes, or try `shoal lab`');
+  throw new BadInput(
+    `${locate(field.split('.'))}: ${wanted} pods are too many to simulate on nodes that hold ${room}; ` +
+      'lower it, add nodes, or try `shoal lab`',
+  );
 }

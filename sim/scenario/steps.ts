@@ -30,7 +30,8 @@ export type Wait = z.output<typeof wait>;
 export type WaitGoal = { readonly text: string } & (
   | { readonly type: 'create' | 'delete' }
   | { readonly type: 'condition'; readonly condition: string; readonly status: string }
-  | { readonly type: 'jsonpath'; readonly path: JsonPath; readonly value: string | null });
+  | { readonly type: 'jsonpath'; readonly path: JsonPath; readonly value: string | null }
+);
 
 const notGoal = 'expected create, delete, condition=TYPE[=STATUS] or jsonpath={PATH}[=VALUE]';
 
@@ -40,7 +41,9 @@ const wait = z.strictObject({
   namespace: z.string().default('default'),
   name: z.string().optional().describe('Without a name: all objects that match, and at least one.'),
   selector: labelSelector.optional(),
-  for: z.string().describe('As for kubectl wait: create, delete, condition=Ready or jsonpath={.status.phase}=Running.')
+  for: z
+    .string()
+    .describe('As for kubectl wait: create, delete, condition=Ready or jsonpath={.status.phase}=Running.')
     .transform((text, context): WaitGoal => {
       const goal = parseWaitGoal(text);
       if (goal === null) context.addIssue({ code: 'custom', message: notGoal });
@@ -50,23 +53,42 @@ const wait = z.strictObject({
 
 const actions = ['apply', 'patch', 'delete', 'wait', 'kill', 'crash'] as const;
 
-export const stepSchema = z.strictObject({
-  at: duration.optional().describe('When the step begins. Without this, when the previous step has finished.'),
-  apply: manifestList.min(1).optional().describe('Apply these manifests, server-side.'),
-  patch: manifestList.min(1).optional().describe('Merge these partial objects into existing ones; null removes a field.'),
-  delete: manifestList.min(1).optional().describe('Delete these objects, and wait until they are gone.'),
-  wait: z.union([wait, z.string().transform((text): string | 0 => text).pipe(positiveDuration)], 'expected a duration, or a mapping').optional()
-    .describe('Wait for a condition, or for a time.'),
-  kill: podTarget.optional().describe('Delete a pod with no grace period.'),
-  crash: podTarget.optional().describe("Kill a pod's containers, which then restart."),
-  timeout: positiveDuration.optional().describe('How long a wait or a deletion may take. By default until the run ends.'),
-}).superRefine((given, context) => {
-  const reject = (message: string): void => context.addIssue({ code: 'custom', message });
-  if (actions.filter((name) => given[name] !== undefined).length !== 1) reject(`give exactly one of ${actions.join(', ')}`);
-  else if (given.timeout !== undefined && given.delete === undefined && typeof given.wait !== 'object') {
-    reject('"timeout" goes with "delete", or with a "wait" for a condition');
-  }
-});
+export const stepSchema = z
+  .strictObject({
+    at: duration.optional().describe('When the step begins. Without this, when the previous step has finished.'),
+    apply: manifestList.min(1).optional().describe('Apply these manifests, server-side.'),
+    patch: manifestList
+      .min(1)
+      .optional()
+      .describe('Merge these partial objects into existing ones; null removes a field.'),
+    delete: manifestList.min(1).optional().describe('Delete these objects, and wait until they are gone.'),
+    wait: z
+      .union(
+        [
+          wait,
+          z
+            .string()
+            .transform((text): string | 0 => text)
+            .pipe(positiveDuration),
+        ],
+        'expected a duration, or a mapping',
+      )
+      .optional()
+      .describe('Wait for a condition, or for a time.'),
+    kill: podTarget.optional().describe('Delete a pod with no grace period.'),
+    crash: podTarget.optional().describe("Kill a pod's containers, which then restart."),
+    timeout: positiveDuration
+      .optional()
+      .describe('How long a wait or a deletion may take. By default until the run ends.'),
+  })
+  .superRefine((given, context) => {
+    const reject = (message: string): void => context.addIssue({ code: 'custom', message });
+    if (actions.filter((name) => given[name] !== undefined).length !== 1)
+      reject(`give exactly one of ${actions.join(', ')}`);
+    else if (given.timeout !== undefined && given.delete === undefined && typeof given.wait !== 'object') {
+      reject('"timeout" goes with "delete", or with a "wait" for a condition');
+    }
+  });
 
 export function loadStep(given: z.output<typeof stepSchema>, baseDir: string, locate: Locate): Step {
   const common = { atMs: given.at ?? null, manifests: [], locate };
@@ -98,6 +120,8 @@ export function describeStep(step: Step): string {
     const { kind, name, selector, for: goal } = step.wait;
     return `wait for ${goal.text} of ${[kind, name, selector].filter(Boolean).join(' ')}`;
   }
-  const names = step.manifests.map(({ object }) => `${object.kind} ${object.metadata.name ?? object.metadata.generateName}`);
+  const names = step.manifests.map(
+    ({ object }) => `${object.kind} ${object.metadata.name ?? object.metadata.generateName}`,
+  );
   return `${step.action} ${names.slice(0, 2).join(', ')}${names.length > 2 ? ` and ${names.length - 2} more` : ''}`;
 }

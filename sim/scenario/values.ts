@@ -22,7 +22,9 @@ export const positiveDuration = duration.refine((ms) => ms > 0, 'must be longer 
 
 const notQuantity = 'expected a quantity, such as 4, 500m or 8Gi';
 
-export const quantity = z.union([z.string(), z.number()], notQuantity).transform(String)
+export const quantity = z
+  .union([z.string(), z.number()], notQuantity)
+  .transform(String)
   .refine((text) => !text.startsWith('-') && quantityValue(text) !== null, notQuantity);
 
 /** A string for which `errorOf` returns null. */
@@ -37,7 +39,8 @@ export const objectName = checkedString((text) => nameError(text, 'subdomain'));
 export const labelKey = checkedString(labelKeyError);
 export const labelValue = checkedString(labelValueError);
 export const labelSelector = checkedString((text) =>
-  parseLabelSelector(text).ok ? null : 'expected a label selector, such as app=web');
+  parseLabelSelector(text).ok ? null : 'expected a label selector, such as app=web',
+);
 export const count = z.int().min(0);
 
 const wholeSeconds = duration
@@ -47,22 +50,27 @@ const wholeSeconds = duration
 /** The defaults of --node-monitor-grace-period and --default-unreachable-toleration-seconds. */
 export const kubernetesTimings: Timings = { ...defaultTimings, nodeGraceSeconds: 50, tolerationSeconds: 300 };
 
-export const timings = z.union([
-  z.enum(['shoal', 'kubernetes']),
-  z.strictObject({
-    nodeGrace: wholeSeconds.optional().describe('How long a node must be silent before it is NotReady.'),
-    toleration: wholeSeconds.optional().describe('How long replicas stay on a NotReady node by default.'),
-    restartGrace: wholeSeconds.optional().describe('How long they stay after a clean stop or a cold start.'),
-    evictionInterval: wholeSeconds.optional().describe('Time between batches of evicted nodes; 0s for no limit.'),
-    rebalanceInterval: wholeSeconds.optional().describe('Time between rounds of rebalancing; 0s turns it off.'),
-  }),
-], 'expected shoal, kubernetes, or a mapping with nodeGrace and toleration').transform((given): Timings => {
-  if (typeof given === 'string') return given === 'shoal' ? defaultTimings : kubernetesTimings;
-  return {
-    nodeGraceSeconds: given.nodeGrace ?? defaultTimings.nodeGraceSeconds,
-    tolerationSeconds: given.toleration ?? defaultTimings.tolerationSeconds,
-    restartGraceSeconds: given.restartGrace ?? defaultTimings.restartGraceSeconds,
-    evictionIntervalSeconds: given.evictionInterval ?? defaultTimings.evictionIntervalSeconds,
-    rebalanceIntervalSeconds: given.rebalanceInterval ?? defaultTimings.rebalanceIntervalSeconds,
-  };
-});
+export const timings = z
+  .union(
+    [
+      z.enum(['shoal', 'kubernetes']),
+      z.strictObject({
+        nodeGrace: wholeSeconds.optional().describe('How long a node must be silent before it is NotReady.'),
+        toleration: wholeSeconds.optional().describe('How long replicas stay on a NotReady node by default.'),
+        restartGrace: wholeSeconds.optional().describe('How long they stay after a clean stop or a cold start.'),
+        evictionInterval: wholeSeconds.optional().describe('Time between batches of evicted nodes; 0s for no limit.'),
+        rebalanceInterval: wholeSeconds.optional().describe('Time between rounds of rebalancing; 0s turns it off.'),
+      }),
+    ],
+    'expected shoal, kubernetes, or a mapping with nodeGrace and toleration',
+  )
+  .transform((given): Timings => {
+    if (typeof given === 'string') return given === 'shoal' ? defaultTimings : kubernetesTimings;
+    return {
+      nodeGraceSeconds: given.nodeGrace ?? defaultTimings.nodeGraceSeconds,
+      tolerationSeconds: given.toleration ?? defaultTimings.tolerationSeconds,
+      restartGraceSeconds: given.restartGrace ?? defaultTimings.restartGraceSeconds,
+      evictionIntervalSeconds: given.evictionInterval ?? defaultTimings.evictionIntervalSeconds,
+      rebalanceIntervalSeconds: given.rebalanceInterval ?? defaultTimings.rebalanceIntervalSeconds,
+    };
+  });

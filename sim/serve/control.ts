@@ -23,7 +23,9 @@ const skipRequest = z.strictObject({
 
 /** Returns a function that answers a request under `controlPrefix`. `log` hears of everything that it does. */
 export function createControl(
-  cluster: Cluster, pace: Pace, log: (message: string) => void,
+  cluster: Cluster,
+  pace: Pace,
+  log: (message: string) => void,
 ): (request: ApiRequest) => Promise<ApiResponse> {
   const inject = createInjector(cluster);
   const active = new Set<() => void>();
@@ -31,9 +33,11 @@ export function createControl(
   let injected = 0;
 
   async function injectFault(body: object): Promise<string> {
-    const rule = check({ at: 0, ...body }, faultRule, locate), { nodes, seed } = cluster.spec;
-    if (rule.atMs !== 0 || rule.everyMs !== undefined) throw new BadInput('put faults with "at" or "every" in the scenario');
-    const [error] = rule.targets.flatMap((target) => isPodTarget(target) ? [] : targetError(target, nodes) ?? []);
+    const rule = check({ at: 0, ...body }, faultRule, locate),
+      { nodes, seed } = cluster.spec;
+    if (rule.atMs !== 0 || rule.everyMs !== undefined)
+      throw new BadInput('put faults with "at" or "every" in the scenario');
+    const [error] = rule.targets.flatMap((target) => (isPodTarget(target) ? [] : (targetError(target, nodes) ?? [])));
     if (error !== undefined) throw new BadInput(error);
     const [{ targets } = rule] = expandFaults([rule], nodes, seed + (injected += 1), Infinity);
     const { hit, undo } = await strike(cluster, inject, { action: rule.action, targets });
@@ -63,9 +67,14 @@ export function createControl(
     return `Skipped ${duration / 1000} s; the cluster's clock shows ${rfc3339(cluster.loop.now())}`;
   }
 
-  const routes = new Map([['inject', injectFault], ['heal', heal], ['skip', skip]]);
+  const routes = new Map([
+    ['inject', injectFault],
+    ['heal', heal],
+    ['skip', skip],
+  ]);
   return async ({ method, path, body, user }) => {
-    if (!user.groups.includes('system:masters')) return failure(403, 'Forbidden', 'only administrators steer the simulation');
+    if (!user.groups.includes('system:masters'))
+      return failure(403, 'Forbidden', 'only administrators steer the simulation');
     const action = routes.get(path.slice(controlPrefix.length));
     if (action === undefined || method !== 'POST') return failure(404, 'NotFound', 'POST to inject, heal or skip');
     try {

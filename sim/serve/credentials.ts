@@ -8,7 +8,11 @@ import { writeKubeconfig } from '../../runtime/api/http/kubeconfig.ts';
 import { messageOf } from '../../sdk/environment.ts';
 import { BadInput } from '../artefact.ts';
 
-export interface Credentials { readonly authority: KeyPair; readonly serving: KeyPair; readonly admin: KeyPair }
+export interface Credentials {
+  readonly authority: KeyPair;
+  readonly serving: KeyPair;
+  readonly admin: KeyPair;
+}
 
 export const contextName = 'shoal-sim';
 
@@ -31,7 +35,7 @@ export function simulatedServerIn(path: string): string | null {
   try {
     const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
     const servers = [...text.matchAll(/^\s*server: (\S+)/gm)].map(([, server]) => server);
-    return servers.length === 1 && text.includes(`current-context: ${contextName}\n`) ? servers[0] ?? null : null;
+    return servers.length === 1 && text.includes(`current-context: ${contextName}\n`) ? (servers[0] ?? null) : null;
   } catch {
     return null;
   }

@@ -5,7 +5,8 @@ import type { ExecRule } from '../scenario/schema.ts';
 
 /** A command that matches no rule succeeds and prints nothing. */
 export function createExec(
-  rules: readonly ExecRule[], onUnscripted?: (command: string) => void,
+  rules: readonly ExecRule[],
+  onUnscripted?: (command: string) => void,
 ): (command: readonly string[]) => ExecResult {
   return (words) => {
     const command = words.join(' ');

@@ -33,7 +33,10 @@ export async function openGateway(cluster: Cluster, pace: Pace, options: Gateway
   const toCluster: Handler = (request, client) => {
     const life = (cluster.leader() ?? cluster.responsive()[0])?.life;
     if (life) return life.clients.relay.open(request, client);
-    client.respond(request.id, problemResponse(problem(503, 'ServiceUnavailable', 'no simulated node can be reached', {})));
+    client.respond(
+      request.id,
+      problemResponse(problem(503, 'ServiceUnavailable', 'no simulated node can be reached', {})),
+    );
   };
   const server = createClients((event) => {
     pace.nudge();
@@ -46,7 +49,7 @@ export async function openGateway(cluster: Cluster, pace: Pace, options: Gateway
 
   const { authority, serving } = options.credentials;
   for (let attempt = 1; ; attempt += 1) {
-    const port = options.port ?? await freePort(0, host);
+    const port = options.port ?? (await freePort(0, host));
     try {
       await server.listen({ host, port, ca: authority.cert, serving });
       return { url: `https://${host}:${port}`, close: server.close };

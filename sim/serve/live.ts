@@ -25,28 +25,40 @@ export interface LiveOptions {
 
 /** Calls `script` once the nodes are ready and the manifests applied. Time runs flat out until it starts the pace. */
 export function withLiveCluster<T>(
-  scenario: Scenario, options: LiveOptions, script: (cluster: Cluster, pace: Pace) => Promise<T>,
+  scenario: Scenario,
+  options: LiveOptions,
+  script: (cluster: Cluster, pace: Pace) => Promise<T>,
 ): Promise<T> {
-  const pace = createPace(), descriptions = installedDescriptions();
+  const pace = createPace(),
+    descriptions = installedDescriptions();
   // Many charts select Linux nodes.
-  const nodes = scenario.nodes.map((node) =>
-    ({ ...node, labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels } }));
-  return withCluster({ ...scenario, nodes }, async (cluster) => {
-    await prepareNodes(cluster);
-    await applyManifests(cluster, scenario.manifests);
-    for (const controller of scenario.controllers) hostController(cluster, controller, () => {});
-    return script(cluster, pace);
-  }, {
-    pace: pace.next,
-    epochMs: Date.now(),
-    config: { founding: foundingObjects(options.credentials), ...descriptions && { descriptions } },
-    host: { exec: createExec(scenario.exec, options.onUnscriptedExec) },
-  });
+  const nodes = scenario.nodes.map((node) => ({
+    ...node,
+    labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels },
+  }));
+  return withCluster(
+    { ...scenario, nodes },
+    async (cluster) => {
+      await prepareNodes(cluster);
+      await applyManifests(cluster, scenario.manifests);
+      for (const controller of scenario.controllers) hostController(cluster, controller, () => {});
+      return script(cluster, pace);
+    },
+    {
+      pace: pace.next,
+      epochMs: Date.now(),
+      config: { founding: foundingObjects(options.credentials), ...(descriptions && { descriptions }) },
+      host: { exec: createExec(scenario.exec, options.onUnscriptedExec) },
+    },
+  );
 }
 
 function foundingObjects({ authority: { cert, key } }: Credentials): FoundingObject[] {
   const secret = {
-    apiVersion: 'v1', kind: 'Secret', metadata: { name: authorityName }, type: 'kubernetes.io/tls',
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: authorityName },
+    type: 'kubernetes.io/tls',
     data: { 'tls.crt': btoa(cert), 'tls.key': btoa(key) },
   };
   return [

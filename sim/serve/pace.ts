@@ -17,8 +17,11 @@ export interface Pace {
 }
 
 export function createPace(): Pace {
-  let speed = Infinity, lagMsMax = Infinity, targetMs = 0;
-  let turnedAt = performance.now(), nudgedAt = -Infinity;
+  let speed = Infinity,
+    lagMsMax = Infinity,
+    targetMs = 0;
+  let turnedAt = performance.now(),
+    nudgedAt = -Infinity;
   let ticked = Promise.withResolvers<void>();
   let wake = (): void => {};
 
@@ -43,7 +46,7 @@ export function createPace(): Pace {
       if (nowMs >= targetMs) await nap();
       const elapsedMs = performance.now() - turnedAt;
       turnedAt += elapsedMs;
-      return targetMs = Math.max(targetMs, nowMs) + Math.min(elapsedMs, lagMsMax) * speed;
+      return (targetMs = Math.max(targetMs, nowMs) + Math.min(elapsedMs, lagMsMax) * speed);
     },
     start(wanted, lag = Infinity) {
       speed = wanted;

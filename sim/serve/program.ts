@@ -32,11 +32,14 @@ export function startProgram(spec: ProgramSpec, kubeconfig: string, onOutput?: (
   const stdio: StdioOptions = onOutput === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'];
   const env = { ...environment(kubeconfig), ...Object.fromEntries(own) };
   const guard = startGuard();
-  const child = spawn(file, args, { cwd: spec.dir, env, stdio, detached: true }), { pid } = child;
+  const child = spawn(file, args, { cwd: spec.dir, env, stdio, detached: true }),
+    { pid } = child;
   if (pid === undefined) guard.stdin.end();
   else guard.stdin.write(`${pid}\n`);
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data: Buffer) => onOutput?.(data));
-  let tree: readonly number[] = [], treeAt = -Infinity, isKilled = false;
+  let tree: readonly number[] = [],
+    treeAt = -Infinity,
+    isKilled = false;
 
   function kill(): void {
     if (pid === undefined || isKilled) return;
@@ -93,8 +96,12 @@ function environment(kubeconfig: string): NodeJS.ProcessEnv {
   const direct = [process.env['NO_PROXY'] ?? process.env['no_proxy'], '127.0.0.1'].filter(Boolean).join(',');
   return {
     // Python buffers what it prints to a pipe, and would lose it when it is killed.
-    PYTHONUNBUFFERED: '1', USE_EXISTING_CLUSTER: 'true',
-    ...Object.fromEntries(inherited), KUBECONFIG: kubeconfig, NO_PROXY: direct, no_proxy: direct,
+    PYTHONUNBUFFERED: '1',
+    USE_EXISTING_CLUSTER: 'true',
+    ...Object.fromEntries(inherited),
+    KUBECONFIG: kubeconfig,
+    NO_PROXY: direct,
+    no_proxy: direct,
   };
 }
 

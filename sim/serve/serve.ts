@@ -24,7 +24,11 @@ export interface ServeOptions {
 }
 
 /** Without a scenario, it serves three empty nodes. Resolves to the exit status of `command`; without one, never. */
-export async function serve(file: string | undefined, command: readonly string[], options: ServeOptions): Promise<number> {
+export async function serve(
+  file: string | undefined,
+  command: readonly string[],
+  options: ServeOptions,
+): Promise<number> {
   const scenario = await loadScenario(file ?? { nodes: [{ count: 3 }] });
   const kubeconfig = resolve(options.kubeconfig);
   await refuseToOverwrite(kubeconfig);
@@ -37,7 +41,8 @@ export async function serve(file: string | undefined, command: readonly string[]
     pace.start(options.speed);
     const control = createControl(cluster, pace, log);
     const gateway = await openGateway(cluster, pace, {
-      credentials, port: options.port,
+      credentials,
+      port: options.port,
       intercept(request, client, pass) {
         if (!request.path.startsWith(controlPrefix)) return pass(request, client);
         cluster.loop.spawn(control(request).then((response) => client.respond(request.id, response)));
@@ -45,7 +50,9 @@ export async function serve(file: string | undefined, command: readonly string[]
     });
     try {
       saveKubeconfig(kubeconfig, credentials, gateway.url);
-      process.on('exit', () => { if (simulatedServerIn(kubeconfig) === gateway.url) rmSync(kubeconfig); });
+      process.on('exit', () => {
+        if (simulatedServerIn(kubeconfig) === gateway.url) rmSync(kubeconfig);
+      });
       const { length } = scenario.nodes;
       log(`Serving a simulated cluster of ${length} ${length === 1 ? 'node' : 'nodes'} at ${gateway.url}`);
       cluster.loop.spawn(play(cluster, scenario, log));
@@ -54,7 +61,9 @@ export async function serve(file: string | undefined, command: readonly string[]
         cluster.loop.spawn(exited.then((status) => log(`The scenario's program exited with status ${status}`)));
       }
       if (command.length > 0) return await startProgram({ command, env: {}, dir: '.' }, kubeconfig).exited;
-      log(`\n  export KUBECONFIG=${shellWord(kubeconfig)}\n\nSteer it with \`shoal sim inject\`, \`heal\` and \`skip\`. Ctrl-C stops it.`);
+      log(
+        `\n  export KUBECONFIG=${shellWord(kubeconfig)}\n\nSteer it with \`shoal sim inject\`, \`heal\` and \`skip\`. Ctrl-C stops it.`,
+      );
       return await new Promise<never>(() => {});
     } finally {
       await gateway.close();
@@ -75,12 +84,16 @@ async function play(cluster: Cluster, scenario: Scenario, log: (message: string)
 async function refuseToOverwrite(kubeconfig: string): Promise<void> {
   if (!existsSync(kubeconfig)) return;
   const server = simulatedServerIn(kubeconfig);
-  if (server === null) throw new BadInput(`${kubeconfig} exists and is not a simulated cluster's; choose another --kubeconfig`);
+  if (server === null)
+    throw new BadInput(`${kubeconfig} exists and is not a simulated cluster's; choose another --kubeconfig`);
   const isServed = await new Promise<boolean>((done) => {
     const socket = connect(Number(URL.parse(server)?.port), '127.0.0.1', () => {
       socket.destroy();
       done(true);
     }).on('error', () => done(false));
   });
-  if (isServed) throw new BadInput(`${kubeconfig} is in use by the cluster at ${server}; stop that, or choose another --kubeconfig`);
+  if (isServed)
+    throw new BadInput(
+      `${kubeconfig} is in use by the cluster at ${server}; stop that, or choose another --kubeconfig`,
+    );
 }

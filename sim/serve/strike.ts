@@ -16,14 +16,21 @@ export interface Strike {
 }
 
 export async function strike(
-  cluster: Cluster, inject: Inject, { action, targets }: Pick<TimedFault, 'action' | 'targets'>,
+  cluster: Cluster,
+  inject: Inject,
+  { action, targets }: Pick<TimedFault, 'action' | 'targets'>,
 ): Promise<Strike> {
   if ((action === 'kill' || action === 'crash') && targets.some(isPodTarget)) {
     const pods = targets.flatMap((target) => findPod(cluster, target) ?? []);
     for (const pod of pods) await injectPodFault(cluster, action, pod);
     return { hit: pods.map(({ metadata }) => `pod ${displayName(metadata)}`), undo: null };
   }
-  const nodes = new Set(targets.flatMap<{ name: string }>((target) =>
-    target === 'leader' ? cluster.leader() ?? [] : targetNodes(target, cluster.spec.nodes)).map(({ name }) => name));
+  const nodes = new Set(
+    targets
+      .flatMap<{ name: string }>((target) =>
+        target === 'leader' ? (cluster.leader() ?? []) : targetNodes(target, cluster.spec.nodes),
+      )
+      .map(({ name }) => name),
+  );
   return { hit: [...nodes].map((name) => `node ${name}`), undo: inject(action, [...nodes]) };
 }

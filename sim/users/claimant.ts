@@ -10,7 +10,8 @@ const waits = { volumeBindingMode: 'WaitForFirstConsumer' };
 const classes = {
   retained: { ...waits, provisioner: localProvisioner, reclaimPolicy: 'Retain', allowVolumeExpansion: true },
   zonal: {
-    ...waits, provisioner: localProvisioner,
+    ...waits,
+    provisioner: localProvisioner,
     allowedTopologies: [{ matchLabelExpressions: [{ key: 'topology.kubernetes.io/zone', values: ['zone-1'] }] }],
   },
   disks: { ...waits, provisioner: noProvisioner },
@@ -18,20 +19,26 @@ const classes = {
 };
 
 export function startClaimant(client: UserClient, nodes: readonly string[], options: UserOptions): void {
-  const { random } = client, size = (): object => ({ storage: `${random.between(1, 4)}Gi` });
-  const claimName = (): string => `claim-${random.below(5)}`, volumeName = (): string => `volume-${random.below(6)}`;
+  const { random } = client,
+    size = (): object => ({ storage: `${random.between(1, 4)}Gi` });
+  const claimName = (): string => `claim-${random.below(5)}`,
+    volumeName = (): string => `volume-${random.below(6)}`;
 
   function volume(): object {
-    const name = volumeName(), values = [pick(random, nodes)];
+    const name = volumeName(),
+      values = [pick(random, nodes)];
     const nodeAffinity = {
       required: {
         nodeSelectorTerms: [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] }],
       },
     };
-    const source = random.chance(1, 2) ? { storageClassName: 'disks', local: { path: `/disks/${name}` }, nodeAffinity }
+    const source = random.chance(1, 2)
+      ? { storageClassName: 'disks', local: { path: `/disks/${name}` }, nodeAffinity }
       : { storageClassName: 'shares', nfs: { server: 'files.invalid', path: `/${name}` } };
     const spec = {
-      ...source, capacity: size(), accessModes: pick(random, [['ReadWriteOnce'], ['ReadWriteOnce', 'ReadWriteMany']]),
+      ...source,
+      capacity: size(),
+      accessModes: pick(random, [['ReadWriteOnce'], ['ReadWriteOnce', 'ReadWriteMany']]),
       persistentVolumeReclaimPolicy: pick(random, ['Retain', 'Retain', 'Delete', 'Recycle']),
       ...maybe(random, { claimRef: { namespace: 'claims', name: claimName() } }, 6),
     };
@@ -39,14 +46,29 @@ export function startClaimant(client: UserClient, nodes: readonly string[], opti
   }
 
   function claim(): object {
-    const storageClassName =
-      pick(random, ['local', 'local', 'retained', 'zonal', 'disks', 'disks', 'shares', 'shares', 'absent']);
+    const storageClassName = pick(random, [
+      'local',
+      'local',
+      'retained',
+      'zonal',
+      'disks',
+      'disks',
+      'shares',
+      'shares',
+      'absent',
+    ]);
     const isStatic = storageClassName === 'disks' || storageClassName === 'shares';
     const spec = {
-      storageClassName, resources: { requests: { storage: `${random.between(1, 2)}Gi` } },
+      storageClassName,
+      resources: { requests: { storage: `${random.between(1, 2)}Gi` } },
       accessModes: [pick(random, ['ReadWriteOnce', 'ReadWriteOnce', isStatic ? 'ReadWriteMany' : 'ReadWriteOncePod'])],
       ...pick(random, [
-        {}, {}, {}, {}, {}, { selector: { matchLabels: { speed: 'fast' } } },
+        {},
+        {},
+        {},
+        {},
+        {},
+        { selector: { matchLabels: { speed: 'fast' } } },
         isStatic ? { volumeName: volumeName() } : { volumeMode: 'Block' },
       ]),
     };
@@ -70,10 +92,15 @@ export function startClaimant(client: UserClient, nodes: readonly string[], opti
     repeat(500, 6_000, () => post(volumes, volume()));
     repeat(500, 6_000, () => post(claims, claim()));
     repeat(500, 6_000, () => post(path('pods'), pod()));
-    repeat(1_000, 5_000, () => pick(random, [
-      remove(path(`pods/user-${random.below(5)}`)), remove(path(`pods/user-${random.below(5)}`)),
-      remove(`${claims}/${claimName()}`), remove(`${claims}/${claimName()}`), remove(`${volumes}/${volumeName()}`),
-      patch(`${claims}/${claimName()}`, { spec: { resources: { requests: size() } } }),
-    ]));
+    repeat(1_000, 5_000, () =>
+      pick(random, [
+        remove(path(`pods/user-${random.below(5)}`)),
+        remove(path(`pods/user-${random.below(5)}`)),
+        remove(`${claims}/${claimName()}`),
+        remove(`${claims}/${claimName()}`),
+        remove(`${volumes}/${volumeName()}`),
+        patch(`${claims}/${claimName()}`, { spec: { resources: { requests: size() } } }),
+      ]),
+    );
   });
 }

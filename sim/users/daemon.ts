@@ -9,19 +9,23 @@ const sets = '/apis/apps/v1/namespaces/default/daemonsets';
 const labels = { daemon: 'agent' };
 
 export function startDaemon(client: UserClient, nodes: readonly string[], options: UserOptions): void {
-  const { random } = client, attempt = attempting(client, options);
+  const { random } = client,
+    attempt = attempting(client, options);
 
   function spec(): object {
     const maxSurge = pick(random, [0, 0, 1, 2]);
     const nodeSelector = random.chance(1, 4) ? { 'kubernetes.io/hostname': pick(random, nodes) } : null;
-    const env = environment({ SIM_SERVES_AFTER_MS: 1_500 }), readinessProbe = { tcpSocket: { port: 9100 } };
+    const env = environment({ SIM_SERVES_AFTER_MS: 1_500 }),
+      readinessProbe = { tcpSocket: { port: 9100 } };
     const containers = [{ name: 'agent', image: `shoal/agent:${random.between(1, 3)}`, env, readinessProbe }];
     const rollingUpdate = { maxSurge, maxUnavailable: maxSurge === 0 ? pick(random, [1, '30%']) : 0 };
     const tolerations = someOf(random, [{ key: 'example.com/mending', operator: 'Exists' }]);
     return {
       selector: { matchLabels: labels },
-      minReadySeconds: pick(random, [0, 3]), revisionHistoryLimit: 1,
-      updateStrategy: random.chance(1, 6) ? { type: 'OnDelete', rollingUpdate: null }
+      minReadySeconds: pick(random, [0, 3]),
+      revisionHistoryLimit: 1,
+      updateStrategy: random.chance(1, 6)
+        ? { type: 'OnDelete', rollingUpdate: null }
         : { type: 'RollingUpdate', rollingUpdate },
       template: { metadata: { labels }, spec: { nodeSelector, tolerations, containers } },
     };

@@ -20,7 +20,8 @@ export function startExplorer(client: UserClient, report: Report, options: UserO
 
   function explore(): void {
     if (options.nowMs() >= options.untilMs) return;
-    const resource = pick(random, sampledResources), number = made += 1;
+    const resource = pick(random, sampledResources),
+      number = (made += 1);
     const path = `${collectionOf(resource)}/${sampleOf(resource, number).metadata.name}`;
     const script = lifeOf(resource, number, random);
     function advance(step: IteratorResult<Call, string | null>): void {
@@ -48,22 +49,36 @@ function collectionOf({ group, version, resource, namespaced }: Resource): strin
 }
 
 export function* lifeOf(resource: Resource, number: number, random: Random): Script {
-  const sample = sampleOf(resource, number), collection = collectionOf(resource);
+  const sample = sampleOf(resource, number),
+    collection = collectionOf(resource);
   const path = `${collection}/${sample.metadata.name}`;
-  const labelled = (object: { readonly metadata: object }, step: string): object =>
-    ({ ...object, metadata: { ...object.metadata, labels: { step } } });
+  const labelled = (object: { readonly metadata: object }, step: string): object => ({
+    ...object,
+    metadata: { ...object.metadata, labels: { step } },
+  });
   let stored: KubeObject | null = null;
 
   for (let round = 0; round < 4 || stored === null; round++) {
-    const step = `${number}-${round}`, body = labelled(sample, step);
+    const step = `${number}-${round}`,
+      body = labelled(sample, step);
     const apply: Call = { method: 'PATCH', patch: 'apply', path, body, query: 'force=true' };
-    const write: Call = pick<Call>(random, stored === null ? [apply, { method: 'POST', path: collection, body }] : [
-      apply,
-      { method: 'PUT', path, body: labelled(stored, step) },
-      { method: 'PATCH', patch: 'merge', path, body: { metadata: { labels: { step } } } },
-      { method: 'PATCH', patch: 'strategic', path, body: { metadata: { labels: { step } } } },
-      { method: 'PATCH', patch: 'json', path, body: [{ op: 'replace', path: '/metadata/labels/step', value: step }] },
-    ]);
+    const write: Call = pick<Call>(
+      random,
+      stored === null
+        ? [apply, { method: 'POST', path: collection, body }]
+        : [
+            apply,
+            { method: 'PUT', path, body: labelled(stored, step) },
+            { method: 'PATCH', patch: 'merge', path, body: { metadata: { labels: { step } } } },
+            { method: 'PATCH', patch: 'strategic', path, body: { metadata: { labels: { step } } } },
+            {
+              method: 'PATCH',
+              patch: 'json',
+              path,
+              body: [{ op: 'replace', path: '/metadata/labels/step', value: step }],
+            },
+          ],
+    );
     const dryRun = random.chance(1, 4);
     const result: Result = yield { ...write, query: writeQuery(random, write, dryRun) };
     // A controller may have written the status since.
@@ -73,7 +88,8 @@ export function* lifeOf(resource: Resource, number: number, random: Random): Scr
 
     const read = drawRead(resource, sample.metadata.name, stored, random);
     const found = yield read;
-    const object = read.path === collection ? listAt(found.object, 'items')[0] as KubeObject | undefined : found.object;
+    const object =
+      read.path === collection ? (listAt(found.object, 'items')[0] as KubeObject | undefined) : found.object;
     if (stepOf(object) !== stepOf(stored)) {
       return `${unexpected(read, found)}: it shows step ${stepOf(object)}; expected step ${stepOf(stored)}`;
     }
@@ -85,7 +101,8 @@ const stepOf = (object: KubeObject | null | undefined): string => object?.metada
 
 const unexpected = ({ method, patch, query }: Call, result: Result): string =>
   [method, patch, query, 'on', result.peer, 'got the unexpected status', result.status, messageOf(result)]
-    .filter(Boolean).join(' ');
+    .filter(Boolean)
+    .join(' ');
 
 function writeQuery(random: Random, { query }: Call, dryRun: boolean): string {
   const params = new URLSearchParams(query);
@@ -96,7 +113,8 @@ function writeQuery(random: Random, { query }: Call, dryRun: boolean): string {
 }
 
 function drawRead(resource: Resource, name: string, stored: KubeObject | null, random: Random): Call {
-  const collection = collectionOf(resource), params = new URLSearchParams();
+  const collection = collectionOf(resource),
+    params = new URLSearchParams();
   if (stored !== null && random.chance(1, 3)) params.set('resourceVersion', stored.metadata.resourceVersion);
   if (random.chance(1, 2)) {
     const subresource = resource.subresources.includes('status') && random.chance(1, 2) ? '/status' : '';
@@ -113,21 +131,32 @@ function drawRead(resource: Resource, name: string, stored: KubeObject | null, r
 }
 
 function* deletionOf(resource: Resource, { metadata: { name, uid } }: KubeObject, random: Random): Script {
-  const collection = collectionOf(resource), path = `${collection}/${name}`;
+  const collection = collectionOf(resource),
+    path = `${collection}/${name}`;
   const inert: Call = {
-    method: 'DELETE', path, body: pick(random, [{ dryRun: ['All'] }, { preconditions: { uid: 'other' } }]),
+    method: 'DELETE',
+    path,
+    body: pick(random, [{ dryRun: ['All'] }, { preconditions: { uid: 'other' } }]),
   };
   const propagationPolicy = pick(random, ['Background', 'Foreground']);
-  const real: Call = resource.verbs.includes('deletecollection') && random.chance(1, 3)
-    ? { method: 'DELETE', path: collection, query: `fieldSelector=metadata.name%3D${name}`, body: { propagationPolicy } }
-    : { method: 'DELETE', path, body: { propagationPolicy, preconditions: { uid } } };
+  const real: Call =
+    resource.verbs.includes('deletecollection') && random.chance(1, 3)
+      ? {
+          method: 'DELETE',
+          path: collection,
+          query: `fieldSelector=metadata.name%3D${name}`,
+          body: { propagationPolicy },
+        }
+      : { method: 'DELETE', path, body: { propagationPolicy, preconditions: { uid } } };
   for (const call of [inert, real]) {
     const result = yield call;
     const { status, object } = yield { method: 'GET', path };
     const isLive = status === 200 && object.metadata.deletionTimestamp === undefined;
     if (isLive !== (call === inert)) {
-      return `${unexpected(call, result)} to ${JSON.stringify(call.body)}, and the object is `
-        + `${isLive ? 'still there' : 'deleted'}`;
+      return (
+        `${unexpected(call, result)} to ${JSON.stringify(call.body)}, and the object is ` +
+        `${isLive ? 'still there' : 'deleted'}`
+      );
     }
   }
   return null;

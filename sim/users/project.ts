@@ -19,10 +19,14 @@ const lingerMs = 30_000;
 
 /** Creates the namespace, and then calls `start`. A `kept` one must hold only what settles. */
 export function inProject(
-  client: UserClient, options: UserOptions, name: string, lifetime: 'kept' | 'scratch',
+  client: UserClient,
+  options: UserOptions,
+  name: string,
+  lifetime: 'kept' | 'scratch',
   start: (project: Project) => void,
 ): void {
-  const attempt = attempting(client, options), own = `/api/v1/namespaces/${name}`;
+  const attempt = attempting(client, options),
+    own = `/api/v1/namespaces/${name}`;
   function repeat(msMin: number, msMax: number, next: () => Call): void {
     client.later(client.random.between(msMin, msMax), () => attempt(next(), () => repeat(msMin, msMax, next)));
   }
@@ -46,19 +50,25 @@ export function insist(client: UserClient, call: Call): void {
 
 /** Patches the version that it has read, so that a patch which arrives late changes nothing. `change` may decline. */
 export function update<T extends KubeObject>(
-  client: UserClient, path: string, change: (object: T) => object | null, done: (object: T | null) => void,
+  client: UserClient,
+  path: string,
+  change: (object: T) => object | null,
+  done: (object: T | null) => void,
 ): void {
   const again = (): void => client.later(1_000, () => update(client, path, change, done));
   client.call({ method: 'GET', path }, (read) => {
     if (read?.status === 404) return done(null);
     if (read?.status !== 200 || read.warning !== null) return again();
-    const object = read.object as T, changes = change(object);
+    const object = read.object as T,
+      changes = change(object);
     if (changes === null) return done(object);
-    client.call(patch(path, { ...changes, metadata: { resourceVersion: object.metadata.resourceVersion } }),
+    client.call(
+      patch(path, { ...changes, metadata: { resourceVersion: object.metadata.resourceVersion } }),
       (result) => {
-      if (result?.status === 200) done(result.object as T);
-      else again();
-    });
+        if (result?.status === 200) done(result.object as T);
+        else again();
+      },
+    );
   });
 }
 
@@ -70,17 +80,26 @@ export interface Variation {
 }
 
 /** A creation that was never answered may take effect up to a minute late. */
-const lateLooks = 6, lookEveryMs = 10_000;
+const lateLooks = 6,
+  lookEveryMs = 10_000;
 
 /** Patches an object now and then. After the faults it makes the final patch, and passes the result to `done`. */
 export function vary<T extends KubeObject>(
-  client: UserClient, { untilMs, nowMs }: UserOptions, { path, next, final }: Variation, done?: (object: T) => void,
+  client: UserClient,
+  { untilMs, nowMs }: UserOptions,
+  { path, next, final }: Variation,
+  done?: (object: T) => void,
 ): void {
   function finish(looks: number): void {
-    update<T>(client, path, () => final, (object) => {
-      if (object !== null) done?.(object);
-      else if (looks > 0) client.later(lookEveryMs, () => finish(looks - 1));
-    });
+    update<T>(
+      client,
+      path,
+      () => final,
+      (object) => {
+        if (object !== null) done?.(object);
+        else if (looks > 0) client.later(lookEveryMs, () => finish(looks - 1));
+      },
+    );
   }
   function step(): void {
     if (nowMs() >= untilMs) return finish(lateLooks);

@@ -7,19 +7,25 @@ import type { World } from '../world/world.ts';
 import type { UserClient } from './client.ts';
 
 const path = '/api/v1/namespaces/default/services';
-const thinkMsMin = 100, thinkMsMax = 2_000;
+const thinkMsMin = 100,
+  thinkMsMax = 2_000;
 
 export function startResolver(client: UserClient, world: World, applications: readonly string[]): void {
   const { random } = client;
 
   function act(): void {
     if (world.heap.nowMs() >= world.plan.healMs) return;
-    const app = applications[random.below(applications.length)] ?? '', headless = `${app}-pods`;
+    const app = applications[random.below(applications.length)] ?? '',
+      headless = `${app}-pods`;
     if (random.chance(1, 8)) {
       const spec = { clusterIP: 'None', selector: { app }, ports: [{ name: 'http', port: 80, targetPort: 8080 }] };
       const body = { apiVersion: 'v1', kind: 'Service', metadata: { name: headless }, spec };
-      client.call(random.chance(1, 5) ? { method: 'DELETE', path: `${path}/${headless}` } : { method: 'POST', path, body },
-        () => { /* Answers are judged against the state, whether or not this write took effect. */ });
+      client.call(
+        random.chance(1, 5) ? { method: 'DELETE', path: `${path}/${headless}` } : { method: 'POST', path, body },
+        () => {
+          /* Answers are judged against the state, whether or not this write took effect. */
+        },
+      );
     }
     resolve(world.machine(random.between(1, world.plan.peers)), random.chance(2, 3) ? headless : app);
     client.later(random.between(thinkMsMin, thinkMsMax), act);

@@ -15,15 +15,16 @@ export interface Sample {
 /** Nodes stand for simulated hosts, and a signing request needs a real key. */
 const excluded = ['Node', 'CertificateSigningRequest'];
 
-export const sampledResources: readonly Resource[] = resourceTable.filter(({ kind, verbs }) =>
-  verbs.includes('create') && verbs.includes('delete') && !excluded.includes(kind));
+export const sampledResources: readonly Resource[] = resourceTable.filter(
+  ({ kind, verbs }) => verbs.includes('create') && verbs.includes('delete') && !excluded.includes(kind),
+);
 
 /** Different numbers give different names. */
 export function sampleOf({ group, version, kind }: Resource, number: number): Sample {
   const name = `sample-${number}`;
   const apiVersion = group === '' ? version : `${group}/${version}`;
   const all = { ...workloads(name), ...storage(name), ...network(name, number), ...control(name) };
-  return { apiVersion, kind, metadata: { name }, ...all[`${group}/${kind}`] ?? all[kind] };
+  return { apiVersion, kind, metadata: { name }, ...(all[`${group}/${kind}`] ?? all[kind]) };
 }
 
 type Fields = Readonly<Record<string, object>>;
@@ -31,7 +32,8 @@ type Fields = Readonly<Record<string, object>>;
 const domain = 'samples.example.com';
 
 function workloads(name: string): Fields {
-  const labels = { sample: name }, selector = { matchLabels: labels };
+  const labels = { sample: name },
+    selector = { matchLabels: labels };
   const pod = { nodeSelector: labels, containers: [{ name: 'app', image: 'shoal/app:1' }] };
   const template = { metadata: { labels }, spec: pod };
   const replicated = { spec: { replicas: 0, selector, template } };
@@ -55,7 +57,8 @@ function workloads(name: string): Fields {
 }
 
 function storage(name: string): Fields {
-  const shared = { accessModes: ['ReadWriteOnce'], storageClassName: name }, size = { storage: '1Gi' };
+  const shared = { accessModes: ['ReadWriteOnce'], storageClassName: name },
+    size = { storage: '1Gi' };
   return {
     PersistentVolume: { spec: { ...shared, capacity: size, hostPath: { path: `/${name}` } } },
     PersistentVolumeClaim: { spec: { ...shared, resources: { requests: size } } },
@@ -106,8 +109,13 @@ function control(name: string): Fields {
     },
     Event: { involvedObject: subject },
     'events.k8s.io/Event': {
-      regarding: subject, type: 'Normal', reason: 'Sampled', action: 'Sample', eventTime: '2100-01-01T00:00:00.000000Z',
-      reportingController: `${domain}/explorer`, reportingInstance: name,
+      regarding: subject,
+      type: 'Normal',
+      reason: 'Sampled',
+      action: 'Sample',
+      eventTime: '2100-01-01T00:00:00.000000Z',
+      reportingController: `${domain}/explorer`,
+      reportingInstance: name,
     },
   };
 }

@@ -28,12 +28,14 @@ GnM=
 `;
 
 export function startSigner(client: UserClient, options: UserOptions): void {
-  const { random } = client, name = (): string => `request-${random.below(4)}`;
+  const { random } = client,
+    name = (): string => `request-${random.below(4)}`;
   const spec = (): object => ({
     expirationSeconds: 3_600,
     usages: ['digital signature', pick(random, ['client auth', 'client auth', 'server auth'])],
-    ...random.chance(1, 3) ? { request: btoa(nodeRequest), signerName: 'kubernetes.io/kube-apiserver-client-kubelet' }
-      : { request: btoa(personRequest), signerName: 'kubernetes.io/kube-apiserver-client' },
+    ...(random.chance(1, 3)
+      ? { request: btoa(nodeRequest), signerName: 'kubernetes.io/kube-apiserver-client-kubelet' }
+      : { request: btoa(personRequest), signerName: 'kubernetes.io/kube-apiserver-client' }),
   });
   const token = {
     metadata: { name: 'token', annotations: { 'kubernetes.io/service-account.name': 'robot' } },
@@ -41,15 +43,23 @@ export function startSigner(client: UserClient, options: UserOptions): void {
   };
   inProject(client, options, 'signed', 'kept', ({ path, repeat }) => {
     repeat(2_000, 10_000, () => post(requests, { metadata: { name: name() }, spec: spec() }));
-    repeat(2_000, 10_000, () => (random.chance(1, 4) ? remove(`${requests}/${name()}`)
-      : patch(`${requests}/${name()}/approval`,
-        { status: { conditions: [{ type: pick(random, ['Approved', 'Approved', 'Denied']), status: 'True' }] } })));
-    repeat(1_000, 6_000, () => pick(random, [
-      post(path('serviceaccounts'), { metadata: { name: 'robot' } }),
-      post(path('serviceaccounts'), { metadata: { name: 'robot' } }),
-      post(path('secrets'), token), post(path('secrets'), token), remove(path('serviceaccounts/robot')),
-      patch(path('configmaps/kube-root-ca.crt'), { data: { 'ca.crt': 'forged' } }),
-      remove(path('configmaps/kube-root-ca.crt')),
-    ]));
+    repeat(2_000, 10_000, () =>
+      random.chance(1, 4)
+        ? remove(`${requests}/${name()}`)
+        : patch(`${requests}/${name()}/approval`, {
+            status: { conditions: [{ type: pick(random, ['Approved', 'Approved', 'Denied']), status: 'True' }] },
+          }),
+    );
+    repeat(1_000, 6_000, () =>
+      pick(random, [
+        post(path('serviceaccounts'), { metadata: { name: 'robot' } }),
+        post(path('serviceaccounts'), { metadata: { name: 'robot' } }),
+        post(path('secrets'), token),
+        post(path('secrets'), token),
+        remove(path('serviceaccounts/robot')),
+        patch(path('configmaps/kube-root-ca.crt'), { data: { 'ca.crt': 'forged' } }),
+        remove(path('configmaps/kube-root-ca.crt')),
+      ]),
+    );
   });
 }

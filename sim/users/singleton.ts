@@ -6,10 +6,12 @@ import { pick } from './pick.ts';
 import { inProject, post, remove } from './project.ts';
 
 export function startSingleton(client: UserClient, options: UserOptions): void {
-  const { random } = client, labels = { app: 'single' };
+  const { random } = client,
+    labels = { app: 'single' };
   const storage = pick(random, ['none', 'none', 'nfs', 'nfs', 'local']);
   const claim = {
-    metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+    metadata: { name: 'data' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
   };
   const template = {
     metadata: { labels, annotations: { [fenceAnnotation]: String(random.between(10, 15)) } },
@@ -17,7 +19,8 @@ export function startSingleton(client: UserClient, options: UserOptions): void {
       terminationGracePeriodSeconds: 2,
       containers: [
         {
-          name: 'single', image: 'shoal/single:1',
+          name: 'single',
+          image: 'shoal/single:1',
           volumeMounts: storage === 'none' ? [] : [{ name: 'data', mountPath: '/data' }],
         },
       ],
@@ -25,7 +28,10 @@ export function startSingleton(client: UserClient, options: UserOptions): void {
     },
   };
   const spec = {
-    replicas: 3, podManagementPolicy: 'Parallel', selector: { matchLabels: labels }, template,
+    replicas: 3,
+    podManagementPolicy: 'Parallel',
+    selector: { matchLabels: labels },
+    template,
     volumeClaimTemplates: storage === 'local' ? [claim] : [],
   };
   inProject(client, options, 'fenced', 'kept', ({ path, repeat }) => {

@@ -12,16 +12,24 @@ import type { World } from './world.ts';
 
 /** Returns a function that names what the audits still miss after the faults. */
 export function startAudits(world: World): () => Finding | null {
-  const { heap, plan, report, checker } = world, { history } = checker, { nowMs } = heap;
+  const { heap, plan, report, checker } = world,
+    { history } = checker,
+    { nowMs } = heap;
   const known = new WeakMap<Machine, SimNode>();
   function nodeOf(machine: Machine): SimNode {
     if (!known.has(machine)) known.set(machine, simNode(world, machine));
     return known.get(machine) as SimNode;
   }
   const context: AuditContext = {
-    plan, history, report, nowMs, nodes: () => world.machines.map(nodeOf), ...clocksOf(plan),
+    plan,
+    history,
+    report,
+    nowMs,
+    nodes: () => world.machines.map(nodeOf),
+    ...clocksOf(plan),
   };
-  const audits = auditFactories.map((create) => create(context)), appends = createAppends(nowMs);
+  const audits = auditFactories.map((create) => create(context)),
+    appends = createAppends(nowMs);
   const each = (tell: (audit: Audit) => void): void => audits.forEach(tell);
 
   world.observe({
@@ -37,10 +45,18 @@ export function startAudits(world: World): () => Finding | null {
     const append = appends.take(entry);
     const bases: Commit['bases'] = () => pastViews(history, Math.max(seen ?? 0, append?.revision ?? 0));
     return {
-      changes, bases, byLeader: seen !== null, term: entry.term, view: viewOfState(history.state),
-      appendedMs: append?.atMs ?? nowMs(), wallMs: append?.wallMs ?? NaN, isPrompt: append?.isPrompt === true,
-      of: <T extends KubeObject>(resource: string) => changes.filter(({ key }) => key.startsWith(`${resource}/`))
-        .map(({ type, object, previous }) => ({ type, object, before: previous }) as Edit<T>),
+      changes,
+      bases,
+      byLeader: seen !== null,
+      term: entry.term,
+      view: viewOfState(history.state),
+      appendedMs: append?.atMs ?? nowMs(),
+      wallMs: append?.wallMs ?? NaN,
+      isPrompt: append?.isPrompt === true,
+      of: <T extends KubeObject>(resource: string) =>
+        changes
+          .filter(({ key }) => key.startsWith(`${resource}/`))
+          .map(({ type, object, previous }) => ({ type, object, before: previous }) as Edit<T>),
       justify(oracle, action, objection) {
         // Without the time of the decision, it can't be judged.
         if (!append?.isPrompt) return;
@@ -69,9 +85,11 @@ export function startAudits(world: World): () => Finding | null {
       const { life, name } = machine;
       if (life === null || !nodeOf(machine).isRunning()) continue;
       audits.forEach((audit, at) => {
-        const drift = audit.drift?.(nodeOf(machine), viewOfState(life.peer.state())), key = `${name}/${life.run}/${at}`;
+        const drift = audit.drift?.(nodeOf(machine), viewOfState(life.peer.state())),
+          key = `${name}/${life.run}/${at}`;
         if (!drift) return;
-        const last = before.get(key), sinceMs = last?.what === drift.what ? last.sinceMs : nowMs();
+        const last = before.get(key),
+          sinceMs = last?.what === drift.what ? last.sinceMs : nowMs();
         drifts.set(key, { what: drift.what, sinceMs });
         if (nowMs() - sinceMs > drift.toleratedMs) {
           report(drift.oracle, `on ${name}, for ${Math.round(nowMs() - sinceMs)} ms: ${drift.what}`);
@@ -82,13 +100,17 @@ export function startAudits(world: World): () => Finding | null {
   }
   heap.at(1_000, round);
 
-  return () => audits.reduce<Finding | null>((found, audit) =>
-    found ?? audit.unsettled?.(viewOfState(history.state)) ?? null, null);
+  return () =>
+    audits.reduce<Finding | null>(
+      (found, audit) => found ?? audit.unsettled?.(viewOfState(history.state)) ?? null,
+      null,
+    );
 }
 
 function clocksOf({ clocks, faults }: FaultPlan): Pick<AuditContext, 'drift' | 'hasTrueClocks'> {
-  const rates = [...clocks, ...faults.filter((fault) => fault.kind === 'clock-rate')].map(({ driftPpm }) =>
-    Math.abs(driftPpm) / 1e6);
+  const rates = [...clocks, ...faults.filter((fault) => fault.kind === 'clock-rate')].map(
+    ({ driftPpm }) => Math.abs(driftPpm) / 1e6,
+  );
   const isSet = clocks.some(({ wallSkewMs }) => wallSkewMs !== 0) || faults.some(({ kind }) => kind === 'clock-jump');
   return { drift: Math.max(...rates), hasTrueClocks: !isSet && rates.every((rate) => rate === 0) };
 }
@@ -97,16 +119,31 @@ function simNode({ plan, heap, paths, lan }: World, machine: Machine): SimNode {
   const { name, host, storage, pressure, number } = machine;
   const hits = (fault: Fault): boolean => 'peer' in fault && fault.peer === number;
   return {
-    name, host, storage, pressure, routes: machine.traffic.routes, networkPlan: machine.podNetwork.plan,
-    get run() { return machine.runs; },
-    get lost() { return machine.lost; },
+    name,
+    host,
+    storage,
+    pressure,
+    routes: machine.traffic.routes,
+    networkPlan: machine.podNetwork.plan,
+    get run() {
+      return machine.runs;
+    },
+    get lost() {
+      return machine.lost;
+    },
     view: () => machine.life && viewOfState(machine.life.peer.state()),
     isRunning: () => machine.life?.paused === false && machine.life.peer.phase() === 'running',
     reaches: (other) => paths.carries(name, other),
     floatingIps: () => lan.heldBy(name),
     isReachedAt: (ip) => lan.reached(ip) === name,
     hasLeader: () => (machine.life?.peer.log().leader ?? null) !== null,
-    suffered: (kinds, sinceMs) => plan.faults.some((fault) =>
-      kinds.includes(fault.kind) && hits(fault) && fault.atMs <= heap.nowMs() && fault.atMs + fault.forMs >= sinceMs),
+    suffered: (kinds, sinceMs) =>
+      plan.faults.some(
+        (fault) =>
+          kinds.includes(fault.kind) &&
+          hits(fault) &&
+          fault.atMs <= heap.nowMs() &&
+          fault.atMs + fault.forMs >= sinceMs,
+      ),
   };
 }

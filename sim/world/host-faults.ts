@@ -9,13 +9,19 @@ import type { World } from './world.ts';
 export function harmHost(world: World, fault: HostFault & Timed): () => void {
   const machine = world.machine(fault.peer);
   switch (fault.kind) {
-    case 'pressure': return machine.pressure.begin(fault.short);
-    case 'hung-engine': return machine.host.hang();
-    case 'hung-volume': return machine.storage.hang();
+    case 'pressure':
+      return machine.pressure.begin(fault.short);
+    case 'hung-engine':
+      return machine.host.hang();
+    case 'hung-volume':
+      return machine.storage.hang();
     case 'missing-volumes': {
-      const { files } = machine.storage, hidden = claimFiles(machine);
+      const { files } = machine.storage,
+        hidden = claimFiles(machine);
       for (const [path] of hidden) files.delete(path);
-      return () => { for (const [path, contents] of hidden) files.set(path, contents); };
+      return () => {
+        for (const [path, contents] of hidden) files.set(path, contents);
+      };
     }
     case 'frozen-disk':
       machine.disk.freezeUntil(world.heap.nowMs() + fault.forMs);
@@ -23,10 +29,13 @@ export function harmHost(world: World, fault: HostFault & Timed): () => void {
     case 'pod-traffic': {
       const { other, drops } = fault;
       return world.paths.block({
-        node: machine.name, drops, ...other !== undefined && { other: world.machine(other).name },
+        node: machine.name,
+        drops,
+        ...(other !== undefined && { other: world.machine(other).name }),
       });
     }
-    default: return unreachable(fault);
+    default:
+      return unreachable(fault);
   }
 }
 

@@ -40,39 +40,62 @@ export interface ReplicationWorld {
 
 export function createReplication({ seed, scheduler, report, passes, state }: ReplicationWorld): SimReplication {
   const nodes = new Map<string, { readonly id: PeerId; readonly engine: SimEngine }>();
-  const fileOf = (volume: string, { node, id }: Copy): CopyFile | undefined => nodes.get(node)?.engine.files.get(`${volume}/${id}`);
-  const check = createReplicationCheck(report, fileOf), random = createRandom(hash32(seed, 0x7265706c));
+  const fileOf = (volume: string, { node, id }: Copy): CopyFile | undefined =>
+    nodes.get(node)?.engine.files.get(`${volume}/${id}`);
+  const check = createReplicationCheck(report, fileOf),
+    random = createRandom(hash32(seed, 0x7265706c));
   /** The faults that wait for a volume to reach a step. */
   const lurking = new Set<(record: VolumeRecord) => void>();
   let writeUntilMs = 0;
   const fabric: StorageFabric = {
-    random, nowMs: scheduler.nowMs,
+    random,
+    nowMs: scheduler.nowMs,
     later: (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work),
     host: (name) => nodes.get(name)?.engine,
     passes(from, to) {
-      const a = nodes.get(from)?.id, b = nodes.get(to)?.id;
+      const a = nodes.get(from)?.id,
+        b = nodes.get(to)?.id;
       return a !== undefined && b !== undefined && passes(a, b) && passes(b, a);
     },
   };
 
   function strike(engine: SimEngine, { harm }: StorageFault): () => void {
     switch (harm) {
-      case 'store': case 'writer': case 'front': engine.kill(harm); break;
-      case 'reset': engine.powerOff(); break;
-      case 'reset-all': for (const node of nodes.values()) node.engine.powerOff(); break;
-      case 'lost-copy': loseCopies(engine); break;
+      case 'store':
+      case 'writer':
+      case 'front':
+        engine.kill(harm);
+        break;
+      case 'reset':
+        engine.powerOff();
+        break;
+      case 'reset-all':
+        for (const node of nodes.values()) node.engine.powerOff();
+        break;
+      case 'lost-copy':
+        loseCopies(engine);
+        break;
       default:
         engine.faults[harm] += 1;
-        return () => { engine.faults[harm] -= 1; };
+        return () => {
+          engine.faults[harm] -= 1;
+        };
     }
     return () => {};
   }
 
   /** Only copies that can be spared, whichever epoch opens next. */
   function loseCopies(engine: SimEngine): void {
-    for (const { metadata: { name }, copies } of list<VolumeRecord>(state(), volumeRecords)) {
+    for (const {
+      metadata: { name },
+      copies,
+    } of list<VolumeRecord>(state(), volumeRecords)) {
       const own = copies.find(({ node }) => node === engine.name);
-      if (own === undefined || copies.filter((copy) => copy !== own && copy.inSync && fileOf(name, copy) !== undefined).length < 2) continue;
+      if (
+        own === undefined ||
+        copies.filter((copy) => copy !== own && copy.inSync && fileOf(name, copy) !== undefined).length < 2
+      )
+        continue;
       engine.kill('store', name);
       engine.files.delete(`${name}/${own.id}`);
     }
@@ -80,12 +103,24 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
 
   return {
     acknowledged: check.acknowledged,
-    writeUntil(untilMs) { writeUntilMs = untilMs; },
+    writeUntil(untilMs) {
+      writeUntilMs = untilMs;
+    },
     engineFor(name, id, machine) {
       const engine = createSimEngine({
-        name, fabric, hostIP: () => machine().hostIP,
-        runs: (uid) => machine().host.inspect().containers.some((each) => each.pod.uid === uid && each.state === 'running'),
-        pauseMs: () => scheduler.nowMs() >= writeUntilMs ? null : random.chance(1, 2) ? random.between(5, 100) : random.between(100, 2_000),
+        name,
+        fabric,
+        hostIP: () => machine().hostIP,
+        runs: (uid) =>
+          machine()
+            .host.inspect()
+            .containers.some((each) => each.pod.uid === uid && each.state === 'running'),
+        pauseMs: () =>
+          scheduler.nowMs() >= writeUntilMs
+            ? null
+            : random.chance(1, 2)
+              ? random.between(5, 100)
+              : random.between(100, 2_000),
         witness: (volume, attachment) => check.witness(name, volume, attachment),
         deletes: (volume, copy) => check.deletes(state(), name, volume, copy),
       });
@@ -101,12 +136,16 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
     },
     harm(engine, fault) {
       if (fault.during === undefined) return strike(engine, fault);
-      let end = (): void => {}, isOver = false;
+      let end = (): void => {},
+        isOver = false;
       const notice = ({ phase, copies, checkpoint }: VolumeRecord): void => {
-        const isDue = fault.during === 'learning' ? copies.some(({ role }) => role === 'learner') : phase === fault.during;
+        const isDue =
+          fault.during === 'learning' ? copies.some(({ role }) => role === 'learner') : phase === fault.during;
         if (!isDue || checkpoint === 0) return;
         lurking.delete(notice);
-        fabric.later(random.between(0, 60), () => { if (!isOver) end = strike(engine, fault); });
+        fabric.later(random.between(0, 60), () => {
+          if (!isOver) end = strike(engine, fault);
+        });
       };
       lurking.add(notice);
       return () => {

@@ -18,8 +18,10 @@ export function backUp(world: World, number: number): () => void {
     const isSpare = canSpare(world, machine);
     world.crash(number, true);
     const others = world.machines.filter((other) => other !== machine && voters.includes(other.id));
-    const isSafe = isSpare && JSON.stringify(membersOn(machine)) === configuration
-      && others.every((other) => remembers(other, machine.disk.synced));
+    const isSafe =
+      isSpare &&
+      JSON.stringify(membersOn(machine)) === configuration &&
+      others.every((other) => remembers(other, machine.disk.synced));
     const restored = isSafe && putBack();
     if (restored) world.checker.restored(machine.id);
     world.trace.port(machine.name).event('machine', restored ? 'restored from a copy' : 'spared', {});

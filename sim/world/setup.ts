@@ -20,33 +20,43 @@ const customPolicy: SchedulingPolicy = {
 };
 
 /** Images that were pulled long ago and that no pod uses. */
-export const oldImages: ReadonlyMap<string, number> =
-  new Map([1, 2, 3].map((hours) => [`shoal/old:${hours}`, worldEpochMs - hours * 3_600_000]));
+export const oldImages: ReadonlyMap<string, number> = new Map(
+  [1, 2, 3].map((hours) => [`shoal/old:${hours}`, worldEpochMs - hours * 3_600_000]),
+);
 
 export function withSetup(config: PeerConfig, { setup, seed }: FaultPlan, number: number): PeerConfig {
   if (setup === undefined) return config;
-  const { scheduler = 'default', authority } = setup, { capacity, labels, founding } = config;
+  const { scheduler = 'default', authority } = setup,
+    { capacity, labels, founding } = config;
   return {
     ...config,
     labels: { ...labels, 'topology.kubernetes.io/zone': `zone-${number % 3}`, 'example.com/number': String(number) },
     capacity: {
-      ...capacity, ephemeralStorageBytes: 10 * 2 ** 30, reserved: { cpuMilli: 100, memoryBytes: 2 ** 29 },
-      ...number % 2 === 0 && { extended: { [deviceResource]: '2' } },
+      ...capacity,
+      ephemeralStorageBytes: 10 * 2 ** 30,
+      reserved: { cpuMilli: 100, memoryBytes: 2 ** 29 },
+      ...(number % 2 === 0 && { extended: { [deviceResource]: '2' } }),
     },
     schedulingPolicy: scheduler === 'custom' ? customPolicy : builtInPolicies.get(scheduler),
-    founding: founding.length === 0 || authority === undefined ? founding
-      : [...founding, ...keysOf(seed, authority === 'expiring')],
+    founding:
+      founding.length === 0 || authority === undefined
+        ? founding
+        : [...founding, ...keysOf(seed, authority === 'expiring')],
   };
 }
 
 function keysOf(seed: number, isExpiring: boolean): readonly FoundingObject[] {
-  const random = createRandom(seed), draw = (): string => hexOf(random.u32()) + hexOf(random.u32());
+  const random = createRandom(seed),
+    draw = (): string => hexOf(random.u32()) + hexOf(random.u32());
   const { authorityLifetimeMs, authorityRenewalMs } = certificateLimits;
   // A new one is a day old, so that it is valid on slow clocks too.
   const ageMs = isExpiring ? authorityLifetimeMs - authorityRenewalMs / 2 : 86_400_000;
   const { cert, key } = newAuthority('shoal-ca', draw, worldEpochMs - ageMs);
   const secret = {
-    apiVersion: 'v1', kind: 'Secret', metadata: { name: authorityName }, type: 'kubernetes.io/tls',
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: authorityName },
+    type: 'kubernetes.io/tls',
     data: { 'tls.crt': btoa(cert), 'tls.key': btoa(key) },
   };
   return [

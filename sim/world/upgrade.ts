@@ -25,5 +25,7 @@ export function foundingLevel(plan: FaultPlan): number | undefined {
 }
 
 export function releaseConfig(release: Release | undefined): Partial<PeerConfig> {
-  return release === undefined ? {} : { release, activationDelayMs, nodeInfo: releaseInfo(versionInfo.gitVersion, release) };
+  return release === undefined
+    ? {}
+    : { release, activationDelayMs, nodeInfo: releaseInfo(versionInfo.gitVersion, release) };
 }

@@ -10,6 +10,11 @@ export function isWaived(oracle: OracleName, { setup, faults }: FaultPlan, nowMs
   // Only the default policy promises to spread replicas.
   if (oracle === 'spreads-out') return setup?.scheduler !== undefined;
   // A node that is short of resources or shutting down cuts grace periods short.
-  return oracle === 'grace-is-given' && faults.some(({ kind, atMs, forMs }) =>
-    (kind === 'pressure' || kind === 'shutdown') && nowMs >= atMs && nowMs <= atMs + forMs + evictionMs);
+  return (
+    oracle === 'grace-is-given' &&
+    faults.some(
+      ({ kind, atMs, forMs }) =>
+        (kind === 'pressure' || kind === 'shutdown') && nowMs >= atMs && nowMs <= atMs + forMs + evictionMs,
+    )
+  );
 }

@@ -26,14 +26,27 @@ export const workerToken = { id: 'worker', secret: 'qrstuvwxyzabcdef' } as const
 export const startsAsWorker = ({ peers, workers = 0 }: FaultPlan, number: number): boolean => number > peers - workers;
 
 /** Like the real program, a worker forgets its token once it has stored its objects, and a promoted one uses its own. */
-export function withWorkers(config: PeerConfig, plan: FaultPlan, machine: Machine, recovery: DiskRecovery, door: () => string): PeerConfig {
+export function withWorkers(
+  config: PeerConfig,
+  plan: FaultPlan,
+  machine: Machine,
+  recovery: DiskRecovery,
+  door: () => string,
+): PeerConfig {
   if (plan.workers === undefined) return config;
   if (machine.isWorker) {
     const hasObjects = recovery.snapshot !== null || recovery.log.entries.length > 0;
-    return { ...config, founding: [], join: hasObjects && !machine.blank ? null : { address: door(), token: `${workerToken.id}.${workerToken.secret}` } };
+    return {
+      ...config,
+      founding: [],
+      join: hasObjects && !machine.blank ? null : { address: door(), token: `${workerToken.id}.${workerToken.secret}` },
+    };
   }
   if (machine.promotion) return { ...config, founding: [], join: machine.promotion };
-  const token = { resource: resourceName('core/secrets'), object: workerTokenSecret(workerToken, Date.UTC(2100, 0, 1)) };
+  const token = {
+    resource: resourceName('core/secrets'),
+    object: workerTokenSecret(workerToken, Date.UTC(2100, 0, 1)),
+  };
   return config.founding.length === 0 ? config : { ...config, founding: [...config.founding, token] };
 }
 
@@ -45,7 +58,8 @@ export function becomeMember(machine: Machine, worker: Worker): void {
 
 export function workerDisk(disk: DiskPort, { plan, checker }: MachineWorld, name: string): DiskPort {
   // Thousands of copies of every Node don't fit one process, so a worker of a large world joins again after a restart.
-  if (isLarge(plan.peers)) return { ...disk, write: ({ token }) => disk.write({ token, entries: [] }), saveSnapshot: () => undefined };
+  if (isLarge(plan.peers))
+    return { ...disk, write: ({ token }) => disk.write({ token, entries: [] }), saveSnapshot: () => undefined };
   return {
     ...disk,
     write(write) {
@@ -75,23 +89,36 @@ export function workerLinks(links: WorkerLinks, world: MachineWorld, machine: Ma
 export function createWorkerCheck(report: Report, history: History, peers: number): (name: string, life: Life) => void {
   const revisions = new WeakMap<Life, number>();
   return (name, life) => {
-    const state = life.peer.state(), { revision } = state, before = revisions.get(life) ?? 0;
+    const state = life.peer.state(),
+      { revision } = state,
+      before = revisions.get(life) ?? 0;
     if (revision === before) return;
     revisions.set(life, revision);
     if (revision < before) report('workers-follow', `${name} went back from revision ${before} to ${revision}`);
     if (isLarge(peers) || revision > history.applied()) return;
     const differing = revision === history.applied() ? differingAnswer(name, state, history.state) : undefined;
-    if (differing !== undefined) report('workers-follow', `at revision ${revision}, ${name} derives other ${differing} than the full state gives`);
-    const held = podsOnNode(state, name).map((pod) => `${keyOf(resources.pods, pod)}@${pod.metadata.resourceVersion}`).sort();
+    if (differing !== undefined)
+      report('workers-follow', `at revision ${revision}, ${name} derives other ${differing} than the full state gives`);
+    const held = podsOnNode(state, name)
+      .map((pod) => `${keyOf(resources.pods, pod)}@${pod.metadata.resourceVersion}`)
+      .sort();
     const own = [...history.listAt(`${resources.pods}/`, revision)]
-      .filter(([key]) => (history.objectAt(key, revision) as Pod | null)?.spec.nodeName === name).map(([key, version]) => `${key}@${version}`).sort();
-    if (held.join() !== own.join()) report('workers-follow', `at revision ${revision}, ${name} holds [${held.join(', ')}]; expected [${own.join(', ')}]`);
+      .filter(([key]) => (history.objectAt(key, revision) as Pod | null)?.spec.nodeName === name)
+      .map(([key, version]) => `${key}@${version}`)
+      .sort();
+    if (held.join() !== own.join())
+      report(
+        'workers-follow',
+        `at revision ${revision}, ${name} holds [${held.join(', ')}]; expected [${own.join(', ')}]`,
+      );
   };
 }
 
 const answers: Readonly<Record<string, (state: State, node: string) => unknown>> = {
-  'routes': (state) => list(state, resources.services).map((service) => routesOf(state, keyOf(resources.services, service))),
-  'DNS records': (state) => list<Service>(state, resources.services).map((service) => [service.spec, targetsOf(state, service)]),
+  routes: (state) =>
+    list(state, resources.services).map((service) => routesOf(state, keyOf(resources.services, service))),
+  'DNS records': (state) =>
+    list<Service>(state, resources.services).map((service) => [service.spec, targetsOf(state, service)]),
   'pod networks and policies': (state, node) => {
     const plan = networkPlan(state, node);
     return { ...plan, portsInUse: plan.nodes.map(({ address }) => plan.portsInUse?.get(address)) };

@@ -6,8 +6,10 @@ const outsideImage = 'pulls a nonexistent image from an outside registry';
 export const exceptions: ReadonlyMap<string, string> = new Map([
   ['ServiceAccounts should mount an API token into pods', tokenSecret],
   ['ServiceAccounts should allow opting out of API token automount', tokenSecret],
-  ['Daemon set should update pod when spec was updated and update strategy is RollingUpdate',
-    'expects `creationTimestamp: null` in a ControllerRevision, and so fails on Kubernetes 1.34 too'],
+  [
+    'Daemon set should update pod when spec was updated and update strategy is RollingUpdate',
+    'expects `creationTimestamp: null` in a ControllerRevision, and so fails on Kubernetes 1.34 too',
+  ],
   ['Daemon set should rollback without unnecessary restarts', outsideImage],
   ['Deployment deployment should support proportional scaling', outsideImage],
   ['Deployment deployment should support rollover', outsideImage],

@@ -10,7 +10,11 @@ const defaultFile = fileURLToPath(new URL('../data/conformance/results.tsv', imp
 const header = ['mode', 'test', 'verdict', 'commit', 'cluster', 'why'];
 
 const readRows = (file: string): string[][] =>
-  readFileSync(file, 'utf8').trimEnd().split('\n').slice(1).map((line) => line.split('\t'));
+  readFileSync(file, 'utf8')
+    .trimEnd()
+    .split('\n')
+    .slice(1)
+    .map((line) => line.split('\t'));
 
 export function readResults(file = defaultFile): Results {
   const seen: Record<Mode, Record<string, Seen>> = { follower: {}, leaderKilled: {} };

@@ -31,12 +31,17 @@ export async function threeHosts(images: string, logs: string): Promise<Target> 
   const cluster = await startHostCluster({ lans: [0, 0, 1], inMemory: true });
   await Promise.all(cluster.peers.map((peer) => peer.ok(['docker', 'load', '--input', images])));
   const running = new Set(cluster.peers);
-  const roles = () => until('a leader', async () => {
-    const peers = [...running];
-    const status = JSON.parse(await peers[0].kubectl('get', '--raw', '/shoal/v1/status')) as PeerStatus;
-    const leader = peers.find(({ name }) => status.members.some((member) => member.leader && member.name === name));
-    return leader && { leader, follower: peers.filter((peer) => peer !== leader)[0] };
-  }, patienceMs);
+  const roles = () =>
+    until(
+      'a leader',
+      async () => {
+        const peers = [...running];
+        const status = JSON.parse(await peers[0].kubectl('get', '--raw', '/shoal/v1/status')) as PeerStatus;
+        const leader = peers.find(({ name }) => status.members.some((member) => member.leader && member.name === name));
+        return leader && { leader, follower: peers.filter((peer) => peer !== leader)[0] };
+      },
+      patienceMs,
+    );
   return {
     name: '3 hosts',
     follower: async () => (await roles()).follower,

@@ -16,10 +16,13 @@ const running = [];
 test.after.each(() => Promise.all(running.splice(0).map((network) => network.close())));
 
 async function start(key) {
-  const events = [], refusals = [];
+  const events = [],
+    refusals = [];
   const network = await createNetwork({
-    privateKey: key ?? await generateKeyPair('Ed25519'), listen: ['127.0.0.1:0'],
-    deliver: (event) => events.push(event), duplicateOf: (address) => refusals.push(address),
+    privateKey: key ?? (await generateKeyPair('Ed25519')),
+    listen: ['127.0.0.1:0'],
+    deliver: (event) => events.push(event),
+    duplicateOf: (address) => refusals.push(address),
   });
   running.push(network);
   const [address] = network.addresses();
@@ -34,11 +37,19 @@ test('100 members that call one peer at once lose no message', async () => {
 test('a voter gets a handshake when others have taken theirs', async () => {
   const handshakes = createHandshakes();
   const from = (ip) => ({ remoteAddr: multiaddr(`/ip4/${ip}/tcp/50000`), status: 'open' });
-  handshakes.setMembers([{ id: 'v', addresses: ['192.0.2.1:7443'], voter: true }, { id: 'l', addresses: ['192.0.2.2:7443'] }]);
+  handshakes.setMembers([
+    { id: 'v', addresses: ['192.0.2.1:7443'], voter: true },
+    { id: 'l', addresses: ['192.0.2.2:7443'] },
+  ]);
   const crowd = Array.from({ length: 100 }, () => from('192.0.2.2'));
   let begun = 0;
-  const turns = crowd.map((caller) => handshakes.turn(caller).then(() => { begun += 1; }));
-  const voter = from('192.0.2.1'), { handshakesMax } = connectionLimits;
+  const turns = crowd.map((caller) =>
+    handshakes.turn(caller).then(() => {
+      begun += 1;
+    }),
+  );
+  const voter = from('192.0.2.1'),
+    { handshakesMax } = connectionLimits;
   await handshakes.turn(voter);
   assert.is(begun, handshakesMax);
   crowd[0].status = 'aborted';
@@ -48,7 +59,9 @@ test('a voter gets a handshake when others have taken theirs', async () => {
 });
 
 test('simulated: a crowd of callers waits for handshakes, and a voter does not', () => {
-  const heap = createHeap(), network = createSimNetwork(heap, 1), arrivedMs = new Map();
+  const heap = createHeap(),
+    network = createSimNetwork(heap, 1),
+    arrivedMs = new Map();
   const members = Array.from({ length: 500 }, (_, n) => ({ id: `m${n}`, addresses: [], voter: n === 499 }));
   network.attach('leader', [], ({ from }) => arrivedMs.set(from, heap.nowMs())).setMembers(members);
   for (const { id } of members) {
@@ -64,7 +77,8 @@ test('simulated: a crowd of callers waits for handshakes, and a voter does not',
 
 test('a copy of a live member is refused, and both addresses are reported', async () => {
   const key = await generateKeyPair('Ed25519');
-  const other = await start(), original = await start(key);
+  const other = await start(),
+    original = await start(key);
   other.setMembers([original.member]);
   original.setMembers([other.member]);
   original.send(other.peerId, Uint8Array.of(1));
@@ -78,11 +92,15 @@ test('a copy of a live member is refused, and both addresses are reported', asyn
   assert.equal(other.duplicates(), [{ id: original.peerId, kept: original.address, refused: copy.address }]);
   original.send(other.peerId, Uint8Array.of(3));
   await until('the next message', () => other.heard('message').length > 1, 30_000);
-  assert.equal(other.heard('message').map(({ frame }) => frame[0]), [1, 3]);
+  assert.equal(
+    other.heard('message').map(({ frame }) => frame[0]),
+    [1, 3],
+  );
 });
 
 test('a joining peer keeps its connection when it is treated as a member before it knows', async () => {
-  const member = await start(), joiner = await start();
+  const member = await start(),
+    joiner = await start();
   joiner.dial(member.address);
   await until('the dial', () => joiner.heard('dialled').length > 0, 30_000);
   member.setMembers([joiner.member]);

@@ -24,14 +24,18 @@ import { pullContract } from './pulls.ts';
 
 const register = needingContainerd(test);
 const bridge = { name: 'shoalbcontract', subnet: parseSubnet('198.18.7.0/24'), mtu: 1500 };
-const warnings = [], log = (line) => warnings.push(line);
+const warnings = [],
+  log = (line) => warnings.push(line);
 let home, daemon, network;
 
 async function setUp() {
   home = fs.mkdtempSync(join(tmpdir(), 'shoal-cri-'));
   await ensureBridge(bridge, []);
-  network = createSandboxNetwork(openLeases(join(home, 'leases')),
-    { subnet: () => bridge.subnet, bridgeFor: async () => bridge, loadRules: async () => {} });
+  network = createSandboxNetwork(openLeases(join(home, 'leases')), {
+    subnet: () => bridge.subnet,
+    bridgeFor: async () => bridge,
+    loadRules: async () => {},
+  });
   daemon = await startContainerd(home);
 }
 
@@ -44,8 +48,10 @@ test.after(async () => {
 
 async function makeHarness() {
   if (home === undefined) await setUp();
-  return engineHarness((options) => createContainerdRuntime({ ...options, socket: daemon.socket, network, log }),
-    async ({ dir }) => fs.globSync([`${dir}/logs/*`, `${home}/root/*.cri/{containers,sandboxes}/*`]));
+  return engineHarness(
+    (options) => createContainerdRuntime({ ...options, socket: daemon.socket, network, log }),
+    async ({ dir }) => fs.globSync([`${dir}/logs/*`, `${home}/root/*.cri/{containers,sandboxes}/*`]),
+  );
 }
 
 containersContract(register, 'containerd', makeHarness);
@@ -55,7 +61,9 @@ pullContract(it);
 podNetworkContract(it);
 
 const textOf = ({ events }, name) =>
-  Buffer.concat(events.filter((event) => (event.stream ?? event.flow) === name && event.data).map(({ data }) => data)).toString();
+  Buffer.concat(
+    events.filter((event) => (event.stream ?? event.flow) === name && event.data).map(({ data }) => data),
+  ).toString();
 
 async function runFlow(harness, target, ...inputs) {
   const flow = `flow-${harness.events.length}`;
@@ -66,12 +74,25 @@ async function runFlow(harness, target, ...inputs) {
 }
 
 const exec = (harness, container, script) =>
-  runFlow(harness, { kind: 'exec', container, command: ['sh', '-c', script], stdin: false, stdout: true, stderr: false, tty: false });
+  runFlow(harness, {
+    kind: 'exec',
+    container,
+    command: ['sh', '-c', script],
+    stdin: false,
+    stdout: true,
+    stderr: false,
+    tty: false,
+  });
 
 it('limits and a resize reach the kernel, whose files are protected', async (harness) => {
   const id = await launch(harness, 'sleep 600', { cpuLimitMilli: 500, memoryLimitBytes: 2 ** 26, pidsLimit: 40 });
-  const limits = () => exec(harness, id, `cd /sys/fs/cgroup; echo $(cat cpu.max cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us \
-    memory.max memory/memory.limit_in_bytes pids.max pids/pids.max)`);
+  const limits = () =>
+    exec(
+      harness,
+      id,
+      `cd /sys/fs/cgroup; echo $(cat cpu.max cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us \
+    memory.max memory/memory.limit_in_bytes pids.max pids/pids.max)`,
+    );
   assert.is(await limits(), `50000 100000 ${2 ** 26} 40`);
   const resources = { cpuRequestMilli: 300, cpuLimitMilli: 750, memoryLimitBytes: 2 ** 27 };
   assert.equal((await harness.call({ call: 'update-container', id, resources })).container.resources, resources);
@@ -87,14 +108,23 @@ it('a container shares the processes of the host, its pod or another container',
   const namespaces = (id) => exec(harness, id, 'readlink /proc/self/ns/pid; readlink /proc/self/ns/ipc');
   const host = { hostPID: true, hostIPC: true };
   const onHost = await launch(harness, 'sleep 600', host, await makePod(harness, { ...host, hostNetwork: true }));
-  assert.is(await namespaces(onHost), ['pid', 'ipc'].map((kind) => fs.readlinkSync(`/proc/self/ns/${kind}`)).join('\n'));
+  assert.is(
+    await namespaces(onHost),
+    ['pid', 'ipc'].map((kind) => fs.readlinkSync(`/proc/self/ns/${kind}`)).join('\n'),
+  );
   const place = await makePod(harness, { runtimeHandler: 'runc' });
   const main = await launch(harness, 'exec sleep 601', {}, place);
-  for (const [processesOf, name] of [[main, '601'], [place.sandbox, 'pause']]) {
+  for (const [processesOf, name] of [
+    [main, '601'],
+    [place.sandbox, 'pause'],
+  ]) {
     const id = await launch(harness, `grep -q ${name} /proc/1/cmdline && [ $$ != 1 ]`, { name, processesOf }, place);
     assert.is((await exited(harness, id)).exitCode, 0, name);
   }
-  assert.match(await makePod(harness, { runtimeHandler: 'kata' }).catch(String), /no runtime for .*kata.* is configured/);
+  assert.match(
+    await makePod(harness, { runtimeHandler: 'kata' }).catch(String),
+    /no runtime for .*kata.* is configured/,
+  );
 });
 
 it('an exec that leaves most of its input unread still ends', async (harness) => {
@@ -107,27 +137,45 @@ it('an exec that leaves most of its input unread still ends', async (harness) =>
 
 it("port-forward reaches a server on the pod's loopback", async (harness) => {
   const place = await makePod(harness);
-  await exec(harness, await launch(harness, 'sleep 600', {}, place), 'echo page > /tmp/index.html; httpd -p 127.0.0.1:80 -h /tmp');
-  assert.match(await runFlow(harness, { kind: 'dial', sandbox: place.sandbox, port: 80 }, 'GET / HTTP/1.0\r\n\r\n'), /200 OK.*page$/s);
+  await exec(
+    harness,
+    await launch(harness, 'sleep 600', {}, place),
+    'echo page > /tmp/index.html; httpd -p 127.0.0.1:80 -h /tmp',
+  );
+  assert.match(
+    await runFlow(harness, { kind: 'dial', sandbox: place.sandbox, port: 80 }, 'GET / HTTP/1.0\r\n\r\n'),
+    /200 OK.*page$/s,
+  );
 });
 
 it('a log is rotated, and a follower gets every line once', async (harness) => {
-  const id = await launch(harness, `for n in 0 3000; do
+  const id = await launch(
+    harness,
+    `for n in 0 3000; do
     for i in $(seq $((n + 1)) $((n + 3000))); do printf '%03999d\\n' $i; done
     until [ -e /tmp/$n ]; do sleep 0.1; done
-  done; echo bye`);
+  done; echo bye`,
+  );
   harness.port().openLog('log', id, { follow: true, timestamps: false, tailLines: null, sinceMs: null }, 1e9);
   const [file] = fs.globSync(`${harness.dir}/logs/*/*/log`);
   const received = () => harness.events.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
   for (const n of [0, 3000]) {
-    await harness.until('a rotation', () => received() >= (n + 3000) * 4000 && fs.statSync(file, { throwIfNoEntry: false })?.size < 2e6);
+    await harness.until(
+      'a rotation',
+      () => received() >= (n + 3000) * 4000 && fs.statSync(file, { throwIfNoEntry: false })?.size < 2e6,
+    );
     await exec(harness, id, `echo > /tmp/${n}`);
   }
   assert.ok(fs.existsSync(`${harness.dir}/exchange`), 'by the program that swaps files');
   await harness.until('the end', () => harness.events.some(({ type }) => type === 'log-end'));
   // containerd may split the line that it is writing when it reopens the file.
-  const lines = textOf(harness, 'log').replaceAll('\n', '').match(/.{1,3999}/g);
-  assert.equal(lines.filter((line, i) => Number(line) !== i + 1), ['bye']);
+  const lines = textOf(harness, 'log')
+    .replaceAll('\n', '')
+    .match(/.{1,3999}/g);
+  assert.equal(
+    lines.filter((line, i) => Number(line) !== i + 1),
+    ['bye'],
+  );
   const usedBytes = await harness.port().storage.usedBytes(id);
   assert.ok(usedBytes > 10e6 && usedBytes < 15e6, `${usedBytes} bytes`);
 });
@@ -151,14 +199,20 @@ async function privateRegistry() {
     return blob;
   };
   const layer = add('layer.v1.tar', Buffer.alloc(1024));
-  const config = add('config.v1+json', { architecture: architecture(), os: 'linux', rootfs: { type: 'layers', diff_ids: [layer.digest] } });
+  const config = add('config.v1+json', {
+    architecture: architecture(),
+    os: 'linux',
+    rootfs: { type: 'layers', diff_ids: [layer.digest] },
+  });
   blobs.set('1', blobs.get(add('manifest.v1+json', { schemaVersion: 2, config, layers: [layer] }).digest));
   const server = createServer(({ url, headers }, response) => {
     if (headers.authorization !== `Basic ${btoa('shoal:secret')}`) {
       return response.writeHead(401, { 'WWW-Authenticate': 'Basic realm="test"' }).end();
     }
     const { mediaType, digest, size, data } = blobs.get(url.split('/').at(-1));
-    response.writeHead(200, { 'Content-Type': mediaType, 'Content-Length': size, 'Docker-Content-Digest': digest }).end(data);
+    response
+      .writeHead(200, { 'Content-Type': mediaType, 'Content-Length': size, 'Docker-Content-Digest': digest })
+      .end(data);
   });
   await once(server.listen(0, '127.0.0.1').unref(), 'listening');
   return { image: `127.0.0.1:${server.address().port}/private:1`, id: config.digest };
@@ -170,7 +224,10 @@ it('pulls with the credential that works, and removes only what it pulled', asyn
   const { reason, message } = await fails({ call: 'pull', image, credentials: credentials.slice(0, 1) });
   assert.match(`${reason}: ${message}`, /^ErrImagePull: .*401/);
   assert.is((await call({ call: 'pull', image, credentials })).value, id);
-  assert.equal((await call({ call: 'list-images' })).images.map((each) => [each.id, each.names]), [[id, [image]]]);
+  assert.equal(
+    (await call({ call: 'list-images' })).images.map((each) => [each.id, each.names]),
+    [[id, [image]]],
+  );
   await call({ call: 'remove-image', id });
   assert.is((await call({ call: 'image', image })).value, '');
 });
@@ -187,7 +244,9 @@ it("after containerd restarts, a pod is still there and its sandbox's death is n
   await harness.until('it is up', () => health().up);
   assert.is(await exec(harness, id, 'hostname'), place.pod.name);
   daemon.ctr('tasks', 'kill', '--signal', 'KILL', place.sandbox);
-  await harness.until('the report', () => harness.events.some(({ type, sandbox }) => type === 'sandbox-changed' && !sandbox.running));
+  await harness.until('the report', () =>
+    harness.events.some(({ type, sandbox }) => type === 'sandbox-changed' && !sandbox.running),
+  );
   assert.match(await launch(harness, 'true', { name: 'late' }, place).catch(String), 'ContainerError');
 });
 
@@ -198,9 +257,14 @@ register('containerd: a wrong configuration is explained', async () => {
     return (await checkContainerd(daemon.socket)).problems.join('\n');
   };
   assert.equal((await checkContainerd(daemon.socket)).problems, []);
-  assert.match(await problemsWith((config) => `disabled_plugins = ["io.containerd.grpc.v1.cri"]\n${config}`), 'from disabled_plugins');
+  assert.match(
+    await problemsWith((config) => `disabled_plugins = ["io.containerd.grpc.v1.cri"]\n${config}`),
+    'from disabled_plugins',
+  );
   fs.writeFileSync(join(home, 'cni/00-other.conf'), '{}');
-  const problems = await problemsWith((config) => config.replace('cni-bin', 'none').replace('Cgroup = false', 'Cgroup = true'));
+  const problems = await problemsWith((config) =>
+    config.replace('cni-bin', 'none').replace('Cgroup = false', 'Cgroup = true'),
+  );
   assert.match(problems, /needs the CNI plugin "loopback" in .*none.*\n.*00-other.conf instead/);
   assert.is(problems.includes('SystemdCgroup = false'), !fs.existsSync('/run/systemd/system'));
 });

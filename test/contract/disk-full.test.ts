@@ -17,10 +17,13 @@ if (!mayMount) console.log('SKIP a full disk: mounting one needs root');
 (mayMount ? test : test.skip)('the log goes on through many snapshots, and opens again, on a full disk', async () => {
   const dir = fs.mkdtempSync(join(tmpdir(), 'shoal-full-'));
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=160m', 'tmpfs', dir]);
-  let told = Promise.withResolvers(), disk = null;
+  let told = Promise.withResolvers(),
+    disk = null;
   const open = () => openDisk(dir, (event) => told.resolve(event), { keepsReserve: true });
   function fill() {
-    assert.throws(() => { for (;;) fs.appendFileSync(join(dir, 'hog'), Buffer.alloc(2 ** 20)); }, /ENOSPC/);
+    assert.throws(() => {
+      for (;;) fs.appendFileSync(join(dir, 'hog'), Buffer.alloc(2 ** 20));
+    }, /ENOSPC/);
   }
   async function onFullDisk(write, expected) {
     fill();
@@ -33,10 +36,20 @@ if (!mayMount) console.log('SKIP a full disk: mounting one needs root');
     disk = await open();
     while (fs.readdirSync(join(dir, 'log')).filter((name) => name.startsWith('reserve-')).length < 6) await sleep(20);
     // More than the whole disk holds.
-    const data = new Uint8Array(3 * 2 ** 20).fill(7), count = 60;
+    const data = new Uint8Array(3 * 2 ** 20).fill(7),
+      count = 60;
     for (let index = 1; index <= count; index += 1) {
-      await onFullDisk(() => disk.port.write({ token: index, hard: { term: 1, vote: null }, entries: [{ index, term: 1, kind: 'command', data }] }), 'persisted');
-      if (index % 8 === 0) await onFullDisk(() => disk.port.saveSnapshot({ index, term: 1, members: [] }, [data], 0), 'snapshot-saved');
+      await onFullDisk(
+        () =>
+          disk.port.write({
+            token: index,
+            hard: { term: 1, vote: null },
+            entries: [{ index, term: 1, kind: 'command', data }],
+          }),
+        'persisted',
+      );
+      if (index % 8 === 0)
+        await onFullDisk(() => disk.port.saveSnapshot({ index, term: 1, members: [] }, [data], 0), 'snapshot-saved');
     }
     await disk.close();
     disk = null;

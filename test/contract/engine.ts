@@ -6,7 +6,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type {
-  ContainerFact, ContainersEvent, ContainerSecurity, ContainerSpec, RuntimeCall, RuntimeFailure,
+  ContainerFact,
+  ContainersEvent,
+  ContainerSecurity,
+  ContainerSpec,
+  RuntimeCall,
+  RuntimeFailure,
 } from '../../cluster/ports.ts';
 import { helloImage } from '../../runtime/engines/images/archive.ts';
 import { busybox } from '../docker.ts';
@@ -24,11 +29,16 @@ export interface EngineHarness extends ContainersHarness {
 
 /** An owner of its own for every test. What it leaves behind is an error. */
 export function engineHarness(createRuntime, leftovers): EngineHarness {
-  const events: ContainersEvent[] = [], dir = mkdtempSync(join(tmpdir(), 'shoal-engine-'));
-  const owner = `contract-${process.pid}-${owners += 1}`;
-  const hostIP = '127.0.0.1', deliver = (event: ContainersEvent): void => { events.push(event); };
+  const events: ContainersEvent[] = [],
+    dir = mkdtempSync(join(tmpdir(), 'shoal-engine-'));
+  const owner = `contract-${process.pid}-${(owners += 1)}`;
+  const hostIP = '127.0.0.1',
+    deliver = (event: ContainersEvent): void => {
+      events.push(event);
+    };
   const open = () => createRuntime({ owner, hostIP, dir, deliver });
-  let port = open(), calls = 0;
+  let port = open(),
+    calls = 0;
   const until = async (what: string, condition: () => boolean, ms = 60_000): Promise<void> => {
     const deadline = performance.now() + ms;
     while (!condition()) {
@@ -37,7 +47,7 @@ export function engineHarness(createRuntime, leftovers): EngineHarness {
     }
   };
   async function answer(call: RuntimeCall): Promise<ContainersEvent> {
-    const op = `harness-${calls += 1}`;
+    const op = `harness-${(calls += 1)}`;
     port.call(op, call);
     const found = () => events.find((event) => 'op' in event && event.op === op);
     await until(`${op} ${call.call}`, () => found() !== undefined);
@@ -49,17 +59,30 @@ export function engineHarness(createRuntime, leftovers): EngineHarness {
     return event;
   }
   return {
-    call: done, port: () => port, events, until, owner, dir, missingImage: '127.0.0.1:1/no/such:1',
+    call: done,
+    port: () => port,
+    events,
+    until,
+    owner,
+    dir,
+    missingImage: '127.0.0.1:1/no/such:1',
     pulledImage: helloImage.name,
     pass: (ms) => sleep(ms),
     killPeer: () => port.close(),
-    async startPeer() { port = open(); },
+    async startPeer() {
+      port = open();
+    },
     program: (program) => ({
-      image: busybox, args: [],
-      command: ['/bin/sh', '-c', program.does === 'serve'
-        ? `echo ready; exec nc -ll -p ${program.port} -e cat` : shellOf(program)],
+      image: busybox,
+      args: [],
+      command: [
+        '/bin/sh',
+        '-c',
+        program.does === 'serve' ? `echo ready; exec nc -ll -p ${program.port} -e cat` : shellOf(program),
+      ],
     }),
-    words: shellWords, programs: sleepers,
+    words: shellWords,
+    programs: sleepers,
     async fails(call) {
       const event = await answer(call);
       if (event.type !== 'runtime-failed') throw new Error(`${call.call} was expected to fail`);
@@ -78,25 +101,39 @@ export function engineHarness(createRuntime, leftovers): EngineHarness {
 let pods = 0;
 
 export const nothing: Omit<ContainerSpec, 'pod' | 'sandbox'> = {
-  name: 'main', attempt: 0, image: busybox, command: [], args: [], workingDir: '', env: [],
-  cpuRequestMilli: 0, cpuLimitMilli: 0, memoryLimitBytes: 0, stdin: false, tty: false,
+  name: 'main',
+  attempt: 0,
+  image: busybox,
+  command: [],
+  args: [],
+  workingDir: '',
+  env: [],
+  cpuRequestMilli: 0,
+  cpuLimitMilli: 0,
+  memoryLimitBytes: 0,
+  stdin: false,
+  tty: false,
 };
 
 type Place = Pick<ContainerSpec, 'pod' | 'sandbox'>;
 
 export async function makePod(harness: EngineHarness, more = {}): Promise<Place & { readonly ip: string }> {
-  const pod = { namespace: 'contract', name: `extra-${pods += 1}`, uid: `${process.pid}-${pods}` };
+  const pod = { namespace: 'contract', name: `extra-${(pods += 1)}`, uid: `${process.pid}-${pods}` };
   const { value, sandbox } = await harness.call({
-    call: 'create-sandbox', sandbox: { pod, attempt: 0, hostname: pod.name, hostNetwork: false, ports: [], ...more },
+    call: 'create-sandbox',
+    sandbox: { pod, attempt: 0, hostname: pod.name, hostNetwork: false, ports: [], ...more },
   });
   return { pod, sandbox: value, ip: sandbox?.ip ?? '' };
 }
 
 /** Makes a container and starts it, in a pod of its own unless one is given; its id. */
 export async function launch(
-  harness: EngineHarness, script: string, more: Partial<ContainerSpec> = {}, place?: Place,
+  harness: EngineHarness,
+  script: string,
+  more: Partial<ContainerSpec> = {},
+  place?: Place,
 ): Promise<string> {
-  const { pod, sandbox } = place ?? await makePod(harness);
+  const { pod, sandbox } = place ?? (await makePod(harness));
   const { value: id } = await harness.call({
     call: 'create-container',
     container: { ...nothing, pod, sandbox, command: ['/bin/sh', '-c', script], ...more },
@@ -106,8 +143,8 @@ export async function launch(
 }
 
 const lastFact = (harness: EngineHarness, id: string): ContainerFact | undefined =>
-  harness.events.filter((event) => event.type === 'container-changed')
-    .findLast((event) => event.container.id === id)?.container;
+  harness.events.filter((event) => event.type === 'container-changed').findLast((event) => event.container.id === id)
+    ?.container;
 
 export async function exited(harness: EngineHarness, id: string): Promise<ContainerFact> {
   await harness.until(`${id} exits`, () => lastFact(harness, id)?.state === 'exited');
@@ -116,25 +153,32 @@ export async function exited(harness: EngineHarness, id: string): Promise<Contai
 
 /** Registers tests whose harness is closed whatever happens. */
 export function engineTests(register, name, makeHarness) {
-  return (what, body) => register(`${name}: ${what}`, async () => {
-    const harness = await makeHarness();
-    try {
-      await body(harness);
-    } finally {
-      await harness.close();
-    }
-  });
+  return (what, body) =>
+    register(`${name}: ${what}`, async () => {
+      const harness = await makeHarness();
+      try {
+        await body(harness);
+      } finally {
+        await harness.close();
+      }
+    });
 }
 
 const restricted: ContainerSecurity = {
-  user: 1_000, group: 2_000, groups: [3_000], nonRoot: true, noNewPrivileges: true, readOnlyRoot: true,
+  user: 1_000,
+  group: 2_000,
+  groups: [3_000],
+  nonRoot: true,
+  noNewPrivileges: true,
+  readOnlyRoot: true,
   capabilities: { add: [], drop: ['ALL'] },
 };
 
 export function engineContract(it) {
   it('a program that outgrows its memory is reported as killed for it', async (harness) => {
     // An engine watches a container's memory only once it has started it.
-    const source = mkdtempSync(join(harness.dir, 'signal-')), mounts = [{ source, target: '/signal', readOnly: true }];
+    const source = mkdtempSync(join(harness.dir, 'signal-')),
+      mounts = [{ source, target: '/signal', readOnly: true }];
     const script = 'until [ -e /signal/go ]; do sleep 0.05; done; exec tail /dev/zero';
     const id = await launch(harness, script, { mounts, memoryLimitBytes: 16 * 1024 * 1024 });
     writeFileSync(join(source, 'go'), '');
@@ -156,7 +200,8 @@ export function engineContract(it) {
   });
 
   it('a program leaves its last words', async (harness) => {
-    const path = '/dev/termination-log', file = { terminationMessagePath: path };
+    const path = '/dev/termination-log',
+      file = { terminationMessagePath: path };
     const log = { ...file, terminationMessagePolicy: 'FallbackToLogsOnError' as const };
     const messageOf = async (script: string, spec: Partial<ContainerSpec>): Promise<string> =>
       (await exited(harness, await launch(harness, script, spec))).message;
@@ -172,8 +217,11 @@ export function engineContract(it) {
     const looks = `echo $(id -u) $(id -G) $(${kept}); touch /new && echo writable`;
     const says = async (security?: ContainerSecurity): Promise<string> => {
       const spec = { terminationMessagePath: '/dev/termination-log' };
-      const id = await launch(harness, `(${looks}) 2>&1 >/dev/termination-log; exit 3`,
-        security === undefined ? spec : { ...spec, security });
+      const id = await launch(
+        harness,
+        `(${looks}) 2>&1 >/dev/termination-log; exit 3`,
+        security === undefined ? spec : { ...spec, security },
+      );
       return (await exited(harness, id)).message.trim();
     };
     assert.is(await says(restricted), '1000 2000 3000 0000000000000000 1 2');
@@ -193,7 +241,7 @@ export function engineContract(it) {
     assert.is(await refusal({ nonRoot: true, user: 0 }), "container's runAsUser breaks non-root policy");
   });
 
-  it('what can not be started is told in the engine\'s words', async (harness) => {
+  it("what can not be started is told in the engine's words", async (harness) => {
     const { pod, sandbox } = await makePod(harness);
     const container: ContainerSpec = { ...nothing, pod, sandbox, command: ['/no/such/program'] };
     const { value: id } = await harness.call({ call: 'create-container', container });

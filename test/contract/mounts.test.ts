@@ -10,18 +10,27 @@ import { openFileLimits } from '../../runtime/engines/docker/open-files.ts';
 import { needingDocker } from '../docker.ts';
 import { withRuntime } from './runtime-client.ts';
 
-const mayUnshare = spawnSync('unshare', [...process.getuid() === 0 ? [] : ['--map-root-user'], '--mount', 'true']).status === 0;
+const mayUnshare =
+  spawnSync('unshare', [...(process.getuid() === 0 ? [] : ['--map-root-user']), '--mount', 'true']).status === 0;
 if (!mayUnshare) console.log('SKIP mounts of processes: this user may not create a mount namespace');
 const inDocker = await needingDocker(test);
 
-for (const [kind, register] of [['process', mayUnshare ? test : test.skip], ['docker', inDocker]]) {
+for (const [kind, register] of [
+  ['process', mayUnshare ? test : test.skip],
+  ['docker', inDocker],
+]) {
   register(`${kind}: a container and an exec in it see nested, single-file and read-only mounts`, () =>
     withRuntime(kind, async ({ dir, start, exec, log }) => {
       const [data, config] = ['data', 'config'].map((name) => fs.mkdtempSync(join(dir, `${name} '#`)));
       fs.writeFileSync(join(config, 'key'), 'value\n');
-      fs.writeFileSync(join(config, 'run'), '#!/bin/sh\ncat /etc/shoal-test/key; echo new > row; echo up; exec sleep 600', { mode: 0o755 });
+      fs.writeFileSync(
+        join(config, 'run'),
+        '#!/bin/sh\ncat /etc/shoal-test/key; echo new > row; echo up; exec sleep 600',
+        { mode: 0o755 },
+      );
       const id = await start({
-        command: ['/shoal test/conf/run'], workingDir: '/shoal test',
+        command: ['/shoal test/conf/run'],
+        workingDir: '/shoal test',
         mounts: [
           { source: config, target: '/shoal test/conf', readOnly: true },
           { source: data, target: '/shoal test', readOnly: false },
@@ -32,7 +41,8 @@ for (const [kind, register] of [['process', mayUnshare ? test : test.skip], ['do
       assert.match(await exec(id, 'exec 2>&1; cat row; echo changed > conf/key'), /^new\n.*Read-only file system/);
       assert.is(fs.readFileSync(join(data, 'row'), 'utf8'), 'new\n');
       assert.equal(['/shoal test', '/etc/shoal-test'].filter(fs.existsSync), []);
-    }));
+    }),
+  );
 }
 
 test('process: without namespaces a pod runs without its token, and one with a volume is told why not', () =>
@@ -43,14 +53,17 @@ test('process: without namespaces a pod runs without its token, and one with a v
     const mount = { source: dir, target: '/data', readOnly: true };
     const id = await start({ command: ['echo', 'ran'], mounts: [{ ...mount, optional: true }] });
     assert.is(await log(id, { follow: true }), 'ran\n');
-    assert.match(await start({ command: ['echo'], mounts: [mount] }).catch(String),
-      /can't mount \/data, because this peer can't create a mount namespace \(.+\); run it as root/);
+    assert.match(
+      await start({ command: ['echo'], mounts: [mount] }).catch(String),
+      /can't mount \/data, because this peer can't create a mount namespace \(.+\); run it as root/,
+    );
   }));
 
 inDocker("docker: a container gets Shoal's open-file limit, and not its image's health check", () =>
   withRuntime('docker', async ({ start }) => {
     const { Config, HostConfig } = await new Dockerode().getContainer(await start({ command: ['echo'] })).inspect();
     assert.equal([Config.Healthcheck.Test, HostConfig.Ulimits], [['NONE'], openFileLimits()]);
-  }));
+  }),
+);
 
 test.run();

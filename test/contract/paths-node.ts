@@ -9,7 +9,12 @@ export async function serveCalls(name, hostIP, cidr) {
   const bridge = { name: 'shoalbtest', subnet: parseSubnet(cidr), mtu: 1450 };
   await ensureBridge(bridge, []);
   const paths = createPaths({
-    name, hostIP, onHost: false, bridge: () => bridge, warn: console.error, deliver: ({ event }) => console.log(JSON.stringify(event)),
+    name,
+    hostIP,
+    onHost: false,
+    bridge: () => bridge,
+    warn: console.error,
+    deliver: ({ event }) => console.log(JSON.stringify(event)),
   });
   for await (const line of createInterface(process.stdin)) {
     const { method, argument } = JSON.parse(line);

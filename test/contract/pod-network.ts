@@ -10,10 +10,14 @@ import type { EngineHarness } from './engine.ts';
 
 export function podNetworkContract(it: (what: string, body: (harness: EngineHarness) => Promise<void>) => void): void {
   it("a pod has ::1, and its interface's sysctls", async (harness) => {
-    const sysctls = { 'net.ipv4.conf.eth0.arp_ignore': '1', 'net.ipv4.neigh.eth0.gc_stale_time': '77', 'net.core.somaxconn': '999' };
+    const sysctls = {
+      'net.ipv4.conf.eth0.arp_ignore': '1',
+      'net.ipv4.neigh.eth0.gc_stale_time': '77',
+      'net.core.somaxconn': '999',
+    };
     const checks = [
       ...Object.entries(sysctls).map(([name, value]) => `grep -qx ${value} /proc/sys/${name.replaceAll('.', '/')}`),
-      ...existsSync('/proc/sys/net/ipv6') ? ['httpd -p [::1]:8080'] : [],
+      ...(existsSync('/proc/sys/net/ipv6') ? ['httpd -p [::1]:8080'] : []),
     ];
     const script = checks.map((check, at) => `${check} || exit ${at + 1}`).join('; ');
     const { exitCode } = await exited(harness, await launch(harness, script, {}, await makePod(harness, { sysctls })));
@@ -26,7 +30,10 @@ export function podNetworkContract(it: (what: string, body: (harness: EngineHarn
     const id = await launch(harness, 'sleep 600');
     const { usage } = await harness.call({ call: 'usage', detailed: true });
     const counted = usage?.containers.find((each) => each.id === id);
-    assert.ok(counted && counted.cpuUs > 0 && counted.memoryBytes > 0 && counted.details?.threads, JSON.stringify(usage));
+    assert.ok(
+      counted && counted.cpuUs > 0 && counted.memoryBytes > 0 && counted.details?.threads,
+      JSON.stringify(usage),
+    );
   });
 
   it("a port-forward to a stopped sandbox does not reach the node's loopback", async (harness) => {

@@ -16,11 +16,16 @@ import { createProbes } from '../../runtime/engines/probes.ts';
 import { createFlowStreams } from '../../runtime/engines/probes/flow-streams.ts';
 import { createProcessRuntime } from '../../runtime/engines/process.ts';
 
-const host = '127.0.0.1', dir = mkdtempSync(join(tmpdir(), 'shoal-probes-'));
-const pending = new Map(), servers = [], ports = {};
+const host = '127.0.0.1',
+  dir = mkdtempSync(join(tmpdir(), 'shoal-probes-'));
+const pending = new Map(),
+  servers = [],
+  ports = {};
 const flows = createFlowStreams(() => runtime);
 const runtime = createProcessRuntime({
-  dir, hostIP: host, deliver: flows.intercept((event) => pending.get(event.op)?.(event.value)),
+  dir,
+  hostIP: host,
+  deliver: flows.intercept((event) => pending.get(event.op)?.(event.value)),
 });
 let sandbox, container, lastRequest, script;
 
@@ -35,8 +40,13 @@ function call(request) {
 function probe(action, direct = true, timeoutMs = 20_000) {
   return new Promise((resolve) => {
     const deliver = ({ event }) => resolve(`${event.outcome} ${event.message}`.trim());
-    createProbes({ flows, reaches: () => direct, deliver })
-      .run('op', { container, sandbox, podIP: host, action: { host, ...action }, timeoutMs });
+    createProbes({ flows, reaches: () => direct, deliver }).run('op', {
+      container,
+      sandbox,
+      podIP: host,
+      action: { host, ...action },
+      timeoutMs,
+    });
   });
 }
 
@@ -67,17 +77,34 @@ test.before(async () => {
   ports.http = await listen(http.createServer(serveHttp));
   ports.https = await listen(https.createServer(await createAuthority('test'), serveHttp));
   ports.http2 = await listen(http2.createSecureServer(await createAuthority('test'), serveHttp));
-  ports.script = await listen(net.createServer((socket) => socket.on('error', () => {}).once('data', () => script(socket))));
+  ports.script = await listen(
+    net.createServer((socket) => socket.on('error', () => {}).once('data', () => script(socket))),
+  );
   ports.grpc = await listen(http2.createServer(serveGrpc));
   ports.closed = await listen(http.createServer());
   servers.pop().close();
   const pod = { namespace: 'default', name: 'web', uid: 'web' };
-  sandbox = await call({ call: 'create-sandbox', sandbox: { pod, attempt: 0, hostname: 'web', hostNetwork: true, ports: [] } });
+  sandbox = await call({
+    call: 'create-sandbox',
+    sandbox: { pod, attempt: 0, hostname: 'web', hostNetwork: true, ports: [] },
+  });
   container = await call({
     call: 'create-container',
     container: {
-      pod, sandbox, name: 'main', attempt: 0, image: 'shoal.dev/host', command: ['sleep', '300'], args: [], env: [],
-      workingDir: dir, cpuRequestMilli: 1000, cpuLimitMilli: 0, memoryLimitBytes: 0, stdin: false, tty: false,
+      pod,
+      sandbox,
+      name: 'main',
+      attempt: 0,
+      image: 'shoal.dev/host',
+      command: ['sleep', '300'],
+      args: [],
+      env: [],
+      workingDir: dir,
+      cpuRequestMilli: 1000,
+      cpuLimitMilli: 0,
+      memoryLimitBytes: 0,
+      stdin: false,
+      tty: false,
     },
   });
   await call({ call: 'start-container', id: container });
@@ -92,27 +119,45 @@ test.after(async () => {
 
 const get = (path, more) => ({ type: 'http', scheme: 'http', port: ports.http, path, headers: [], ...more });
 
-for (const [route, direct] of [['direct', true], ['relayed', false]]) {
+for (const [route, direct] of [
+  ['direct', true],
+  ['relayed', false],
+]) {
   test(`${route}: HTTP status codes, redirects, headers and TLS`, async () => {
     for (const path of ['/200', '399', '/away', '/endless']) assert.is(await probe(get(path), direct), 'success', path);
     assert.is(await probe(get('/400'), direct), 'failure HTTP probe failed with statuscode: 400');
     assert.is(await probe(get('/moved'), direct), 'failure HTTP probe failed with statuscode: 500');
     assert.is(await probe(get('/500', { anyStatus: true }), direct), 'success');
     assert.match(await probe(get('/loop'), direct), /^failure .*stopped after 10 redirects/);
-    const headers = [{ name: 'host', value: 'shop.test' }, { name: 'Accept', value: '' }];
+    const headers = [
+      { name: 'host', value: 'shop.test' },
+      { name: 'Accept', value: '' },
+    ];
     assert.is(await probe(get('/200?a=b c', { scheme: 'https', port: ports.https, headers }), direct), 'success');
     assert.is(lastRequest.url, '/200?a=b%20c');
-    assert.equal({ ...lastRequest.headers }, { 'host': 'shop.test', 'user-agent': 'kube-probe/1.36', 'connection': 'close' });
+    assert.equal(
+      { ...lastRequest.headers },
+      { host: 'shop.test', 'user-agent': 'kube-probe/1.36', connection: 'close' },
+    );
   });
 
   test(`${route}: a server that speaks only HTTP/2, and a shell script`, async () => {
     const overHttp2 = (path, more) => probe(get(path, { scheme: 'https', port: ports.http2, ...more }), direct);
     assert.is(await overHttp2('/endless'), 'success');
     assert.is(await overHttp2('/moved'), 'failure HTTP probe failed with statuscode: 500');
-    assert.is(await overHttp2('/200', { headers: [{ name: 'Host', value: 'shop.test' }, { name: 'A', value: 'b' }] }), 'success');
+    assert.is(
+      await overHttp2('/200', {
+        headers: [
+          { name: 'Host', value: 'shop.test' },
+          { name: 'A', value: 'b' },
+        ],
+      }),
+      'success',
+    );
     assert.equal([lastRequest.authority, lastRequest.headers.a], ['shop.test', 'b']);
     script = (socket) => socket.end('HTTP/1.1 200 OK\nContent-Type: text/plain\n\nok');
-    for (const anyStatus of [false, true]) assert.is(await probe(get('/', { port: ports.script, anyStatus }), direct), 'success');
+    for (const anyStatus of [false, true])
+      assert.is(await probe(get('/', { port: ports.script, anyStatus }), direct), 'success');
   });
 
   test(`${route}: TCP and gRPC`, async () => {
@@ -128,7 +173,9 @@ for (const [route, direct] of [['direct', true], ['relayed', false]]) {
       assert.match(await probe({ ...action, port: ports.closed }, direct), /^failure .*ECONNREFUSED/);
     }
     const wrong = [
-      get('/', { scheme: 'https' }), get('/', { port: ports.grpc }), { type: 'grpc', port: ports.http, service: '' },
+      get('/', { scheme: 'https' }),
+      get('/', { port: ports.grpc }),
+      { type: 'grpc', port: ports.http, service: '' },
       get('/200', { headers: [{ name: 'A', value: 'b\r\nC: d' }] }),
     ];
     for (const action of wrong) assert.match(await probe(action, direct), /^failure (?!.*timed out)/);
@@ -137,14 +184,18 @@ for (const [route, direct] of [['direct', true], ['relayed', false]]) {
 
 test('a server that never answers times out', async () => {
   assert.match(await probe(get('/hang'), true, 50), /^failure .*timed out/);
-  assert.match(await probe({ type: 'grpc', service: '', port: await listen(http2.createServer()) }, true, 50), 'timed out');
+  assert.match(
+    await probe({ type: 'grpc', service: '', port: await listen(http2.createServer()) }, true, 50),
+    'timed out',
+  );
 });
 
 test("a body that doesn't end is an error, not a failure, and a hook ignores it", async () => {
   for (const server of [{}, { scheme: 'https', port: ports.http2 }]) {
     // On a busy machine, the time may run out before the headers have arrived.
-    let result, timeoutMs = 50;
-    do result = await probe(get('/stall', server), true, timeoutMs *= 2);
+    let result,
+      timeoutMs = 50;
+    do result = await probe(get('/stall', server), true, (timeoutMs *= 2));
     while (/^failure .*timed out after/.test(result) && timeoutMs < 10_000);
     assert.match(result, /^unknown .*status 200, but reading the body failed: timed out$/);
   }
@@ -152,11 +203,15 @@ test("a body that doesn't end is an error, not a failure, and a hook ignores it"
   assert.match(await probe(get('/', { port: ports.script })), /^unknown .*unexpected EOF$/);
   assert.is(await probe(get('/', { port: ports.script, anyStatus: true })), 'success');
   script = (socket) => socket.end();
-  for (const scheme of ['http', 'https']) assert.match(await probe(get('/', { port: ports.script, scheme })), /^failure (?!.*timed out)/);
+  for (const scheme of ['http', 'https'])
+    assert.match(await probe(get('/', { port: ports.script, scheme })), /^failure (?!.*timed out)/);
 });
 
 test('an HTTPS hook falls back to HTTP, without its credentials', async () => {
-  const headers = [{ name: 'Authorization', value: 'Bearer x' }, { name: 'A', value: 'b' }];
+  const headers = [
+    { name: 'Authorization', value: 'Bearer x' },
+    { name: 'A', value: 'b' },
+  ];
   assert.is(await probe(get('/201', { scheme: 'https', anyStatus: true, headers })), 'success');
   assert.equal([lastRequest.url, lastRequest.headers.authorization, lastRequest.headers.a], ['/201', undefined, 'b']);
 });

@@ -8,12 +8,15 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createNetwork } from '../../runtime/replication/libp2p.ts';
 
-const nowhere = ['127.0.0.1:1'], running = [];
+const nowhere = ['127.0.0.1:1'],
+  running = [];
 
 async function start() {
   const peer = { bytes: 0, senders: new Set() };
   peer.network = await createNetwork({
-    privateKey: await generateKeyPair('Ed25519'), listen: ['127.0.0.1:0'], usesRelays: true,
+    privateKey: await generateKeyPair('Ed25519'),
+    listen: ['127.0.0.1:0'],
+    usesRelays: true,
     deliver({ type, from, frame }) {
       if (type !== 'message') return;
       peer.bytes += frame.length;
@@ -55,18 +58,21 @@ test('a third member relays without a limit, keeps none of the bytes, and is lef
   b.network.setMembers([at(relay), at(a, nowhere)]);
   await Promise.all([reaches(a, b), reaches(b, a)]);
 
-  const before = heldBytes(), frame = new Uint8Array(2 ** 20), frames = 24;
+  const before = heldBytes(),
+    frame = new Uint8Array(2 ** 20),
+    frames = 24;
   for (let sent = 0; sent < frames; sent++) {
     const expected = [a, b].map(({ bytes }) => bytes + frame.length);
     a.network.send(b.id, frame);
     b.network.send(a.id, frame);
     await until('a megabyte each way', () => a.bytes >= expected[0] && b.bytes >= expected[1]);
   }
-  assert.ok(heldBytes() - before < frames * frame.length / 2, 'the relay holds on to what it has passed on');
+  assert.ok(heldBytes() - before < (frames * frame.length) / 2, 'the relay holds on to what it has passed on');
   assert.is(relay.bytes, 0);
 
   a.network.setMembers([at(relay), at(b)]);
-  const count = ({ network }) => network.stats().connections, between = () => (count(a) + count(b) - count(relay)) / 2;
+  const count = ({ network }) => network.stats().connections,
+    between = () => (count(a) + count(b) - count(relay)) / 2;
   const circuits = between();
   await until('a direct connection', () => between() > circuits);
   await until('the circuits to close', () => between() === 1);
@@ -74,13 +80,23 @@ test('a third member relays without a limit, keeps none of the bytes, and is lef
   await reaches(a, b);
 });
 
-test('nobody is relayed to or from a peer that the relay doesn\'t count as a member', async () => {
+test("nobody is relayed to or from a peer that the relay doesn't count as a member", async () => {
   const [a, b, outsider, relay] = await Promise.all([start(), start(), start(), start()]);
   relay.network.setMembers([at(a), at(b)]);
   for (const peer of [a, b, outsider]) {
-    peer.network.setMembers([at(relay), ...[a, b, outsider].filter((other) => other !== peer).map((other) => at(other, nowhere))]);
+    peer.network.setMembers([
+      at(relay),
+      ...[a, b, outsider].filter((other) => other !== peer).map((other) => at(other, nowhere)),
+    ]);
   }
-  const talking = setInterval(() => [[outsider, a], [b, outsider]].forEach(([from, to]) => from.network.send(to.id, Uint8Array.of(1))), 50);
+  const talking = setInterval(
+    () =>
+      [
+        [outsider, a],
+        [b, outsider],
+      ].forEach(([from, to]) => from.network.send(to.id, Uint8Array.of(1))),
+    50,
+  );
   try {
     await reaches(a, b);
     await sleep(2_000);

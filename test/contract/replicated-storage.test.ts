@@ -2,7 +2,16 @@
 
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { open, readFile, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,22 +24,36 @@ import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { until } from '../e2e/cluster.ts';
 import { clientOf } from './volumes.ts';
 
-const test = suite(), obstacle = engineProblem() ?? (existsSync('/dev/fuse') ? null : 'there is no /dev/fuse');
+const test = suite(),
+  obstacle = engineProblem() ?? (existsSync('/dev/fuse') ? null : 'there is no /dev/fuse');
 if (obstacle !== null) console.log(`SKIP ${obstacle}`);
 /** Each test goes on where the one before has ended. */
 const step = obstacle === null ? test : test.skip;
 
-const mebibyte = 2 ** 20, volume = 'pvc-test', patienceMs = 60_000, run = promisify(execFile);
-let root = '', nodes = [], epoch = 0, key = '', sizeBytes = 64 * mebibyte;
+const mebibyte = 2 ** 20,
+  volume = 'pvc-test',
+  patienceMs = 60_000,
+  run = promisify(execFile);
+let root = '',
+  nodes = [],
+  epoch = 0,
+  key = '',
+  sizeBytes = 64 * mebibyte;
 
 function nodeIn(name) {
   const dir = join(root, name);
   mkdirSync(join(dir, 'volumes'), { recursive: true });
   const client = clientOf((deliver) =>
-    createReplicatedStorage({ dir, hostIP: '127.0.0.1', deliver: (event) => event.op !== undefined && deliver(event) }));
-  const must = (call, fields) => client.must({ call, volume, ...fields }), status = async () => (await must('status')).status;
+    createReplicatedStorage({ dir, hostIP: '127.0.0.1', deliver: (event) => event.op !== undefined && deliver(event) }),
+  );
+  const must = (call, fields) => client.must({ call, volume, ...fields }),
+    status = async () => (await must('status')).status;
   return {
-    name, dir, must, status, file: join(dir, 'volumes', `${volume}.${name}.img`),
+    name,
+    dir,
+    must,
+    status,
+    file: join(dir, 'volumes', `${volume}.${name}.img`),
     call: (call, fields) => client.call({ call, volume, ...fields }),
     target: async () => ({ node: name, address: (await status()).store.address, export: `e${epoch}` }),
     signalStore: (signal) => process.kill(pidIn(join(volumePaths(dir, volume).run, 'store.json')), signal),
@@ -48,11 +71,22 @@ async function fence(members) {
 }
 
 async function startWriter(members) {
-  await members[0].must('start-writer', { epoch, key, stores: await Promise.all(members.map((node) => node.target())) });
+  await members[0].must('start-writer', {
+    epoch,
+    key,
+    stores: await Promise.all(members.map((node) => node.target())),
+  });
 }
 
 async function resync(source, target, ranges, fields) {
-  return source.call('resync', { target: await target.target(), key, ranges, bytesPerSecond: null, stallMs: patienceMs, ...fields });
+  return source.call('resync', {
+    target: await target.target(),
+    key,
+    ranges,
+    bytesPerSecond: null,
+    stallMs: patienceMs,
+    ...fields,
+  });
 }
 
 async function attach(node, attachment, grow = false) {
@@ -120,13 +154,17 @@ step('a restarted peer finds its daemons', async () => {
 });
 
 step('a fence ends the old export and the old key, and the next writer completes what was held', async () => {
-  const [a, b] = nodes, old = { target: await b.target(), key, timeoutMs: patienceMs }, path = await pathOn(a, 'held');
+  const [a, b] = nodes,
+    old = { target: await b.target(), key, timeoutMs: patienceMs },
+    path = await pathOn(a, 'held');
   await a.must('probe', old);
   await fence(nodes);
   assert.not.ok((await a.call('probe', { ...old, key })).ok);
   assert.not.ok((await a.call('probe', { ...old, target: await b.target() })).ok);
   let isWritten = false;
-  const written = writeSynced(path, 'held').then(() => { isWritten = true; });
+  const written = writeSynced(path, 'held').then(() => {
+    isWritten = true;
+  });
   await until('a stall', async () => (await a.status()).writer.stalledMs > 200, patienceMs);
   await a.must('stop-writer');
   assert.equal([isWritten, (await a.status()).writer], [false, null]);
@@ -135,9 +173,13 @@ step('a fence ends the old export and the old key, and the next writer completes
 });
 
 step('writers are replaced and flushed under load without an error or a difference', async () => {
-  const [a, b, c] = nodes, path = await pathOn(a, 'load'), data = randomBytes(4 * mebibyte);
+  const [a, b, c] = nodes,
+    path = await pathOn(a, 'load'),
+    data = randomBytes(4 * mebibyte);
   let isDone = false;
-  const load = (async () => { while (!isDone) await writeSynced(path, data); })();
+  const load = (async () => {
+    while (!isDone) await writeSynced(path, data);
+  })();
   for (let round = 0; round < 3; round += 1) {
     await a.must('flush', { epoch });
     await fence(nodes);
@@ -153,7 +195,8 @@ step('writers are replaced and flushed under load without an error or a differen
 });
 
 step('a store that stops answering holds writes and transfers, but no status', async () => {
-  const [a, b, c] = nodes, path = await pathOn(a, 'late');
+  const [a, b, c] = nodes,
+    path = await pathOn(a, 'late');
   for (const node of nodes) await node.must('mark', { mark: 'c1', serial: 7 });
   await a.must('flush', { epoch });
   c.signalStore('SIGSTOP');
@@ -169,7 +212,8 @@ step('a store that stops answering holds writes and transfers, but no status', a
 });
 
 step('a killed front fails for good, and marks find what a returning copy lacks', async () => {
-  const [a, , c] = nodes, path = await pathOn(a, '');
+  const [a, , c] = nodes,
+    path = await pathOn(a, '');
   process.kill(pidIn(frontRecord(a.dir, volume)), 'SIGKILL');
   await until('the failure', async () => (await a.status()).front.failure, patienceMs);
   await a.must('detach', { force: true });
@@ -184,7 +228,8 @@ step('a killed front fails for good, and marks find what a returning copy lacks'
 });
 
 step('a restarted store has a new run and no marks, and hashes find its differences', async () => {
-  const [a, , c] = nodes, before = (await c.status()).store;
+  const [a, , c] = nodes,
+    before = (await c.status()).store;
   c.signalStore('SIGKILL');
   await until('its end', async () => (await c.status()).store === null, patienceMs);
   const file = await open(c.file, 'r+');
@@ -215,7 +260,8 @@ step('another node mounts it at a larger size', async () => {
 });
 
 step('it grows offline too, while another mount namespace has a copy of the mount', async () => {
-  const [, b, c] = nodes, holder = join(root, 'holder');
+  const [, b, c] = nodes,
+    holder = join(root, 'holder');
   writeFileSync(join(root, 'resize2fs'), offlineResizer(holder), { mode: 0o755 });
   process.env.PATH = `${root}:${process.env.PATH}`;
   await c.must('detach', { force: false });
@@ -229,7 +275,8 @@ step('it grows offline too, while another mount namespace has a copy of the moun
 });
 
 step('a copy whose disk fails is named, and fails the attachment', async () => {
-  const [, b, c] = nodes, path = await pathOn(c, 'failing');
+  const [, b, c] = nodes,
+    path = await pathOn(c, 'failing');
   // Writes beyond this size then fail with EFBIG.
   execFileSync('prlimit', ['--fsize=1', '--pid', String(pidIn(join(volumePaths(b.dir, volume).run, 'store.json')))]);
   const written = run('dd', ['if=/dev/zero', `of=${path}`, 'count=8', 'conv=fsync']).catch(() => undefined);
@@ -255,8 +302,15 @@ step('a copy that has shrunk is missing, and only its own id deletes it', async 
 step('removing a peer leaves its copy, and no daemon, mount or loop device', async () => {
   const [, , c] = nodes;
   for (const { dir } of nodes) assert.ok(await stopReplicatedVolumes(dir, console.log));
-  const left = [readFileSync('/proc/mounts', 'utf8'), (await run('losetup')).stdout, (await run('ps', ['axww'])).stdout].join('\n');
-  assert.equal(left.split('\n').filter((line) => line.includes(root) || nodes.some(({ dir }) => line.includes(runDirectory(dir)))), []);
+  const left = [
+    readFileSync('/proc/mounts', 'utf8'),
+    (await run('losetup')).stdout,
+    (await run('ps', ['axww'])).stdout,
+  ].join('\n');
+  assert.equal(
+    left.split('\n').filter((line) => line.includes(root) || nodes.some(({ dir }) => line.includes(runDirectory(dir)))),
+    [],
+  );
   assert.ok(existsSync(c.file));
 });
 

@@ -22,7 +22,14 @@ export async function withRuntime(kind, body) {
   if (kind === 'docker') await makeBusybox(new Dockerode(), image);
   const events = new EventEmitter();
   const deliver = (event) => events.emit(event.op ?? event.stream ?? event.flow ?? event.type, event);
-  const port = adapters[kind]({ dir, deliver, owner: pod.uid, hostIP: '127.0.0.1', socket: daemon?.socket, network: null });
+  const port = adapters[kind]({
+    dir,
+    deliver,
+    owner: pod.uid,
+    hostIP: '127.0.0.1',
+    socket: daemon?.socket,
+    network: null,
+  });
   const abort = new AbortController();
   const deadline = setTimeout(() => abort.abort(), 180_000);
 
@@ -49,21 +56,63 @@ export async function withRuntime(kind, body) {
     return text;
   }
 
-  const sandbox = await call({ call: 'create-sandbox', sandbox: { pod, attempt: 0, hostname: 'pod', hostNetwork: true, ports: [] } });
+  const sandbox = await call({
+    call: 'create-sandbox',
+    sandbox: { pod, attempt: 0, hostname: 'pod', hostNetwork: true, ports: [] },
+  });
   const defaults = {
-    pod, sandbox, image, attempt: 0, args: [], workingDir: '', env: [], stdin: false, tty: false,
-    cpuRequestMilli: 0, cpuLimitMilli: 0, memoryLimitBytes: 0,
+    pod,
+    sandbox,
+    image,
+    attempt: 0,
+    args: [],
+    workingDir: '',
+    env: [],
+    stdin: false,
+    tty: false,
+    cpuRequestMilli: 0,
+    cpuLimitMilli: 0,
+    memoryLimitBytes: 0,
   };
   const create = (spec) => call({ call: 'create-container', container: { ...defaults, name: randomUUID(), ...spec } });
   try {
     await body({
-      dir, image, call, sandbox, create,
+      dir,
+      image,
+      call,
+      sandbox,
+      create,
       start: async (spec) => call({ call: 'start-container', id: await create(spec) }),
-      log: (container, options, isEnough) => collect((id, credit) => port.openLog(id, container,
-        { follow: false, timestamps: false, tailLines: null, sinceMs: null, ...options }, credit), port.logCredit, isEnough),
-      exec: (container, script) => collect((id, credit) => port.openFlow(id,
-        { kind: 'exec', container, command: ['sh', '-c', script], stdin: false, stdout: true, stderr: true, tty: false },
-        credit), port.flowCredit),
+      log: (container, options, isEnough) =>
+        collect(
+          (id, credit) =>
+            port.openLog(
+              id,
+              container,
+              { follow: false, timestamps: false, tailLines: null, sinceMs: null, ...options },
+              credit,
+            ),
+          port.logCredit,
+          isEnough,
+        ),
+      exec: (container, script) =>
+        collect(
+          (id, credit) =>
+            port.openFlow(
+              id,
+              {
+                kind: 'exec',
+                container,
+                command: ['sh', '-c', script],
+                stdin: false,
+                stdout: true,
+                stderr: true,
+                tty: false,
+              },
+              credit,
+            ),
+          port.flowCredit,
+        ),
     });
   } finally {
     await call({ call: 'remove-sandbox', id: sandbox });

@@ -2,7 +2,16 @@
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -16,27 +25,45 @@ const hasRestic = process.platform === 'linux' && spawnSync('restic', ['version'
 if (!hasRestic) console.log('SKIP backups of claims: they need Linux and restic');
 const needingRestic = hasRestic ? test : test.skip;
 
-const listing = (dir) => execFileSync('sh', ['-c', 'find . -printf "%p %y %m %U %G %l\\n" | sort; cat file'], { cwd: dir, encoding: 'utf8' });
+const listing = (dir) =>
+  execFileSync('sh', ['-c', 'find . -printf "%p %y %m %U %G %l\\n" | sort; cat file'], { cwd: dir, encoding: 'utf8' });
 
 async function withNode(body) {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')), replies = new EventEmitter(), volume = (name) => join(dir, 'volumes', name);
-  for (const path of [join(dir, 'runtime'), join(volume('old'), 'private'), volume('new')]) mkdirSync(path, { recursive: true });
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')),
+    replies = new EventEmitter(),
+    volume = (name) => join(dir, 'volumes', name);
+  for (const path of [join(dir, 'runtime'), join(volume('old'), 'private'), volume('new')])
+    mkdirSync(path, { recursive: true });
   writeFileSync(join(volume('old'), 'file'), 'contents', { mode: 0o640 });
   writeFileSync(join(volume('new'), 'left-by-an-earlier-attempt'), '');
   symlinkSync('nowhere', join(volume('old'), 'link'));
   chmodSync(join(volume('old'), 'private'), 0o700);
   chmodSync(volume('old'), 0o2770);
-  const port = createVolumeTasks({ dir, pidsOf: (id) => [Number(id)], deliver: ({ event }) => replies.emit('reply', event) });
+  const port = createVolumeTasks({
+    dir,
+    pidsOf: (id) => [Number(id)],
+    deliver: ({ event }) => replies.emit('reply', event),
+  });
   async function call(request) {
     const keepAlive = setInterval(() => {}, 1_000);
     port.call('op', request);
     return (await once(replies, 'reply').finally(() => clearInterval(keepAlive)))[0];
   }
   try {
-    await body({ dir, volume, call, port, repository: { location: join(dir, 'repository'), password: 'secret', environment: {}, id: null } });
+    await body({
+      dir,
+      volume,
+      call,
+      port,
+      repository: { location: join(dir, 'repository'), password: 'secret', environment: {}, id: null },
+    });
   } finally {
     port.end();
-    await until('the session to end', () => spawnSync('flock', ['-n', join(dir, 'runtime', 'volume-tasks.lock'), 'true']).status === 0, 60_000);
+    await until(
+      'the session to end',
+      () => spawnSync('flock', ['-n', join(dir, 'runtime', 'volume-tasks.lock'), 'true']).status === 0,
+      60_000,
+    );
     rmSync(dir, { recursive: true, force: true });
   }
 }
@@ -44,7 +71,8 @@ async function withNode(body) {
 needingRestic('a snapshot is of one instant, and comes back with its modes and links', () =>
   withNode(async ({ volume, call, port, repository }) => {
     const loop = 'n=0; while :; do n=$((n + 1)); echo $n >>first; echo $n >>second; done';
-    const writer = spawn('sh', ['-c', loop], { cwd: volume('old') }), lines = (name, file) => readFileSync(join(volume(name), file), 'utf8').split('\n').length;
+    const writer = spawn('sh', ['-c', loop], { cwd: volume('old') }),
+      lines = (name, file) => readFileSync(join(volume(name), file), 'utf8').split('\n').length;
     try {
       await until('the writer', () => existsSync(join(volume('old'), 'second')), 60_000);
       const source = { kind: 'local', handle: 'old', containers: [String(writer.pid)], pauseMsMax: 60_000 };
@@ -54,44 +82,66 @@ needingRestic('a snapshot is of one instant, and comes back with its modes and l
     } finally {
       writer.kill('SIGKILL');
     }
-    const { saved: { snapshot, repositoryId: id, consistency } } = await call({ call: 'upload', claim: 'default/data' });
+    const {
+      saved: { snapshot, repositoryId: id, consistency },
+    } = await call({ call: 'upload', claim: 'default/data' });
     port.end();
     assert.is(consistency, 'point-in-time');
-    assert.equal(await call({ call: 'restore', repository: { ...repository, id }, snapshot, target: { handle: 'new' } }), { ok: true });
+    assert.equal(
+      await call({ call: 'restore', repository: { ...repository, id }, snapshot, target: { handle: 'new' } }),
+      { ok: true },
+    );
     assert.is(listing(volume('new')), listing(volume('old')));
     assert.ok([0, 1].includes(lines('new', 'first') - lines('new', 'second')));
     assert.not.ok(existsSync(volume('shoal-snapshot')));
-  }));
+  }),
+);
 
 needingRestic('a path that another node has used is never made into a second repository', () =>
   withNode(async ({ call, repository }) => {
     const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 0 };
-    assert.match((await call({ call: 'capture', repository: { ...repository, id: 'f00' }, source })).message, 'same shared directory');
+    assert.match(
+      (await call({ call: 'capture', repository: { ...repository, id: 'f00' }, source })).message,
+      'same shared directory',
+    );
     assert.not.ok(existsSync(repository.location));
-  }));
+  }),
+);
 
 needingRestic('a copy replaces what the target held, and missing data is not copied as empty', () =>
   withNode(async ({ volume, call }) => {
     assert.match((await call({ call: 'copy', handle: 'absent', path: volume('new') })).message, 'data is missing');
     assert.equal(await call({ call: 'copy', handle: 'old', path: volume('new') }), { ok: true });
     assert.is(listing(volume('new')), listing(volume('old')));
-  }));
+  }),
+);
 
 (engineProblem() === null ? test : test.skip)('the backup of an image keeps no other volume mounted', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')), { PATH } = process.env, other = join(dir, 'other');
-  const sh = (script) => execFileSync('sh', ['-ec', script], { cwd: '/', env: { PATH: `${PATH}:/usr/sbin:/sbin`, dir } });
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')),
+    { PATH } = process.env,
+    other = join(dir, 'other');
+  const sh = (script) =>
+    execFileSync('sh', ['-ec', script], { cwd: '/', env: { PATH: `${PATH}:/usr/sbin:/sbin`, dir } });
   sh('mount -t tmpfs tmpfs "$dir"; mount --make-shared "$dir"');
   try {
     sh(`cd "$dir"; mkdir -p files/data mount other; touch files/data/file
       mkfs.ext4 -q -d files image 8M; mount -t tmpfs tmpfs other`);
     // In place of a long upload, during which the host unmounts the other volume.
-    writeFileSync(join(dir, 'restic'), `#!/bin/sh -e
+    writeFileSync(
+      join(dir, 'restic'),
+      `#!/bin/sh -e
       nsenter --mount=/proc/${process.pid}/ns/mnt umount ${other}
       cat /proc/self/mounts >${dir}/seen
-      echo '{"snapshot_id":"f00","total_bytes_processed":0}'`, { mode: 0o755 });
+      echo '{"snapshot_id":"f00","total_bytes_processed":0}'`,
+      { mode: 0o755 },
+    );
     process.env.PATH = `${dir}:${PATH}`;
-    await saveSnapshot({ location: '/nowhere', password: 'secret', environment: {}, id: null },
-      { directory: join(dir, 'mount', 'data'), image: join(dir, 'image') }, 'claim', new AbortController().signal);
+    await saveSnapshot(
+      { location: '/nowhere', password: 'secret', environment: {}, id: null },
+      { directory: join(dir, 'mount', 'data'), image: join(dir, 'image') },
+      'claim',
+      new AbortController().signal,
+    );
     const seen = readFileSync(join(dir, 'seen'), 'utf8');
     assert.equal([seen.includes(join(dir, 'mount')), seen.includes(other)], [true, false]);
     assert.not.ok(existsSync(join(dir, 'mount', 'data')), 'its own mount is not on the host');

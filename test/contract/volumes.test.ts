@@ -15,7 +15,8 @@ import { createSimStorage } from '../../sim/ports/volumes.ts';
 import { clientOf, empty, files, volumesContract } from './volumes.ts';
 
 const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : null);
-const access = (path) => `${(fs.statSync(path).mode & 0o7777).toString(8)} ${fs.statSync(path).uid}:${fs.statSync(path).gid}`;
+const access = (path) =>
+  `${(fs.statSync(path).mode & 0o7777).toString(8)} ${fs.statSync(path).uid}:${fs.statSync(path).gid}`;
 const isTmpfs = (path) => fs.statfsSync(path).type === 0x01021994;
 const dirs = [];
 
@@ -41,11 +42,15 @@ volumesContract(test, 'real', realNode);
 volumesContract(test, 'real, without mounts', () => realNode({ engine: { sees: async () => false } }));
 volumesContract(test, 'simulated', () => {
   const storage = createSimStorage({
-    schedule: (_, work) => setImmediate(work), random: createRandom(1), faults: () => ({ failure: 0, delayMs: 0 }),
+    schedule: (_, work) => setImmediate(work),
+    random: createRandom(1),
+    faults: () => ({ failure: 0, delayMs: 0 }),
   });
   return {
-    open: storage.open, hostPath: '/srv',
-    read: (path) => storage.files.get(path) ?? null, write: (path, text) => storage.files.set(path, text),
+    open: storage.open,
+    hostPath: '/srv',
+    read: (path) => storage.files.get(path) ?? null,
+    write: (path, text) => storage.files.set(path, text),
   };
 });
 
@@ -62,7 +67,7 @@ test('a reader sees all of one version or all of the next', async () => {
     do {
       const seen = ['first', 'sub/last', 'first'].map((name) => fs.readFileSync(join(path, name), 'utf8')).map(Number);
       assert.ok(n - 1 <= seen[0] && seen[0] <= seen[1] && seen[1] <= seen[2], String(seen));
-    } while (!await Promise.race([update, new Promise((resolve) => setImmediate(resolve))]));
+    } while (!(await Promise.race([update, new Promise((resolve) => setImmediate(resolve))])));
   }
   assert.equal(fs.readdirSync(path).sort().slice(1), ['..data', 'first', 'sub']);
 });
@@ -87,7 +92,15 @@ test('links take neither a subPath nor a deletion out of the volume', async () =
     fs.mkdirSync(join(path, 'inside'), 0o555);
     const links = { absolute: hostPath, relative: '..', dangling: join(hostPath, 'new'), loop: 'loop', fine: 'inside' };
     for (const [name, target] of Object.entries(links)) fs.symlinkSync(target, join(path, name));
-    for (const subPath of ['absolute', 'absolute/file', 'absolute/new/dir', 'relative', 'dangling', 'dangling/dir', 'loop']) {
+    for (const subPath of [
+      'absolute',
+      'absolute/file',
+      'absolute/new/dir',
+      'relative',
+      'dangling',
+      'dangling/dir',
+      'loop',
+    ]) {
       assert.not.ok((await volumes.subPath(path, subPath)).ok, subPath);
     }
     assert.ok((await volumes.subPath(path, 'fine')).ok);
@@ -101,9 +114,16 @@ test('links take neither a subPath nor a deletion out of the volume', async () =
 test('hostPath types are checked, and create only what they promise', async () => {
   const { volumes, hostPath } = realNode();
   const cases = [
-    ['a/b', 'Directory', 'is not a directory'], ['a/b', 'FileOrCreate', 'ENOENT'], ['a/b', 'DirectoryOrCreate'],
-    ['a/b', 'File', 'is not a file'], ['a/f', 'FileOrCreate'], ['a/f', ''], ['a/f', 'Socket', 'is not a socket file'],
-    ['a/f', 'DirectoryOrCreate', 'is not a directory'], ['c', ''], ['c', 'Directory'],
+    ['a/b', 'Directory', 'is not a directory'],
+    ['a/b', 'FileOrCreate', 'ENOENT'],
+    ['a/b', 'DirectoryOrCreate'],
+    ['a/b', 'File', 'is not a file'],
+    ['a/f', 'FileOrCreate'],
+    ['a/f', ''],
+    ['a/f', 'Socket', 'is not a socket file'],
+    ['a/f', 'DirectoryOrCreate', 'is not a directory'],
+    ['c', ''],
+    ['c', 'Directory'],
   ];
   for (const [name, type, expected = 'ok'] of cases) {
     const source = { kind: 'host', path: join(hostPath, name), type };
@@ -115,14 +135,23 @@ test('a peer that has to keep Secrets on disk says so once', async () => {
   const lines = [];
   const { volumes } = realNode({ engine: { sees: async () => false }, log: (line) => lines.push(line) });
   for (const name of ['one', 'two']) await volumes.setUp(name, files({ key: '1' }, { memory: true }));
-  assert.equal(lines.map((line) => line.includes('are kept on disk')), [true]);
+  assert.equal(
+    lines.map((line) => line.includes('are kept on disk')),
+    [true],
+  );
 });
 
 test("a container's edit of resolv.conf lasts as long as its sandbox", async () => {
   const { volumes, open } = realNode();
   const write = async (text, sandbox, client = volumes) =>
     read((await client.must({ call: 'write-file', pod: 'a', name: 'resolv.conf', text, sandbox })).path);
-  const { path } = await volumes.must({ call: 'write-file', pod: 'a', name: 'resolv.conf', text: 'one', sandbox: 's1' });
+  const { path } = await volumes.must({
+    call: 'write-file',
+    pod: 'a',
+    name: 'resolv.conf',
+    text: 'one',
+    sandbox: 's1',
+  });
   assert.is(await write('two', 's1'), 'two');
   for (const edit of ['nameserver 127.0.0.1\n', '']) {
     fs.writeFileSync(path, edit);
@@ -130,7 +159,10 @@ test("a container's edit of resolv.conf lasts as long as its sandbox", async () 
   }
   assert.is(await write('five', 's2'), 'five');
   // As an earlier release left it.
-  for (const [found, expected] of [['search a\nnameserver 1\n', 'search a\nnameserver 2\n'], ['nameserver 1\n', 'nameserver 1\n']]) {
+  for (const [found, expected] of [
+    ['search a\nnameserver 1\n', 'search a\nnameserver 2\n'],
+    ['nameserver 1\n', 'nameserver 1\n'],
+  ]) {
     fs.rmSync(join(path, '../.resolv.conf.written'));
     fs.writeFileSync(path, found);
     assert.is(await write('search a\nnameserver 2\n'), expected);
@@ -139,26 +171,36 @@ test("a container's edit of resolv.conf lasts as long as its sandbox", async () 
 
 test('mount points match what is mounted, and cause no rewrite of the files', async () => {
   const { volumes, hostPath } = realNode();
-  const source = files({ 'sub/key': 'value' }), volumePath = await volumes.setUp('config', source);
-  const version = fs.readlinkSync(join(volumePath, '..data')), file = join(volumePath, 'sub/key');
-  const points = { 'a/dir': hostPath, 'b/file': file, 'sub/inner': file, 'sub/key': file, 'log': undefined };
-  for (const [path, from] of Object.entries(points)) await volumes.must({ call: 'mount-point', pod: 'a', volumePath, path, source: from });
+  const source = files({ 'sub/key': 'value' }),
+    volumePath = await volumes.setUp('config', source);
+  const version = fs.readlinkSync(join(volumePath, '..data')),
+    file = join(volumePath, 'sub/key');
+  const points = { 'a/dir': hostPath, 'b/file': file, 'sub/inner': file, 'sub/key': file, log: undefined };
+  for (const [path, from] of Object.entries(points))
+    await volumes.must({ call: 'mount-point', pod: 'a', volumePath, path, source: from });
   await volumes.setUp('config', source);
-  assert.equal(Object.keys(points).map((path) => fs.statSync(join(volumePath, path)).isDirectory()), [true, false, false, false, false]);
+  assert.equal(
+    Object.keys(points).map((path) => fs.statSync(join(volumePath, path)).isDirectory()),
+    [true, false, false, false, false],
+  );
   assert.equal([fs.readlinkSync(join(volumePath, '..data')), read(file)], [version, 'value']);
 });
 
 test('hung calls are reported, and hold up neither other pods nor the threads of the peer', async () => {
-  const lines = [], { volumes, dir } = realNode({ stallMs: 1_500, log: (line) => lines.push(line) });
+  const lines = [],
+    { volumes, dir } = realNode({ stallMs: 1_500, log: (line) => lines.push(line) });
   const pods = Array.from({ length: volumeLimits.workerCallsMax + 6 }, (_, at) => `pod-${at}`);
   // Opening a pipe that has no writer blocks a thread, as a frozen file system does.
-  const pipe = join(dir, 'pipe'), write = (pod) => volumes.call({ call: 'write-file', pod, name: 'hosts', text: 'text' });
+  const pipe = join(dir, 'pipe'),
+    write = (pod) => volumes.call({ call: 'write-file', pod, name: 'hosts', text: 'text' });
   execFileSync('mkfifo', [pipe]);
   for (const pod of pods) {
     fs.mkdirSync(join(dir, 'pods', pod, 'etc'), { recursive: true });
     fs.symlinkSync(pipe, join(dir, 'pods', pod, 'etc/.hosts.written'));
   }
-  const until = async (pod) => { while (!(await write(pod)).ok) await sleep(20); };
+  const until = async (pod) => {
+    while (!(await write(pod)).ok) await sleep(20);
+  };
   try {
     for (const reply of await Promise.all(pods.map(write))) assert.match(reply.message, 'has not responded');
     assert.match((await volumes.call({ call: 'tear-down', pod: pods[0] })).message, 'has not responded');
@@ -174,9 +216,11 @@ test('hung calls are reported, and hold up neither other pods nor the threads of
 });
 
 rootTest('no claim is created, used or deleted while its disk is not mounted', async () => {
-  const { dir, open, hostPath } = realNode(), disk = join(dir, 'volumes');
+  const { dir, open, hostPath } = realNode(),
+    disk = join(dir, 'volumes');
   for (const point of [disk, hostPath]) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', point]);
-  const volumes = clientOf(open), onHost = { kind: 'host', path: join(hostPath, 'db'), type: 'DirectoryOrCreate', persistent: true };
+  const volumes = clientOf(open),
+    onHost = { kind: 'host', path: join(hostPath, 'db'), type: 'DirectoryOrCreate', persistent: true };
   await volumes.setUp('data', onHost);
   while (fs.readdirSync(join(dir, 'runtime/disks')).length < 2) await sleep(10);
   for (const point of [disk, hostPath]) execFileSync('umount', [point]);
@@ -218,7 +262,10 @@ rootTest('a subPath keeps its directory when a link replaces that', async () => 
 rootTest('clean-up never crosses a mount', async () => {
   const { volumes, hostPath } = realNode();
   fs.writeFileSync(join(hostPath, 'file'), 'kept');
-  for (const source of [{ ...empty, shared: true }, { kind: 'local', handle: 'pvc-1' }]) {
+  for (const source of [
+    { ...empty, shared: true },
+    { kind: 'local', handle: 'pvc-1' },
+  ]) {
     const point = join(await volumes.setUp(source.kind, source), 'mounted');
     fs.mkdirSync(point);
     execFileSync('mount', ['--bind', hostPath, point]);
@@ -256,7 +303,10 @@ rootTest('fsGroup is applied once per pod, and follows no link', async () => {
   assert.is(access(file), '600 0:999');
 
   const token = { path: 'token', data: '', encoding: 'utf8', mode: 0o600, owner: 7 };
-  assert.is(access(`${await volumes.setUp('token', { ...files({}), files: [token] }, { fsGroup })}/token`), '640 7:999');
+  assert.is(
+    access(`${await volumes.setUp('token', { ...files({}), files: [token] }, { fsGroup })}/token`),
+    '640 7:999',
+  );
   assert.is(access(await volumes.setUp('scratch', empty, { fsGroup })), '2777 0:999');
 });
 
@@ -264,9 +314,13 @@ rootTest('an NFS export is mounted once, and keeps its data', async () => {
   const { volumes, dir, hostPath } = realNode();
   // Stands in for the kernel's NFS client: records its arguments and binds a local directory.
   const { PATH } = process.env;
-  fs.writeFileSync(join(dir, 'mount'), `#!/bin/sh
+  fs.writeFileSync(
+    join(dir, 'mount'),
+    `#!/bin/sh
     PATH='${PATH}'; [ "$2" = nfs ] || exec mount "$@"
-    echo "$1 $2 $3 $4 $5 $6" >> '${dir}/calls'; exec mount --bind '${hostPath}' "$7"`, { mode: 0o755 });
+    echo "$1 $2 $3 $4 $5 $6" >> '${dir}/calls'; exec mount --bind '${hostPath}' "$7"`,
+    { mode: 0o755 },
+  );
   process.env.PATH = `${dir}:${PATH}`;
   try {
     const source = { kind: 'nfs', server: '::1', path: '/export', options: ['hard', 'nfsvers=4.1'] };
@@ -276,7 +330,10 @@ rootTest('an NFS export is mounted once, and keeps its data', async () => {
     process.env.PATH = PATH;
   }
   await volumes.tearDown();
-  assert.equal([read(join(dir, 'calls')), read(join(hostPath, 'file'))], ['-t nfs -o hard,nfsvers=4.1 -- [::1]:/export\n', 'kept']);
+  assert.equal(
+    [read(join(dir, 'calls')), read(join(hostPath, 'file'))],
+    ['-t nfs -o hard,nfsvers=4.1 -- [::1]:/export\n', 'kept'],
+  );
 });
 
 test.run();

@@ -3,7 +3,9 @@
 import * as assert from 'uvu/assert';
 
 export const files = (contents, extra = {}) => ({
-  kind: 'files', memory: false, ...extra,
+  kind: 'files',
+  memory: false,
+  ...extra,
   files: Object.entries(contents).map(([path, data]) => ({ path, data, encoding: 'utf8', mode: 0o644 })),
 });
 export const empty = { kind: 'empty', memory: false };
@@ -12,18 +14,20 @@ export const empty = { kind: 'empty', memory: false };
 export function clientOf(open) {
   const waiting = new Map();
   const port = open(({ op, event }) => waiting.get(op)(event));
-  const call = (request) => new Promise((resolve) => {
-    const op = String(waiting.size);
-    waiting.set(op, resolve);
-    port.call(op, request);
-  });
+  const call = (request) =>
+    new Promise((resolve) => {
+      const op = String(waiting.size);
+      waiting.set(op, resolve);
+      port.call(op, request);
+    });
   async function must(request) {
     const reply = await call(request);
     assert.ok(reply.ok, reply.message);
     return reply;
   }
   return {
-    call, must,
+    call,
+    must,
     setUp: async (name, source, extra = {}) => (await must({ call: 'set-up', pod: 'a', name, source, ...extra })).path,
     subPath: (volumePath, subPath) => call({ call: 'sub-path', pod: 'a', name: 'web.0', volumePath, subPath }),
     tearDown: (pod = 'a') => must({ call: 'tear-down', pod }),
@@ -33,10 +37,11 @@ export function clientOf(open) {
 
 /** `createNode` gives `open`, `read` (null for a missing file), `write` and an existing `hostPath`. */
 export function volumesContract(test, adapter, createNode) {
-  const check = (title, body) => test(`${adapter}: ${title}`, () => {
-    const node = createNode();
-    return body(clientOf(node.open), node);
-  });
+  const check = (title, body) =>
+    test(`${adapter}: ${title}`, () => {
+      const node = createNode();
+      return body(clientOf(node.open), node);
+    });
 
   for (const memory of [false, true]) {
     const medium = memory ? 'in memory' : 'on disk';
@@ -60,7 +65,10 @@ export function volumesContract(test, adapter, createNode) {
       const next = files({ kept: '2', a: 'now a file' }, { memory });
       next.files.push({ path: 'new/deep', data: btoa('bytes'), encoding: 'base64', mode: 0o400 });
       assert.is(await volumes.setUp('config', next), path);
-      assert.equal(['kept', 'gone', 'a', 'new/deep'].map((name) => read(`${path}/${name}`)), ['2', null, 'now a file', 'bytes']);
+      assert.equal(
+        ['kept', 'gone', 'a', 'new/deep'].map((name) => read(`${path}/${name}`)),
+        ['2', null, 'now a file', 'bytes'],
+      );
     });
   }
 
@@ -72,7 +80,10 @@ export function volumesContract(test, adapter, createNode) {
 
   check('only delete-local deletes the data of a claim', async (volumes, { read, write }) => {
     const local = { kind: 'local', handle: 'pvc-1' };
-    const [path, shared] = await Promise.all([volumes.setUp('data', local), volumes.setUp('data', local, { pod: 'b' })]);
+    const [path, shared] = await Promise.all([
+      volumes.setUp('data', local),
+      volumes.setUp('data', local, { pod: 'b' }),
+    ]);
     assert.is(shared, path);
     const other = await volumes.setUp('other', { kind: 'local', handle: 'pvc-10' });
     write(`${other}/row`, 'other');
@@ -85,14 +96,19 @@ export function volumesContract(test, adapter, createNode) {
   });
 
   check('a claim that was used before is never created again', async (volumes, { write }) => {
-    const used = { call: 'set-up', pod: 'a', name: 'data', source: { kind: 'local', handle: 'pvc-1', mustExist: true } };
+    const used = {
+      call: 'set-up',
+      pod: 'a',
+      name: 'data',
+      source: { kind: 'local', handle: 'pvc-1', mustExist: true },
+    };
     const measure = async () => (await volumes.must({ call: 'measure-local', handle: 'pvc-1' })).bytes['pvc-1'];
     assert.match((await volumes.call(used)).message, "the volume's data is missing");
     assert.is(await measure(), undefined);
     const path = await volumes.setUp('data', { kind: 'local', handle: 'pvc-1' });
     write(`${path}/file`, 'x'.repeat(100_000));
     assert.is((await volumes.must(used)).path, path);
-    assert.ok(await measure() >= 100_000);
+    assert.ok((await measure()) >= 100_000);
   });
 
   check('tear-down leaves host paths and other pods alone', async (volumes, { read, write, hostPath }) => {
@@ -107,7 +123,10 @@ export function volumesContract(test, adapter, createNode) {
     for (const version of ['1', '2']) {
       const path = await volumes.setUp('config', files({ 'app.ini': version }));
       assert.is(read((await volumes.subPath(path, 'app.ini')).path), version);
-      assert.equal(await volumes.subPath(path, '../other'), { ok: false, message: 'the path leads outside the volume' });
+      assert.equal(await volumes.subPath(path, '../other'), {
+        ok: false,
+        message: 'the path leads outside the volume',
+      });
     }
   });
 

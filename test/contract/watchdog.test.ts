@@ -17,15 +17,22 @@ import { needingDocker } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { withRuntime } from './runtime-client.ts';
 
-const hourMs = 3_600_000, patienceMs = 60_000;
+const hourMs = 3_600_000,
+  patienceMs = 60_000;
 const command = ['sh', '-c', 'trap "" TERM; sleep 600 & wait'];
 
 /** Guards one running container for an hour. */
 function withGuardedPod(runtime, body) {
   return withRuntime(runtime, async (client) => {
-    const owner = randomUUID(), dir = watchdogDir(client.dir, owner), replies = new EventEmitter();
+    const owner = randomUUID(),
+      dir = watchdogDir(client.dir, owner),
+      replies = new EventEmitter();
     const port = createWatchdog({
-      runtime, runtimeDir: client.dir, owner, nowMs: () => 0, deliver: ({ event }) => replies.emit('reply', event),
+      runtime,
+      runtimeDir: client.dir,
+      owner,
+      nowMs: () => 0,
+      deliver: ({ event }) => replies.emit('reply', event),
       frontRecord: (handle) => join(client.dir, handle),
     });
     async function guard(order) {
@@ -39,7 +46,11 @@ function withGuardedPod(runtime, body) {
       assert.is(await guard({ sandboxes: [client.sandbox], containers: [id] }), null);
       assert.ok(runs(id));
       await body({
-        ...client, port, guard, runs, watchdog,
+        ...client,
+        port,
+        guard,
+        runs,
+        watchdog,
         record: () => readRecord(dir, 'pod'),
         expire: () => writeRecord(dir, { ...readRecord(dir, 'pod'), deadlineMs: 0 }),
         killed: () => until('the container to be killed', async () => !runs(id), patienceMs),
@@ -54,7 +65,11 @@ function withGuardedPod(runtime, body) {
 
 const isRoot = process.getuid() === 0;
 if (!isRoot) console.log('SKIP the watchdog on Docker: it needs root');
-const registers = { process: test, docker: isRoot ? await needingDocker(test) : test.skip, containerd: needingContainerd(test) };
+const registers = {
+  process: test,
+  docker: isRoot ? await needingDocker(test) : test.skip,
+  containerd: needingContainerd(test),
+};
 
 for (const [runtime, register] of Object.entries(registers)) {
   register(`${runtime}: after kill -9 of peer and watchdog, the pod still dies and a late start fails`, () =>
@@ -68,12 +83,14 @@ for (const [runtime, register] of Object.entries(registers)) {
       await until('the idle watchdog to exit', async () => !isAlive(watchdog()), patienceMs);
       await call({ call: 'start-container', id: late }).catch(() => {});
       assert.not(runs(late));
-    }));
+    }),
+  );
 }
 
 test('only a renewal moves a deadline, and only the expired pod is killed', () =>
   withGuardedPod('process', async ({ start, guard, runs, record }) => {
-    const { deadlineMs, ids } = record(), other = await start({ command });
+    const { deadlineMs, ids } = record(),
+      other = await start({ command });
     await guard({ deadlineMs: 2 * hourMs, renewed: false });
     await guard({ deadlineMs: 0 });
     assert.is(record().deadlineMs, deadlineMs);
@@ -87,7 +104,8 @@ test('only a renewal moves a deadline, and only the expired pod is killed', () =
 test('the front of a volume dies with a pod that is killed, but not with one that has ended', () =>
   withGuardedPod('process', async ({ dir, guard, record, killed }) => {
     const fronts = ['used', 'left'].map((handle) => {
-      const child = spawn('sleep', ['600']), start = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(' ')[21];
+      const child = spawn('sleep', ['600']),
+        start = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(' ')[21];
       writeFileSync(join(dir, handle), JSON.stringify({ pid: child.pid, start }));
       return { child, identity: { pid: child.pid, start } };
     });
@@ -118,14 +136,24 @@ test('a stopped watchdog is replaced, and one that is asked to exit kills its po
 
 test('a sandbox whose processes are out of reach is refused', async () => {
   const { promise, resolve } = Promise.withResolvers();
-  createWatchdog({ runtime: 'docker', runtimeDir: '/nonexistent', owner: 'nobody', nowMs: () => 0, deliver: resolve })
-    .guard('op', { podUid: 'pod', deadlineMs: 0, renewed: true, sandboxes: ['0'.repeat(64)], containers: [] });
+  createWatchdog({
+    runtime: 'docker',
+    runtimeDir: '/nonexistent',
+    owner: 'nobody',
+    nowMs: () => 0,
+    deliver: resolve,
+  }).guard('op', { podUid: 'pod', deadlineMs: 0, renewed: true, sandboxes: ['0'.repeat(64)], containers: [] });
   assert.match((await promise).event.problem, 'must run as root');
 });
 
 test('container ids are found under each cgroup driver', () => {
   const id = 'ab'.repeat(32);
-  for (const path of [`docker/${id}`, `system.slice/docker-${id}.scope`, `cri-containerd-${id}.scope`, `libpod-${id}/x`]) {
+  for (const path of [
+    `docker/${id}`,
+    `system.slice/docker-${id}.scope`,
+    `cri-containerd-${id}.scope`,
+    `libpod-${id}/x`,
+  ]) {
     assert.equal(containerIdsIn(`0::/${path}\n`), [id]);
   }
   assert.equal(containerIdsIn(`0::/machine.slice/libpod-conmon-${id}.scope\n`), []);

@@ -14,10 +14,21 @@ export const nodeScript = import.meta.filename;
 async function applyPlan({ name, owner, dir, backend, nodes: objects }) {
   if (objects === null) return removeTable(owner);
   const paths = podPathsOf(backend, objects);
-  const nodes = [...paths.ends.values()].map((end) => ({ name: end.name, address: end.address, lans: end.lans, subnet: podSubnet(end.node) }));
+  const nodes = [...paths.ends.values()].map((end) => ({
+    name: end.name,
+    address: end.address,
+    lans: end.lans,
+    subnet: podSubnet(end.node),
+  }));
   const self = nodes.find((node) => node.name === name);
   const traffic = createTraffic({ owner, dir, hostIP: self.address, peerPort: 7443, log: console.error });
-  traffic.configure({ config: { ...defaultNetworkConfig, backend }, self, nodes, pods: [], routing: routingOf(paths, name, new Map()) });
+  traffic.configure({
+    config: { ...defaultNetworkConfig, backend },
+    self,
+    nodes,
+    pods: [],
+    routing: routingOf(paths, name, new Map()),
+  });
   traffic.apply([]);
   await sleep(0);
   await traffic.close();

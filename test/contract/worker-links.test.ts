@@ -7,11 +7,17 @@ import { limits } from '../../cluster/limits.ts';
 import { createNetwork } from '../../runtime/replication/libp2p.ts';
 import { until } from '../e2e/cluster.ts';
 
-const running = [], text = (frame: Uint8Array): string => Buffer.from(frame).toString();
+const running = [],
+  text = (frame: Uint8Array): string => Buffer.from(frame).toString();
 test.after.each(() => Promise.all(running.splice(0).map((network) => network.close())));
 
 async function start(options: object) {
-  const events = [], network = await createNetwork({ privateKey: await generateKeyPair('Ed25519'), deliver: (event) => events.push(event), ...options });
+  const events = [],
+    network = await createNetwork({
+      privateKey: await generateKeyPair('Ed25519'),
+      deliver: (event) => events.push(event),
+      ...options,
+    });
   running.push(network);
   const of = (type: string) => events.filter((event) => event.type === type);
   return { ...network, of, next: (type: string, count = 1) => until(type, () => of(type)[count - 1], 30_000) };
@@ -27,7 +33,8 @@ async function call(member, options = {}) {
 }
 
 async function attach(member, worker): Promise<void> {
-  const heard = () => member.of('join-message').filter(({ from }) => from === worker.peerId).length, before = heard();
+  const heard = () => member.of('join-message').filter(({ from }) => from === worker.peerId).length,
+    before = heard();
   worker.workers.open(member.peerId);
   worker.sendJoin(member.peerId, Buffer.from('attach'));
   await until('the worker to speak', () => heard() > before, 30_000);
@@ -35,7 +42,8 @@ async function attach(member, worker): Promise<void> {
 }
 
 test('frames go both ways on the connection that the worker opened, and the last ones arrive before it closes', async () => {
-  const member = await startMember(), worker = await call(member);
+  const member = await startMember(),
+    worker = await call(member);
   await attach(member, worker);
   member.workers.send(worker.peerId, new Uint8Array(limits.messageBytesMax));
   assert.is((await worker.next('worker-message')).frame.length, limits.messageBytesMax);
@@ -49,7 +57,9 @@ test('frames go both ways on the connection that the worker opened, and the last
 });
 
 test('a member hears nothing on a link that it has not opened, and no worker on the protocol of members', async () => {
-  const member = await startMember(), stranger = await call(member), worker = await call(member, { hasFeed: true });
+  const member = await startMember(),
+    stranger = await call(member),
+    worker = await call(member, { hasFeed: true });
   stranger.workers.open(member.peerId);
   stranger.workers.send(member.peerId, Buffer.from('unasked'));
   await attach(member, worker);
@@ -61,12 +71,14 @@ test('a member hears nothing on a link that it has not opened, and no worker on 
 });
 
 test('a worker gets in while strangers fill the room, and its new connection replaces the old one', async () => {
-  const member = await startMember(), privateKey = await generateKeyPair('Ed25519');
+  const member = await startMember(),
+    privateKey = await generateKeyPair('Ed25519');
   const old = await call(member, { privateKey });
   member.workers.expect((peer) => peer === old.peerId);
   await attach(member, old);
   // A stranger that stays silent is sent away, so each speaks as soon as it has connected, and keeps speaking.
-  const strangers = [], greet = () => strangers.forEach((stranger) => stranger.sendJoin(member.peerId, Buffer.from('hello')));
+  const strangers = [],
+    greet = () => strangers.forEach((stranger) => stranger.sendJoin(member.peerId, Buffer.from('hello')));
   while (strangers.length < limits.strangersMax) {
     strangers.push(await call(member));
     greet();

@@ -27,11 +27,13 @@ const importOrReexport = /^(import\b[^;]*|export\s*(\*|\{)[^;]*);/gm;
 export function codeLines(source: string, functions: readonly Profiler.FunctionCoverage[]): readonly CodeLine[] {
   const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
   const code = stripTypeScriptTypes(source)
-    .replace(token, (found) => (/^\/[/*]/.test(found) ? blank(found) : found)).replace(importOrReexport, blank);
+    .replace(token, (found) => (/^\/[/*]/.test(found) ? blank(found) : found))
+    .replace(importOrReexport, blank);
   const ran = new Uint8Array(source.length);
   // Ranges nest, and the innermost one counts.
-  const ranges = functions.flatMap((each) => each.ranges)
-    .sort((a, b) => (b.endOffset - b.startOffset) - (a.endOffset - a.startOffset));
+  const ranges = functions
+    .flatMap((each) => each.ranges)
+    .sort((a, b) => b.endOffset - b.startOffset - (a.endOffset - a.startOffset));
   for (const { startOffset, endOffset, count } of ranges) ran.fill(count > 0 ? 1 : 0, startOffset, endOffset);
 
   return [...code.matchAll(/^.*$/gm)].flatMap(({ 0: line, index: start }, at) => {
@@ -43,7 +45,8 @@ export function codeLines(source: string, functions: readonly Profiler.FunctionC
 }
 
 function marked(line: string, ran: Uint8Array): string {
-  let text = '', isOpen = false;
+  let text = '',
+    isOpen = false;
   for (let i = line.search(/\S/); i < line.length; i += 1) {
     if (isOpen !== (ran[i] === 0)) text += isOpen ? '»' : '«';
     isOpen = ran[i] === 0;

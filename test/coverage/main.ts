@@ -38,7 +38,8 @@ const command = new Command('sim:coverage')
   .option('--files', 'also list each file')
   .option('--unreached', 'also print the code that never ran, between « and »')
   .parse();
-const flags = command.opts<Flags>(), [folders] = command.processedArgs as [string[]];
+const flags = command.opts<Flags>(),
+  [folders] = command.processedArgs as [string[]];
 const paths = folders.flatMap((folder) => globSync(`${folder}/**/*.ts`)).sort();
 if (paths.length === 0) command.error(`there are no TypeScript files in ${folders.join(', ')}`, { exitCode: 2 });
 
@@ -51,8 +52,8 @@ for (let seed = flags.seeds[0]; seed <= flags.seeds[1]; seed += 1) {
 
 const { result } = await session.post('Profiler.takePreciseCoverage');
 const scripts = new Map(result.map(({ url, functions }) => [url, functions]));
-const files = paths.map((path) =>
-  ({ path, lines: codeLines(readFileSync(path, 'utf8'), scripts.get(pathToFileURL(path).href) ?? []) }))
+const files = paths
+  .map((path) => ({ path, lines: codeLines(readFileSync(path, 'utf8'), scripts.get(pathToFileURL(path).href) ?? []) }))
   .filter(({ lines }) => lines.length > 0);
 const byFolder = [...Map.groupBy(files, ({ path }) => dirname(path))]
   .map(([folder, group]) => ({ path: `${folder}/`, lines: group.flatMap(({ lines }) => lines) }))
@@ -74,11 +75,15 @@ if (below.length > 0) {
 }
 
 function percent(lines: readonly CodeLine[], how: 'reached' | 'complete'): number {
-  return Math.floor(1000 * lines.filter((line) => line[how]).length / lines.length) / 10;
+  return Math.floor((1000 * lines.filter((line) => line[how]).length) / lines.length) / 10;
 }
 
 function printTable(heading: string, rows: typeof files): void {
-  const cells = rows.map(({ path, lines }) =>
-    [path, lines.length, `${percent(lines, 'reached').toFixed(1)} %`, `${percent(lines, 'complete').toFixed(1)} %`]);
+  const cells = rows.map(({ path, lines }) => [
+    path,
+    lines.length,
+    `${percent(lines, 'reached').toFixed(1)} %`,
+    `${percent(lines, 'complete').toFixed(1)} %`,
+  ]);
   console.log(`${textTable([[heading, 'LINES', 'REACHED', 'IN FULL'], ...cells])}\n`);
 }

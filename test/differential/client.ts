@@ -18,10 +18,15 @@ export async function connect(kubeconfig) {
   async function open(method, path, body, headers) {
     const payload = body === undefined ? '' : JSON.stringify(body);
     const outgoing = request(config.getCurrentCluster().server + path, {
-      ...credentials, method, signal: AbortSignal.timeout(timeoutMs),
+      ...credentials,
+      method,
+      signal: AbortSignal.timeout(timeoutMs),
       headers: {
-        ...credentials.headers, 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload),
-        'user-agent': 'differential', ...headers,
+        ...credentials.headers,
+        'content-type': 'application/json',
+        'content-length': Buffer.byteLength(payload),
+        'user-agent': 'differential',
+        ...headers,
       },
     });
     outgoing.end(payload);
@@ -32,11 +37,12 @@ export async function connect(kubeconfig) {
     async send(method, path, body, headers) {
       const response = await open(method, path, body, headers);
       const warnings = [...(response.headers.warning ?? '').matchAll(/299 - ("(?:[^"\\]|\\.)*")/g)]
-        .map((match) => JSON.parse(match[1])).sort();
+        .map((match) => JSON.parse(match[1]))
+        .sort();
       const answer = await text(response);
       return { code: response.statusCode, warnings, body: answer.startsWith('{') ? JSON.parse(answer) : { answer } };
     },
-    async* watch(path) {
+    async *watch(path) {
       const response = await open('GET', path);
       try {
         for await (const line of createInterface({ input: response })) yield JSON.parse(line);

@@ -16,21 +16,29 @@ export function normalize(step, { code, warnings, body }) {
   return { code, warnings: Object.fromEntries(warnings.map((text) => [text, true])), body: masked(value) };
 }
 
-function withoutControllerFields({ status, metadata: { annotations, finalizers, generation, ...metadata } = {}, ...rest }) {
+function withoutControllerFields({
+  status,
+  metadata: { annotations, finalizers, generation, ...metadata } = {},
+  ...rest
+}) {
   return { ...rest, metadata };
 }
 
 function masked(value) {
-  return JSON.parse(JSON.stringify(value, (key, field) => {
-    if (ignored.has(key)) return undefined;
-    if (generated.has(key)) return field ? '*' : undefined;
-    return typeof field !== 'string' ? field : field
-      .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z|^\d+s$/g, 'TIME')
-      .replace(/[0-9a-f]{8}-[0-9a-f-]{27}/g, 'UID')
-      .replace(/^10\.\d+\.\d+\.\d+$/, 'IP')
-      .replace(/:3\d{4}\//, ':PORT/')
-      .replace(/kube-api-access-\w+/, 'kube-api-access');
-  }));
+  return JSON.parse(
+    JSON.stringify(value, (key, field) => {
+      if (ignored.has(key)) return undefined;
+      if (generated.has(key)) return field ? '*' : undefined;
+      return typeof field !== 'string'
+        ? field
+        : field
+            .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z|^\d+s$/g, 'TIME')
+            .replace(/[0-9a-f]{8}-[0-9a-f-]{27}/g, 'UID')
+            .replace(/^10\.\d+\.\d+\.\d+$/, 'IP')
+            .replace(/:3\d{4}\//, ':PORT/')
+            .replace(/kube-api-access-\w+/, 'kube-api-access');
+    }),
+  );
 }
 
 /** One line per field that differs. */
@@ -44,6 +52,7 @@ export function differences(shoal, kubernetes, path = '') {
     const outcome = ({ code, fields = '' }) => `${code} ${fields}`.trim();
     return [`code: Shoal ${outcome(shoal)}, Kubernetes ${outcome(kubernetes)}`];
   }
-  return Object.keys({ ...shoal, ...kubernetes })
-    .flatMap((key) => differences(shoal[key], kubernetes[key], path === '' ? key : `${path}.${key}`));
+  return Object.keys({ ...shoal, ...kubernetes }).flatMap((key) =>
+    differences(shoal[key], kubernetes[key], path === '' ? key : `${path}.${key}`),
+  );
 }

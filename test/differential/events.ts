@@ -11,14 +11,20 @@ export async function workloadEvents({ send, watch }, namespace) {
     const template = {
       metadata: { labels: { name } },
       spec: {
-        nodeSelector: { no: 'node' }, restartPolicy: isJob ? 'Never' : 'Always', containers: [{ name, image: 'web:1' }],
+        nodeSelector: { no: 'node' },
+        restartPolicy: isJob ? 'Never' : 'Always',
+        containers: [{ name, image: 'web:1' }],
       },
     };
-    await send('POST', `${groupPath(isJob ? 'batch/v1' : 'apps/v1')}/namespaces/${namespace}/${name}s`,
-      { metadata: { name }, spec: { template, selector: isJob ? undefined : { matchLabels: { name } } } });
+    await send('POST', `${groupPath(isJob ? 'batch/v1' : 'apps/v1')}/namespaces/${namespace}/${name}s`, {
+      metadata: { name },
+      spec: { template, selector: isJob ? undefined : { matchLabels: { name } } },
+    });
   }
   const events = {};
-  for await (const { object } of watch(`/api/v1/namespaces/${namespace}/events?watch=true&timeoutSeconds=${watchSeconds}`)) {
+  for await (const { object } of watch(
+    `/api/v1/namespaces/${namespace}/events?watch=true&timeoutSeconds=${watchSeconds}`,
+  )) {
     const { involvedObject, reason, type, message, source, reportingComponent } = object;
     events[`${involvedObject.kind} ${reason}`] = {
       type,

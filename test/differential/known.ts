@@ -9,13 +9,15 @@ export const known = [
     reason: "empty and absent fields are not converted into each other, as Go's encoder does",
     matches: [
       /: Shoal (undefined|\[\]), Kubernetes (null|""|0|([{},]|"\w+":|null|""|0)+)$/,
-      /: Shoal 0, Kubernetes undefined$/, /\.endpoints: Shoal \[\], Kubernetes undefined$/,
+      /: Shoal 0, Kubernetes undefined$/,
+      /\.endpoints: Shoal \[\], Kubernetes undefined$/,
     ],
   },
   {
     reason: 'both refuse the object, but blame different fields',
     matches: [
-      /^Pod \[without spec\.volumes.*\] fields:/, /^Service .* code: Shoal 422.*Kubernetes 500$/,
+      /^Pod \[without spec\.volumes.*\] fields:/,
+      /^Service .* code: Shoal 422.*Kubernetes 500$/,
       /^(Deployment|ReplicaSet|StatefulSet|DaemonSet) \[without spec(\.selector)?\] fields:/,
       /^(\w+WebhookConfiguration|CSIDriver|Node|EndpointSlice|CustomResourceDefinition|HorizontalPodAutoscaler) \[.*\] fields:/,
     ],
@@ -34,7 +36,12 @@ export const known = [
   },
   {
     reason: 'no bookkeeping for features that Shoal lacks: CSI drivers, changing the Service range, beta DaemonSets',
-    matches: [/vac-protection/, /^CSIDriver .*generation/, /^(ServiceCIDR|VolumeAttributesClass) \[delete\]/, /daemonset\.template\.generation|pod-template-generation/],
+    matches: [
+      /vac-protection/,
+      /^CSIDriver .*generation/,
+      /^(ServiceCIDR|VolumeAttributesClass) \[delete\]/,
+      /daemonset\.template\.generation|pod-template-generation/,
+    ],
   },
   {
     reason: 'names of Events and disruption budgets must be DNS subdomains, like those of other kinds',
@@ -42,10 +49,7 @@ export const known = [
   },
   {
     reason: 'earlier releases of Shoal accepted these objects, so it still does',
-    matches: [
-      /^Job \[status\] code/,
-      /^HorizontalPodAutoscaler \[without spec\.scaleTargetRef\.apiVersion\] code/,
-    ],
+    matches: [/^Job \[status\] code/, /^HorizontalPodAutoscaler \[without spec\.scaleTargetRef\.apiVersion\] code/],
   },
   {
     reason: 'a new Node gets no not-ready taint on admission: the scheduler checks its Ready condition',
@@ -59,19 +63,30 @@ export const known = [
     reason: 'a pod that needs no grace period is removed in one write, without being marked first',
     matches: [/^Pod \[delete\] body\.metadata\.deletionTimestamp/],
   },
-  { reason: 'replicas leave a dead node after 5 s, not 300 s', matches: [/tolerationSeconds: Shoal 5, Kubernetes 300$/] },
+  {
+    reason: 'replicas leave a dead node after 5 s, not 300 s',
+    matches: [/tolerationSeconds: Shoal 5, Kubernetes 300$/],
+  },
   {
     reason: "a container's status doesn't list its mounts, which only tells whether they are recursively read-only",
     matches: [/ontainerStatuses\.\d+\.volumeMounts: Shoal undefined/],
   },
   {
     reason: "a container's status shows its resources before it starts, and spelled as in the spec",
-    matches: [/ontainerStatuses\.\d+\.resources(: Shoal \{\}, Kubernetes undefined|\..*: Shoal "67108864", Kubernetes "64Mi")$/],
+    matches: [
+      /ontainerStatuses\.\d+\.resources(: Shoal \{\}, Kubernetes undefined|\..*: Shoal "67108864", Kubernetes "64Mi")$/,
+    ],
   },
-  { reason: 'an EndpointSlice whose ports change is replaced, not updated', matches: [/EndpointSlice\/.*\.metadata\.generation:/] },
-  { reason: 'suspending a Job clears its startTime, which resuming resets in both', matches: [/^Job: suspend.*status\.startTime: Shoal undefined/] },
   {
-    reason: "when admission protects one object of a deleted namespace, Kubernetes also leaves the rest of that kind",
+    reason: 'an EndpointSlice whose ports change is replaced, not updated',
+    matches: [/EndpointSlice\/.*\.metadata\.generation:/],
+  },
+  {
+    reason: 'suspending a Job clears its startTime, which resuming resets in both',
+    matches: [/^Job: suspend.*status\.startTime: Shoal undefined/],
+  },
+  {
+    reason: 'when admission protects one object of a deleted namespace, Kubernetes also leaves the rest of that kind',
     matches: [/^a namespace that is deleted .*ConfigMap\/spare: Shoal undefined/],
   },
   { reason: 'Shoal comes with a default StorageClass', matches: [/storageClassName: Shoal "local"/] },
@@ -82,7 +97,9 @@ export const known = [
   {
     reason: 'the two clusters differ in version, administrator, rule order or address ranges',
     matches: [
-      /^MutatingAdmissionPolicy\w* \[discovery\]/, /^SelfSubject(Rules)?Review \[review\] body/, /^Node .*podCIDR/,
+      /^MutatingAdmissionPolicy\w* \[discovery\]/,
+      /^SelfSubject(Rules)?Review \[review\] body/,
+      /^Node .*podCIDR/,
       /^CertificateSigningRequest .*(rows\.0\.3|spec\.(username|extra|uid))/,
     ],
   },

@@ -56,8 +56,12 @@ async function discover({ send }, { apiVersion, kind }) {
   const { resources = [] } = (await send('GET', groupPath(apiVersion))).body;
   const found = resources.find((each) => each.kind === kind && !each.name.includes('/'));
   if (found === undefined) return undefined;
-  const subresources = resources.map(({ name }) => name.split('/')).filter(([parent]) => parent === found.name)
-    .flatMap(([, ...child]) => child).sort().join(' ');
+  const subresources = resources
+    .map(({ name }) => name.split('/'))
+    .filter(([parent]) => parent === found.name)
+    .flatMap(([, ...child]) => child)
+    .sort()
+    .join(' ');
   return { ...found, verbs: found.verbs.sort().join(' '), subresources, storageVersionHash: undefined };
 }
 
@@ -79,21 +83,29 @@ for (const sample of samples) {
   const resources = await onBoth((client) => discover(client, sample.object));
   report(kind, 'discovery', ...resources);
   if (resources.includes(undefined)) continue;
-  const [shoal, kubernetes] = await inNamespace((client, namespace) => exercise(client, sample, resources[1], namespace));
+  const [shoal, kubernetes] = await inNamespace((client, namespace) =>
+    exercise(client, sample, resources[1], namespace),
+  );
   for (const step of Object.keys(shoal).filter((name) => name in kubernetes)) {
     report(kind, step, normalize(step, shoal[step]), normalize(step, kubernetes[step]));
   }
 }
-if (new RegExp(pattern).test('Event')) report('Event', 'workloads', ...await inNamespace(workloadEvents));
+if (new RegExp(pattern).test('Event')) report('Event', 'workloads', ...(await inNamespace(workloadEvents)));
 
-const picked = sequences.filter(({ name }) => new RegExp(pattern).test(`sequence ${name}`)), waiting = picked.entries();
-const judge = { isKnown: (line) => reasonFor(line) !== undefined, report: count }, runId = Date.now().toString(36);
-await Promise.all(Array.from({ length: sequencesAtOnce }, async () => {
-  for (const [at, sequence] of waiting) await runSequence(clients, sequence, `diff-${runId}-${at}x`, judge);
-}));
+const picked = sequences.filter(({ name }) => new RegExp(pattern).test(`sequence ${name}`)),
+  waiting = picked.entries();
+const judge = { isKnown: (line) => reasonFor(line) !== undefined, report: count },
+  runId = Date.now().toString(36);
+await Promise.all(
+  Array.from({ length: sequencesAtOnce }, async () => {
+    for (const [at, sequence] of waiting) await runSequence(clients, sequence, `diff-${runId}-${at}x`, judge);
+  }),
+);
 
 for (const [reason, times] of explained) console.log(`known (${times}): ${reason}`);
 const kinds = new Set(samples.map(({ object }) => object.kind)).size;
 const changes = picked.flatMap(({ steps }) => steps).length;
-console.log(`${requests} requests for ${kinds} kinds, ${changes} changes in ${picked.length} sequences: ${unexplained} unexplained differences`);
+console.log(
+  `${requests} requests for ${kinds} kinds, ${changes} changes in ${picked.length} sequences: ${unexplained} unexplained differences`,
+);
 process.exit(unexplained === 0 ? 0 : 1);

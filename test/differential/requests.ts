@@ -7,7 +7,7 @@ const patchType = (type) => ({ 'content-type': `application/${type}` });
 const merge = patchType('merge-patch+json');
 const conflictRetriesMax = 10;
 
-export const groupPath = (apiVersion) => apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
+export const groupPath = (apiVersion) => (apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`);
 
 /** `resource` is the kind's entry in discovery, with the names of its subresources. */
 export async function exercise(client, sample, resource, namespace) {
@@ -16,14 +16,16 @@ export async function exercise(client, sample, resource, namespace) {
   if (!resource.verbs.includes('get')) return { review: await client.send('POST', collection, sample.object) };
 
   const name = sample.names?.[0] ?? `${namespace}-a`;
-  const local = JSON.parse(JSON.stringify(sample.object).replaceAll('"namespace":"default"', `"namespace":"${namespace}"`));
+  const local = JSON.parse(
+    JSON.stringify(sample.object).replaceAll('"namespace":"default"', `"namespace":"${namespace}"`),
+  );
   const object = mergePatch(local, { metadata: { name } });
   const target = { collection, object, path: `${collection}/${name}`, byName: `fieldSelector=metadata.name=${name}` };
   const answers = await dryRuns(client, sample, target);
   answers.create = await client.send('POST', collection, object);
   // Never change or delete an object that was there before.
   if (answers.create.code !== 201) return answers;
-  return { ...answers, ...await lifecycle(client, sample, resource, target) };
+  return { ...answers, ...(await lifecycle(client, sample, resource, target)) };
 }
 
 async function dryRuns({ send }, sample, { collection, object, path }) {
@@ -31,7 +33,7 @@ async function dryRuns({ send }, sample, { collection, object, path }) {
   const answers = {
     'get missing': await send('GET', path),
     'update missing': await send('PUT', `${path}?dryRun=All`, object),
-    'table': await create(object, asTable),
+    table: await create(object, asTable),
     'unknown field': await create({ ...object, unknown: 1 }),
     'odd name': await create(mergePatch(object, { metadata: { name: 'Odd_Name' } })),
     'dotted name': await create(mergePatch(object, { metadata: { name: 'a.b' } })),
@@ -59,19 +61,26 @@ async function lifecycle({ send, watch }, sample, { subresources }, { collection
   const label = (value) => ({ metadata: { labels: { step: value } } });
   const answers = {
     'create again': await send('POST', collection, object),
-    'get': await send('GET', path),
-    'list': await send('GET', `${collection}?${byName}`),
+    get: await send('GET', path),
+    list: await send('GET', `${collection}?${byName}`),
     'bad selector': await send('GET', `${collection}?fieldSelector=no.such=field`),
-    'apply': await send('PATCH', `${path}?fieldManager=differential&force=true`, object, patchType('apply-patch+yaml')),
+    apply: await send('PATCH', `${path}?fieldManager=differential&force=true`, object, patchType('apply-patch+yaml')),
     'strategic patch': await send('PATCH', path, label('strategic'), patchType('strategic-merge-patch+json')),
-    'JSON patch': await send('PATCH', path, [{ op: 'remove', path: '/metadata/labels/step' }], patchType('json-patch+json')),
+    'JSON patch': await send(
+      'PATCH',
+      path,
+      [{ op: 'remove', path: '/metadata/labels/step' }],
+      patchType('json-patch+json'),
+    ),
     'stale update': await send('PUT', path, mergePatch(object, { metadata: { resourceVersion: '1' } })),
     'merge patch': await send('PATCH', path, sample.change ?? label('merge'), merge),
   };
   for (let tries = 0; tries < conflictRetriesMax && (answers.update?.code ?? 409) === 409; tries++) {
     answers.update = await send('PUT', path, mergePatch((await send('GET', path)).body, label('update')));
   }
-  for await (const event of watch(`${collection}?watch=true&timeoutSeconds=5&resourceVersion=${answers.get.body.metadata.resourceVersion}&${byName}`)) {
+  for await (const event of watch(
+    `${collection}?watch=true&timeoutSeconds=5&resourceVersion=${answers.get.body.metadata.resourceVersion}&${byName}`,
+  )) {
     if (event.type !== 'ERROR' && event.object.metadata.labels?.step !== 'update') continue;
     answers.watch = { code: event.type, warnings: [], body: event.object };
     break;

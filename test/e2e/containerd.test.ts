@@ -9,30 +9,42 @@ import { until } from './cluster.ts';
 import { patienceMs, shoalCommand, startHostCluster } from './host-cluster.ts';
 import { service, webPod } from './three-hosts/fixtures.ts';
 
-needingContainerd(test)('a pod on containerd reaches itself through its Service, outlives its peer, and goes with a reset', async () => {
-  const cluster = await startHostCluster({ lans: [0], runtime: 'containerd' });
-  try {
-    const peer = cluster.peer(1);
-    const fetchPage = () => until('the page', () =>
-      peer.kubectl('exec', 'web-1', '--', 'timeout', '10', 'wget', '-qO-', 'http://web/').catch(() => undefined), patienceMs);
-    await peer.apply(webPod('web', 1), service('web', 'web'));
-    const [before] = await cluster.readyPods('app=web', 1);
-    assert.match(before.status.containerStatuses[0].containerID, /^containerd:\/\//);
-    assert.is(await fetchPage(), 'web-1');
+needingContainerd(test)(
+  'a pod on containerd reaches itself through its Service, outlives its peer, and goes with a reset',
+  async () => {
+    const cluster = await startHostCluster({ lans: [0], runtime: 'containerd' });
+    try {
+      const peer = cluster.peer(1);
+      const fetchPage = () =>
+        until(
+          'the page',
+          () =>
+            peer.kubectl('exec', 'web-1', '--', 'timeout', '10', 'wget', '-qO-', 'http://web/').catch(() => undefined),
+          patienceMs,
+        );
+      await peer.apply(webPod('web', 1), service('web', 'web'));
+      const [before] = await cluster.readyPods('app=web', 1);
+      assert.match(before.status.containerStatuses[0].containerID, /^containerd:\/\//);
+      assert.is(await fetchPage(), 'web-1');
 
-    await peer.stop('SIGKILL');
-    await peer.start();
-    assert.is(await fetchPage(), 'web-1');
-    assert.equal((await cluster.readyPods('app=web', 1))[0].status.containerStatuses, before.status.containerStatuses);
+      await peer.stop('SIGKILL');
+      await peer.start();
+      assert.is(await fetchPage(), 'web-1');
+      assert.equal(
+        (await cluster.readyPods('app=web', 1))[0].status.containerStatuses,
+        before.status.containerStatuses,
+      );
 
-    await peer.stop();
-    const traces = () => globSync('{cni/*,cni-bin/shoal,root/*.cri/{containers,sandboxes}/*}', { cwd: join(peer.dir, 'cri') });
-    assert.is(traces().length, 4);
-    await peer.ok([...shoalCommand, 'reset', '--yes', '--dir', join(peer.dir, 'shoal')]);
-    assert.equal(traces(), []);
-  } finally {
-    await cluster.close();
-  }
-});
+      await peer.stop();
+      const traces = () =>
+        globSync('{cni/*,cni-bin/shoal,root/*.cri/{containers,sandboxes}/*}', { cwd: join(peer.dir, 'cri') });
+      assert.is(traces().length, 4);
+      await peer.ok([...shoalCommand, 'reset', '--yes', '--dir', join(peer.dir, 'shoal')]);
+      assert.equal(traces(), []);
+    } finally {
+      await cluster.close();
+    }
+  },
+);
 
 test.run();

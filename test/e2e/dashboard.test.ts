@@ -6,9 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { clusterTests, shoalCommand, until } from './cluster.ts';
-import {
-  closeAll, executablePath, go, incidents, openPage, sees, startDashboard, wide,
-} from './dashboard/browser.ts';
+import { closeAll, executablePath, go, incidents, openPage, sees, startDashboard, wide } from './dashboard/browser.ts';
 import { application, hundredNodes, markup, podSpec } from './dashboard/fixtures.ts';
 import { assertMetricsAreServed, scrape } from './dashboard/monitoring.ts';
 
@@ -25,7 +23,11 @@ step('the printed link opens the map, signed in', async (cluster) => {
   leader = await cluster.leader();
   await leader.kubectlOk('create', '--validate=false', '-f', 'examples/monitoring/access.yaml');
   await leader.kubectlOk('create', 'namespace', 'shop');
-  for (const [namespace, name, replicas] of [['shop', 'web', 3], ['shop', 'cart', 2], ['default', 'billing', 1]]) {
+  for (const [namespace, name, replicas] of [
+    ['shop', 'web', 3],
+    ['shop', 'cart', 2],
+    ['default', 'billing', 1],
+  ]) {
     await leader.api.json('POST', `/apis/apps/v1/namespaces/${namespace}/deployments`, application(name, replicas));
   }
   dashboard = await startDashboard(leader.kubeconfig);
@@ -52,7 +54,7 @@ step('a used link signs nobody else in, and offers a new one', async () => {
 step('the keyboard leads from the map to the statechart and the log of a pod', async () => {
   async function follow(name, key = 'Tab') {
     const target = await link(name).elementHandle();
-    for (let presses = 0; !await target.evaluate((element) => element.matches(':focus-visible')); presses++) {
+    for (let presses = 0; !(await target.evaluate((element) => element.matches(':focus-visible'))); presses++) {
       assert.ok(presses < 30, `${name} is out of reach`);
       await page.keyboard.press(key);
     }
@@ -102,12 +104,17 @@ step('a rehearsal shows on the map', async () => {
   const [billing] = await leader.api.pods();
   await link(new RegExp(`^${billing.spec.nodeName} fails`)).click();
   await sees(page, /Down for about \d+ s/, 'rehearsal');
-  await page.locator('.node.bad').getByRole('link', { name: /billing.*: Down/ }).waitFor();
+  await page
+    .locator('.node.bad')
+    .getByRole('link', { name: /billing.*: Down/ })
+    .waitFor();
 });
 
 step('what needs attention comes with its cause, and a finished Job reads as completed', async () => {
-  const apps = '/apis/apps/v1/namespaces/default/deployments', jobs = '/apis/batch/v1/namespaces/default/jobs';
-  const crashing = application('crashing', 1), homeless = application('homeless', 1);
+  const apps = '/apis/apps/v1/namespaces/default/deployments',
+    jobs = '/apis/batch/v1/namespaces/default/jobs';
+  const crashing = application('crashing', 1),
+    homeless = application('homeless', 1);
   crashing.spec.template.spec = podSpec('exit 3');
   homeless.spec.template.spec.nodeSelector = { disk: 'ssd' };
   for (const object of [crashing, homeless]) await leader.api.json('POST', apps, object);
@@ -127,15 +134,24 @@ step('what needs attention comes with its cause, and a finished Job reads as com
 });
 
 step('Services, Ingresses and claims have their pages', async () => {
-  const core = '/api/v1/namespaces/shop', ingresses = '/apis/networking.k8s.io/v1/namespaces/shop/ingresses';
-  const paths = ['web', 'search'].map((name) => ({ path: `/${name}`, pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }));
+  const core = '/api/v1/namespaces/shop',
+    ingresses = '/apis/networking.k8s.io/v1/namespaces/shop/ingresses';
+  const paths = ['web', 'search'].map((name) => ({
+    path: `/${name}`,
+    pathType: 'Prefix',
+    backend: { service: { name, port: { number: 80 } } },
+  }));
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const objects = [
     [`${core}/services`, 'web', { selector: { app: 'web' }, ports: [{ port: 80 }] }],
     [ingresses, 'front', { rules: [{ host: 'shop.test', http: { paths } }] }],
     [`${core}/persistentvolumeclaims`, 'data', claim],
     [`${core}/persistentvolumeclaims`, 'cache', { ...claim, storageClassName: 'fast' }],
-    [`${core}/pods`, 'db', { ...podSpec('exec sleep 3600'), volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] }],
+    [
+      `${core}/pods`,
+      'db',
+      { ...podSpec('exec sleep 3600'), volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] },
+    ],
   ];
   for (const [path, name, spec] of objects) await leader.api.json('POST', path, { metadata: { name }, spec });
   await link('Network').click();
@@ -160,12 +176,17 @@ step('markup in names, annotations, events, logs and files stays text', async ()
   // The API refuses markup in a pod's name and labels, but not in the name of its owner.
   const owner = { apiVersion: 'example.test/v1', kind: 'Thing', name: markup, uid: 'owner', controller: true };
   const metadata = { name: 'odd', annotations: { note: markup }, ownerReferences: [owner] };
-  const involvedObject = { kind: 'Pod', namespace: 'default', name: 'odd' }, path = '/api/v1/namespaces/default';
+  const involvedObject = { kind: 'Pod', namespace: 'default', name: 'odd' },
+    path = '/api/v1/namespaces/default';
   await leader.api.json('POST', `${path}/pods`, { metadata, spec: podSpec(`echo '${markup}'; exit 1`) });
   await leader.api.json('POST', `${path}/events`, { metadata: { name: 'odd' }, involvedObject, message: markup });
   await staysText('/applications');
   await staysText(`/nodes/${encodeURIComponent(markup)}`);
-  for (const [tab, element] of [['details', 'td'], ['events', 'td'], ['logs', 'pre']]) {
+  for (const [tab, element] of [
+    ['details', 'td'],
+    ['events', 'td'],
+    ['logs', 'pre'],
+  ]) {
     await go(page, `/pods/default/odd?tab=${tab}`);
     await page.getByRole('region', { name: tab }).locator(element, { hasText: markup }).waitFor();
     await sees(page, markup, `markup-${tab}`);
@@ -176,8 +197,11 @@ step('markup in names, annotations, events, logs and files stays text', async ()
 
   await go(page, '/rehearsal');
   const open = (value) =>
-    page.setInputFiles('[type=file]',
-      { name: 'r.json', mimeType: 'application/json', buffer: Buffer.from(JSON.stringify(value)) });
+    page.setInputFiles('[type=file]', {
+      name: 'r.json',
+      mimeType: 'application/json',
+      buffer: Buffer.from(JSON.stringify(value)),
+    });
   await open({ trials: 1 });
   await sees(page, 'r.json is not the output');
   const trial = { failure: { title: markup, kind: 'node', nodes: [markup] }, quorumLost: true, outcomes: {} };
@@ -195,7 +219,11 @@ step('it follows a dark system, unless told otherwise, and fits a narrow window'
   await go(page, '/');
   await sees(page, 'Recent changes', 'dark');
   await page.setViewportSize({ width: 390, height: 800 });
-  for (const [name, text] of [['Applications', '3/3'], ['Controllers', 'Next state'], ['Cluster', 'Recent changes']]) {
+  for (const [name, text] of [
+    ['Applications', '3/3'],
+    ['Controllers', 'Next state'],
+    ['Cluster', 'Recent changes'],
+  ]) {
     await link(name).click();
     await sees(page, text, `narrow-${name.toLowerCase()}`);
     assert.is(await page.evaluate(() => document.documentElement.scrollWidth), 390, name);
@@ -206,12 +234,24 @@ step('it follows a dark system, unless told otherwise, and fits a narrow window'
 });
 
 step('a peer serves it too, and a user sees only their namespace', async (cluster) => {
-  await leader.kubectlOk('-n', 'shop', 'create', 'rolebinding', 'view',
-    '--clusterrole=view', '--serviceaccount=shop:default');
+  await leader.kubectlOk(
+    '-n',
+    'shop',
+    'create',
+    'rolebinding',
+    'view',
+    '--clusterrole=view',
+    '--serviceaccount=shop:default',
+  );
   const tokenPath = '/api/v1/namespaces/shop/serviceaccounts/default/token';
-  const { status: { token } } = await leader.api.json('POST', tokenPath, { spec: {} });
+  const {
+    status: { token },
+  } = await leader.api.json('POST', tokenPath, { spec: {} });
   const direct = await openPage(`${cluster.peer(3).api.server}/dashboard`, { ignoreHTTPSErrors: true });
-  for (const [typed, expected, picture] of [['wrong', 'This token is invalid', 'token'], [token, /^cart-/, 'restricted']]) {
+  for (const [typed, expected, picture] of [
+    ['wrong', 'This token is invalid', 'token'],
+    [token, /^cart-/, 'restricted'],
+  ]) {
     await direct.getByLabel('Token').fill(typed);
     await direct.keyboard.press('Enter');
     await sees(direct, expected, picture);
@@ -226,7 +266,12 @@ step('a peer serves it too, and a user sees only their namespace', async (cluste
   // This kubeconfig names only the peer that is about to die.
   leader = await cluster.leader();
   const { clusters, contexts, users, ...rest } = parse(readFileSync(leader.kubeconfig, 'utf8'));
-  const config = { ...rest, clusters: [clusters[0]], contexts: [contexts[0]], users: [{ ...users[0], user: { token } }] };
+  const config = {
+    ...rest,
+    clusters: [clusters[0]],
+    contexts: [contexts[0]],
+    users: [{ ...users[0], user: { token } }],
+  };
   writeFileSync(join(cluster.dir, 'viewer'), JSON.stringify(config));
   viewer = await openPage(await (await startDashboard(join(cluster.dir, 'viewer'))).link());
   await sees(viewer, /^cart-/);
@@ -263,10 +308,14 @@ step('it opens without a quorum, and shows the recovery', async ({ peers, dir })
 });
 
 step('peers serve every metric that the alert rules and the Grafana dashboard use', async ({ peers }) => {
-  await until('all metrics are served', async () => {
-    assertMetricsAreServed(await scrape(peers.filter((peer) => peer !== leader)));
-    return true;
-  }, 60_000);
+  await until(
+    'all metrics are served',
+    async () => {
+      assertMetricsAreServed(await scrape(peers.filter((peer) => peer !== leader)));
+      return true;
+    },
+    60_000,
+  );
 });
 
 step('when no peer is left, the last view stays and is marked as stale', async ({ peers }) => {
@@ -281,7 +330,11 @@ step('100 nodes fit on one screen', async () => {
   const { scene, gateway } = await hundredNodes();
   try {
     for (const number of [17, 42]) scene.world.crash(number, true);
-    const dead = () => scene.world.machine(2).life.peer.status().members.filter(({ liveness }) => liveness === 'dead');
+    const dead = () =>
+      scene.world
+        .machine(2)
+        .life.peer.status()
+        .members.filter(({ liveness }) => liveness === 'dead');
     scene.until('the failures are noticed', () => dead().length === 2, 60_000);
     page = await openPage(gateway.link(), { viewport: { width: 1920, height: 1080 } });
     await sees(page, '98 of 100', '100-nodes');

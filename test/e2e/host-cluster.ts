@@ -87,15 +87,29 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
   try {
     const first = peer(1);
     const images = docker ? peers.map((each) => makeBusybox(each.docker)) : [];
-    const founding = [...shoal, 'start', ...flags, ...await runtimeFlags(first)];
+    const founding = [...shoal, 'start', ...flags, ...(await runtimeFlags(first))];
     await Promise.all([...images, options.found?.(first, peers.slice(1), hosts.router) ?? first.start(founding)]);
-    const newToken = (...more: string[]): Promise<string> => first.ok([...shoal, 'token', 'create', ...more, '--kubeconfig', first.kubeconfig]);
+    const newToken = (...more: string[]): Promise<string> =>
+      first.ok([...shoal, 'token', 'create', ...more, '--kubeconfig', first.kubeconfig]);
     const workers = peers.slice(peers.length - (options.workers ?? 0));
-    const token = await newToken(), workerToken = workers.length > 0 ? await newToken('--worker') : '';
-    const joining = (peer: HostPeer): string[] => [...shoal, 'join', `${first.ip}:7443`, '--token', workers.includes(peer) ? workerToken : token, ...flags];
-    await Promise.all(peers.slice(1).map(async (each) => each.start([...joining(each), ...await runtimeFlags(each)])));
-    await until('all nodes to be ready', async () =>
-      (await first.kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length, patienceMs);
+    const token = await newToken(),
+      workerToken = workers.length > 0 ? await newToken('--worker') : '';
+    const joining = (peer: HostPeer): string[] => [
+      ...shoal,
+      'join',
+      `${first.ip}:7443`,
+      '--token',
+      workers.includes(peer) ? workerToken : token,
+      ...flags,
+    ];
+    await Promise.all(
+      peers.slice(1).map(async (each) => each.start([...joining(each), ...(await runtimeFlags(each))])),
+    );
+    await until(
+      'all nodes to be ready',
+      async () => (await first.kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length,
+      patienceMs,
+    );
   } catch (error) {
     printLogs(peers);
     await close();
@@ -109,7 +123,9 @@ export function printLogs(peers: readonly HostPeer[]): void {
 }
 
 export function peerOn(host: Host): HostPeer {
-  const home = join(host.dir, 'shoal'), logFile = join(host.dir, 'shoal.log'), kubeconfig = join(home, 'kubeconfig');
+  const home = join(host.dir, 'shoal'),
+    logFile = join(host.dir, 'shoal.log'),
+    kubeconfig = join(home, 'kubeconfig');
   const kubectl = ['kubectl', '--kubeconfig', kubeconfig, '--cache-dir', join(host.dir, 'kubectl')];
   const log = (): string => (existsSync(logFile) ? readFileSync(logFile, 'utf8') : '');
   let child: ChildProcess | null = null;
@@ -124,28 +140,44 @@ export function peerOn(host: Host): HostPeer {
     }
   }
   return {
-    ...host, kubeconfig, log,
+    ...host,
+    kubeconfig,
+    log,
     async start(command = [...shoalCommand, 'start']) {
       const offset = log().length;
-      child = host.spawn([...command, '--dir', home, '--name', host.name], logFile).on('exit', () => { child = null; });
-      await until(`the API of ${host.name}`, async () => child === null || /API on|is a worker/.test(log().slice(offset)), patienceMs);
+      child = host.spawn([...command, '--dir', home, '--name', host.name], logFile).on('exit', () => {
+        child = null;
+      });
+      await until(
+        `the API of ${host.name}`,
+        async () => child === null || /API on|is a worker/.test(log().slice(offset)),
+        patienceMs,
+      );
       if (child === null) throw new Error(`the peer on ${host.name} exited:\n${log().slice(offset)}`);
     },
     async stop(signal = 'SIGTERM') {
       if (child?.kill(signal)) await once(child, 'exit');
     },
     kubectl: (...args) => ask(args),
-    apply: (...items) => ask(['apply', '--server-side', '--validate=false', '-f', '-'],
-      JSON.stringify({ apiVersion: 'v1', kind: 'List', items })),
+    apply: (...items) =>
+      ask(
+        ['apply', '--server-side', '--validate=false', '-f', '-'],
+        JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
+      ),
   };
 }
 
 export function readyPods(peer: Pick<HostPeer, 'kubectl'>, selector: string, count: number): Promise<readonly Pod[]> {
-  const isReady = ({ metadata, status }: Pod): boolean => metadata.deletionTimestamp === undefined
-    && status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
-  return until(`${count} ready pods of ${selector}`, async () => {
-    const { items } = JSON.parse(await peer.kubectl('get', 'pods', '-l', selector, '-o', 'json')) as { items: Pod[] };
-    if (items.length !== count || !items.every(isReady)) return sleep(pollMs, undefined);
-    return items.sort((a, b) => (a.spec.nodeName ?? '').localeCompare(b.spec.nodeName ?? ''));
-  }, patienceMs);
+  const isReady = ({ metadata, status }: Pod): boolean =>
+    metadata.deletionTimestamp === undefined &&
+    status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+  return until(
+    `${count} ready pods of ${selector}`,
+    async () => {
+      const { items } = JSON.parse(await peer.kubectl('get', 'pods', '-l', selector, '-o', 'json')) as { items: Pod[] };
+      if (items.length !== count || !items.every(isReady)) return sleep(pollMs, undefined);
+      return items.sort((a, b) => (a.spec.nodeName ?? '').localeCompare(b.spec.nodeName ?? ''));
+    },
+    patienceMs,
+  );
 }

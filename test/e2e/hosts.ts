@@ -50,7 +50,7 @@ export interface HostsOptions {
 /** Why test hosts can't be created here, or null if they can. */
 export function hostsObstacle(docker = true): string | null {
   if (!isLinuxRoot()) return 'test hosts need root on Linux';
-  const programs = ['ip', 'nft', 'nsenter', 'conntrack', 'iptables', 'busybox', ...docker ? ['dockerd'] : []];
+  const programs = ['ip', 'nft', 'nsenter', 'conntrack', 'iptables', 'busybox', ...(docker ? ['dockerd'] : [])];
   const missing = programs.find((program) => spawnSync(program, ['--help'], { stdio: 'ignore' }).error);
   if (missing !== undefined) return `test hosts need the program ${missing}`;
   return spawnSync('unshare', ['--net', 'true']).status === 0 ? null : 'network namespaces are not permitted';
@@ -70,7 +70,8 @@ export async function startHosts({ lans, docker = true, inMemory = false }: Host
   const obstacle = hostsObstacle(docker);
   if (obstacle !== null) throw new Error(obstacle);
   const root = mkdtempSync(join(tmpdir(), 'shoal-'));
-  const created: string[] = [], all: Host[] = [];
+  const created: string[] = [],
+    all: Host[] = [];
   const create = (name: string, ip: string): Namespace => {
     const netns = `${basename(root)}-${name}`;
     execFileSync('ip', ['netns', 'add', netns]);
@@ -88,20 +89,29 @@ export async function startHosts({ lans, docker = true, inMemory = false }: Host
   };
   endWithUs(ending);
   try {
-    const router = create('router', `10.88.${lans[0]}.254`), hub = `${basename(root)}-router`;
+    const router = create('router', `10.88.${lans[0]}.254`),
+      hub = `${basename(root)}-router`;
     await router.ok(['tee', '/proc/sys/net/ipv4/ip_forward'], '1');
     for (const lan of new Set(lans)) {
-      configure(hub, `link add lan${lan} address 02:00:00:00:00:fe up type bridge`,
-        `address add 10.88.${lan}.254/24 dev lan${lan}`);
+      configure(
+        hub,
+        `link add lan${lan} address 02:00:00:00:00:fe up type bridge`,
+        `address add 10.88.${lan}.254/24 dev lan${lan}`,
+      );
     }
     for (const [index, lan] of lans.entries()) {
-      const host = create(`host-${index + 1}`, `10.88.${lan}.${index + 1}`), netns = `${basename(root)}-${host.name}`;
+      const host = create(`host-${index + 1}`, `10.88.${lan}.${index + 1}`),
+        netns = `${basename(root)}-${host.name}`;
       if (inMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', host.dir]);
       const heal = (): void => configure(hub, `link set ${host.name} master lan${lan} up`);
       configure(hub, `link add ${host.name} type veth peer name eth0 netns ${netns}`);
       heal();
-      configure(netns, `address add ${host.ip}/24 dev eth0`, 'link set eth0 up',
-        `route add default via 10.88.${lan}.254`);
+      configure(
+        netns,
+        `address add ${host.ip}/24 dev eth0`,
+        'link set eth0 up',
+        `route add default via 10.88.${lan}.254`,
+      );
       const engine = new Dockerode({ socketPath: join(host.dir, 'docker.sock') });
       all.push({ ...host, docker: engine, heal, cut: () => configure(hub, `link set ${host.name} nomaster`) });
     }
@@ -121,17 +131,24 @@ function enter(netns: string, name: string, ip: string, dir: string): Namespace 
   mkdirSync(dir);
   const inherited = Object.entries(process.env).filter(([key]) => !/_proxy$|^DOCKER_/i.test(key));
   const env = {
-    ...Object.fromEntries(inherited), DOCKER_HOST: `unix://${dir}/docker.sock`, CONTAINERD_ADDRESS: `${dir}/cri/containerd.sock`,
+    ...Object.fromEntries(inherited),
+    DOCKER_HOST: `unix://${dir}/docker.sock`,
+    CONTAINERD_ADDRESS: `${dir}/cri/containerd.sock`,
   };
   // `ip netns exec` would remount /sys, and Docker needs the cgroups there.
   const inside = (command: readonly string[]): string[] => [`--net=/run/netns/${netns}`, ...command];
-  const run = (command: readonly string[], input = ''): Promise<Output> => new Promise((resolve) => {
-    const child = execFile('nsenter', inside(command), { env, timeout: 240_000 }, (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : Number(error.code) || 1, stdout, stderr }));
-    child.stdin?.on('error', () => undefined).end(input);
-  });
+  const run = (command: readonly string[], input = ''): Promise<Output> =>
+    new Promise((resolve) => {
+      const child = execFile('nsenter', inside(command), { env, timeout: 240_000 }, (error, stdout, stderr) =>
+        resolve({ code: error === null ? 0 : Number(error.code) || 1, stdout, stderr }),
+      );
+      child.stdin?.on('error', () => undefined).end(input);
+    });
   return {
-    name, ip, dir, run,
+    name,
+    ip,
+    dir,
+    run,
     async ok(command, input) {
       const { code, stdout, stderr } = await run(command, input);
       if (code !== 0) throw new Error(`${name}: ${command.join(' ')} exited with ${code}: ${stderr}${stdout}`);
@@ -149,13 +166,28 @@ function enter(netns: string, name: string, ip: string, dir: string): Namespace 
 }
 
 async function startEngine({ dir, docker, spawn: start }: Host, id: string): Promise<void> {
-  const config = join(dir, 'daemon.json'), log = join(dir, 'docker.log');
-  writeFileSync(config, JSON.stringify({
-    'hosts': [`unix://${dir}/docker.sock`], 'data-root': join(dir, 'docker'), 'exec-root': join(dir, 'exec'),
-    'pidfile': join(dir, 'docker.pid'), 'containerd-namespace': id,
-  }));
+  const config = join(dir, 'daemon.json'),
+    log = join(dir, 'docker.log');
+  writeFileSync(
+    config,
+    JSON.stringify({
+      hosts: [`unix://${dir}/docker.sock`],
+      'data-root': join(dir, 'docker'),
+      'exec-root': join(dir, 'exec'),
+      pidfile: join(dir, 'docker.pid'),
+      'containerd-namespace': id,
+    }),
+  );
   start(['dockerd', '--config-file', config], log);
-  await until('Docker', () => docker.ping().then(() => true, () => false), 90_000).catch(() => {
+  await until(
+    'Docker',
+    () =>
+      docker.ping().then(
+        () => true,
+        () => false,
+      ),
+    90_000,
+  ).catch(() => {
     throw new Error(`dockerd did not start:\n${readFileSync(log, 'utf8').slice(-2_000)}`);
   });
 }
@@ -165,7 +197,7 @@ async function shutDown({ docker }: Host, netns: string): Promise<void> {
   const containers = await docker.listContainers({ all: true }).catch(() => []);
   await Promise.allSettled(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true })));
   signalAll(netns, 'SIGTERM');
-  await until('the host\'s processes to exit', async () => processesIn(netns).length === 0, 15_000);
+  await until("the host's processes to exit", async () => processesIn(netns).length === 0, 15_000);
 }
 
 function processesIn(netns: string): readonly number[] {
@@ -187,8 +219,11 @@ function destroy(root: string, namespaces: readonly string[]): void {
     signalAll(netns, 'SIGKILL');
     execFileSync('ip', ['netns', 'delete', netns]);
   }
-  const mounts = (): string[] => readFileSync('/proc/mounts', 'utf8').split('\n')
-    .map((line) => line.split(' ')[1] ?? '').filter((path) => path.startsWith(`${root}/`));
+  const mounts = (): string[] =>
+    readFileSync('/proc/mounts', 'utf8')
+      .split('\n')
+      .map((line) => line.split(' ')[1] ?? '')
+      .filter((path) => path.startsWith(`${root}/`));
   for (const path of mounts().reverse()) spawnSync('umount', ['--lazy', path]);
   // A mount that is still there may hold files of the real host.
   if (mounts().length > 0) throw new Error(`still mounted: ${mounts().join(', ')}`);

@@ -18,37 +18,80 @@ async function apply(client, file) {
   for (const object of readYamlDocuments(file)) await client.apply(object);
 }
 
-step('rehearse reads the cluster with the documented role, which can neither write nor see Secrets', async (cluster) => {
-  const admin = connect({ kubeconfig: cluster.peer(1).kubeconfig });
-  await apply(admin, 'examples/hello.yaml');
-  await apply(admin, 'examples/rehearse-role.yaml');
-  const hello = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'hello' } };
-  await until('hello is ready', async () => {
-    const { spec, status } = await admin.get(hello);
-    return status?.readyReplicas === spec.replicas;
-  }, 60_000);
-  const { status: { token } } = await admin.request('POST', '/api/v1/namespaces/kube-system/serviceaccounts/rehearse/token',
-    { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: {} });
-  const config = parse(readFileSync(cluster.peer(1).kubeconfig, 'utf8'));
-  const kubeconfig = join(cluster.dir, 'reader.json');
-  writeFileSync(kubeconfig, JSON.stringify({ ...config, users: config.users.map(({ name }) => ({ name, user: { token } })) }));
-  assert.is((await connect({ kubeconfig }).list({ apiVersion: 'v1', kind: 'Secret' }).catch((error) => error)).code, 403);
+step(
+  'rehearse reads the cluster with the documented role, which can neither write nor see Secrets',
+  async (cluster) => {
+    const admin = connect({ kubeconfig: cluster.peer(1).kubeconfig });
+    await apply(admin, 'examples/hello.yaml');
+    await apply(admin, 'examples/rehearse-role.yaml');
+    const hello = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'hello' } };
+    await until(
+      'hello is ready',
+      async () => {
+        const { spec, status } = await admin.get(hello);
+        return status?.readyReplicas === spec.replicas;
+      },
+      60_000,
+    );
+    const {
+      status: { token },
+    } = await admin.request('POST', '/api/v1/namespaces/kube-system/serviceaccounts/rehearse/token', {
+      apiVersion: 'authentication.k8s.io/v1',
+      kind: 'TokenRequest',
+      spec: {},
+    });
+    const config = parse(readFileSync(cluster.peer(1).kubeconfig, 'utf8'));
+    const kubeconfig = join(cluster.dir, 'reader.json');
+    writeFileSync(
+      kubeconfig,
+      JSON.stringify({ ...config, users: config.users.map(({ name }) => ({ name, user: { token } })) }),
+    );
+    assert.is(
+      (
+        await connect({ kubeconfig })
+          .list({ apiVersion: 'v1', kind: 'Secret' })
+          .catch((error) => error)
+      ).code,
+      403,
+    );
 
-  const { code, stdout, stderr } = await shoalCommand('rehearse', '--kubeconfig', kubeconfig, '--workers', '2', '--no-fixes', '-o', 'json');
-  assert.is(code, 1, stderr);
-  const { applications: [application], trials, assumptions } = JSON.parse(stdout);
-  assert.equal([application.name, application.startup.source], ['hello', 'measured']);
-  assert.equal(trials.map(({ outcomes }) => outcomes[application.id].obstacle), ['quorum', 'room']);
-  assert.match(assumptions.join(), 'Assumed voters: peer-1');
-  assert.equal((await readInventory(admin)).members.map(({ name, voter }) => [name, voter]), [['peer-1', true]]);
-});
+    const { code, stdout, stderr } = await shoalCommand(
+      'rehearse',
+      '--kubeconfig',
+      kubeconfig,
+      '--workers',
+      '2',
+      '--no-fixes',
+      '-o',
+      'json',
+    );
+    assert.is(code, 1, stderr);
+    const {
+      applications: [application],
+      trials,
+      assumptions,
+    } = JSON.parse(stdout);
+    assert.equal([application.name, application.startup.source], ['hello', 'measured']);
+    assert.equal(
+      trials.map(({ outcomes }) => outcomes[application.id].obstacle),
+      ['quorum', 'room'],
+    );
+    assert.match(assumptions.join(), 'Assumed voters: peer-1');
+    assert.equal(
+      (await readInventory(admin)).members.map(({ name, voter }) => [name, voter]),
+      [['peer-1', true]],
+    );
+  },
+);
 
 step('the simulated controllers run unchanged, and outlast a restart of the peer', async (cluster) => {
   const { kubeconfig } = cluster.peer(1);
   const client = connect({ kubeconfig });
   await apply(client, 'examples/controller/crd.yaml');
-  const controllers = Object.entries({ 'default': fixed, 'kube-public': machine });
-  const running = controllers.map(([namespace, controller]) => runController({ ...controller, namespace }, { kubeconfig, log() {} }));
+  const controllers = Object.entries({ default: fixed, 'kube-public': machine });
+  const running = controllers.map(([namespace, controller]) =>
+    runController({ ...controller, namespace }, { kubeconfig, log() {} }),
+  );
   async function backUp(name) {
     for (const [namespace] of controllers) {
       const backup = { ...backupKind, metadata: { name, namespace }, spec: { database: name } };

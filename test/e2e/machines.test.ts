@@ -15,7 +15,8 @@ const home = (peer) => dirname(peer.kubeconfig);
 const shoal = (peer, ...args) => peer.run([...shoalCommand, ...args, '--dir', home(peer)]);
 const start = (peer, ...args) => peer.start([...shoalCommand, ...args, '--runtime', 'process']);
 const eventually = (what, look) => until(what, look, patienceMs);
-const statusSays = (peer, pattern) => eventually(String(pattern), async () => pattern.test((await shoal(peer, 'status')).stdout));
+const statusSays = (peer, pattern) =>
+  eventually(String(pattern), async () => pattern.test((await shoal(peer, 'status')).stdout));
 const knowsServer = (peer, ip) => eventually(ip, () => readFileSync(peer.kubeconfig, 'utf8').includes(`//${ip}:6443`));
 const ip = (peer, ...lines) => peer.ok(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
 const readdress = (peer, address) => ip(peer, 'address flush dev eth0', `address add ${address}/24 dev eth0`);
@@ -41,8 +42,13 @@ step('slips when joining are explained, and a refused token is forgotten', async
   peers = hosts.all.map(peerOn);
   [one, two, three, spare] = peers;
   for (const peer of [one, two]) {
-    await ip(peer, 'link add docker0 up type veth peer name enp1s0', 'link set enp1s0 up',
-      'address add 172.17.0.1/16 dev docker0', `address add 192.168.9.${peer.ip.at(-1)}/24 dev enp1s0`);
+    await ip(
+      peer,
+      'link add docker0 up type veth peer name enp1s0',
+      'link set enp1s0 up',
+      'address add 172.17.0.1/16 dev docker0',
+      `address add 192.168.9.${peer.ip.at(-1)}/24 dev enp1s0`,
+    );
   }
   await ip(two, 'route replace default dev enp1s0');
   await start(one, 'start');
@@ -75,7 +81,9 @@ step('a cloned directory is refused, and reset keeps volumes and other files', a
   mkdirSync(join(home(spare), 'volumes', 'data'), { recursive: true });
   writeFileSync(join(home(spare), 'notes.txt'), '');
   assert.is((await shoal(spare, 'reset', '--yes')).code, 0);
-  const left = ['log', 'tls', 'identity.key', 'volumes/data', 'notes.txt'].filter((name) => existsSync(join(home(spare), name)));
+  const left = ['log', 'tls', 'identity.key', 'volumes/data', 'notes.txt'].filter((name) =>
+    existsSync(join(home(spare), name)),
+  );
   assert.equal(left, ['volumes/data', 'notes.txt']);
   assert.not.match(await spare.ok(['nft', 'list', 'tables']), 'shoal');
 });
@@ -104,7 +112,8 @@ step('machines given up by a recovery stop, or are emptied when they join', asyn
   await Promise.all([two.stop('SIGKILL'), three.stop('SIGKILL')]);
   await eventually('the recovery', async () => (await shoal(one, 'recover', '--yes')).code === 0);
   const [told] = await Promise.all([
-    shoal(two, 'start'), start(three, 'join', '10.88.0.21:7443', '--token', token, '--node-ip', 'auto'),
+    shoal(two, 'start'),
+    start(three, 'join', '10.88.0.21:7443', '--token', token, '--node-ip', 'auto'),
   ]);
   assert.match(told.stdout, 'stopped: the cluster was recovered without this peer', told.stdout + told.stderr);
   assert.ok(existsSync(join(home(two), 'log')));

@@ -19,18 +19,34 @@ export function needingQemu(test, register) {
 
 export const replicatedObjects = (image) => [
   {
-    apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'replicated' },
-    spec: { storageClassName: 'replicated', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '32Mi' } } },
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name: 'replicated' },
+    spec: {
+      storageClassName: 'replicated',
+      accessModes: ['ReadWriteOnce'],
+      resources: { requests: { storage: '32Mi' } },
+    },
   },
   {
-    apiVersion: 'v1', kind: 'Pod', metadata: { name: 'replicated' },
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'replicated' },
     spec: {
-      terminationGracePeriodSeconds: 1, securityContext: { runAsUser: 1000, fsGroup: 2000 },
+      terminationGracePeriodSeconds: 1,
+      securityContext: { runAsUser: 1000, fsGroup: 2000 },
       volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'replicated' } }],
-      containers: [{
-        name: 'app', image, command: ['sleep', '600'],
-        volumeMounts: [{ name: 'data', mountPath: '/data' }, { name: 'data', mountPath: '/part', subPath: 'part' }],
-      }],
+      containers: [
+        {
+          name: 'app',
+          image,
+          command: ['sleep', '600'],
+          volumeMounts: [
+            { name: 'data', mountPath: '/data' },
+            { name: 'data', mountPath: '/part', subPath: 'part' },
+          ],
+        },
+      ],
     },
   },
 ];
@@ -43,7 +59,11 @@ export async function expectReplicatedClaim(kubectl, dir) {
 
   const [record] = globSync(join(runDirectory(dir), '*', 'front.json'));
   process.kill(JSON.parse(readFileSync(record, 'utf8')).pid, 'SIGKILL');
-  const restarts = () => kubectl('get', 'pod', 'replicated', '-o', 'jsonpath={.status.containerStatuses[0].restartCount}');
+  const restarts = () =>
+    kubectl('get', 'pod', 'replicated', '-o', 'jsonpath={.status.containerStatuses[0].restartCount}');
   await until('a restart', async () => Number(await restarts()) > 0, patienceMs);
-  assert.equal((await run('busybox sync /part/file && cat /part/file /data/part/file')).trim().split('\n'), ['kept', 'kept']);
+  assert.equal((await run('busybox sync /part/file && cat /part/file /data/part/file')).trim().split('\n'), [
+    'kept',
+    'kept',
+  ]);
 }

@@ -12,7 +12,8 @@ import { connectClient, readCredentials } from './client.ts';
 import { clusterTests, shoalCommand, until } from './cluster.ts';
 
 const on = clusterTests(test, { peers: 3, runtime: 'process' });
-const namespace = '/api/v1/namespaces/default', secrets = `${namespace}/secrets`;
+const namespace = '/api/v1/namespaces/default',
+  secrets = `${namespace}/secrets`;
 
 async function shoal(...args) {
   const { code, stdout, stderr } = await shoalCommand(...args);
@@ -41,19 +42,31 @@ const copied = {};
 on('leaving erases the keys and revokes the kubeconfig, also on open connections', async (cluster) => {
   const [first, second, third] = cluster.peers;
   await first.api.json('POST', `${namespace}/serviceaccounts`, { metadata: { name: 'robot' } });
-  await first.kubectlOk('create', 'rolebinding', 'robot', '--clusterrole=cluster-admin', '--serviceaccount=default:robot');
+  await first.kubectlOk(
+    'create',
+    'rolebinding',
+    'robot',
+    '--clusterrole=cluster-admin',
+    '--serviceaccount=default:robot',
+  );
   const { status } = await first.api.json('POST', `${namespace}/serviceaccounts/robot/token`, { spec: {} });
   await first.api.json('POST', secrets, {
     type: 'kubernetes.io/service-account-token',
     metadata: { name: 'robot', annotations: { 'kubernetes.io/service-account.name': 'robot' } },
   });
   const { ca } = readCredentials(third.kubeconfig);
-  copied.secretToken = bearer(ca, await until('the token Secret is filled in', async () =>
-    decode((await first.api.json('GET', `${secrets}/robot`)).data?.token) || undefined, 20_000));
+  copied.secretToken = bearer(
+    ca,
+    await until(
+      'the token Secret is filled in',
+      async () => decode((await first.api.json('GET', `${secrets}/robot`)).data?.token) || undefined,
+      20_000,
+    ),
+  );
   copied.token = bearer(ca, status.token);
   copied.joinToken = (await shoal('token', 'create', '--dir', first.dir)).trim();
   copied.kubeconfig = readCredentials(third.kubeconfig);
-  copied.signed = { ca, ...await adminCertificate(readAuthority(third.dir)) };
+  copied.signed = { ca, ...(await adminCertificate(readAuthority(third.dir))) };
   copied.dir = join(cluster.dir, 'copy');
   await third.stop();
   cpSync(third.dir, copied.dir, { recursive: true });
@@ -64,20 +77,30 @@ on('leaving erases the keys and revokes the kubeconfig, also on open connections
   await shoal('leave', '--yes', '--dir', third.dir);
   await until('its process ends', () => third.pid() === 0, 30_000);
   const files = ['tls', 'kubeconfig', 'log', 'disk.key', 'identity.key'];
-  assert.equal(files.filter((name) => existsSync(join(copied.dir, name))), files);
-  assert.equal(files.filter((name) => existsSync(join(third.dir, name))), []);
+  assert.equal(
+    files.filter((name) => existsSync(join(copied.dir, name))),
+    files,
+  );
+  assert.equal(
+    files.filter((name) => existsSync(join(third.dir, name))),
+    [],
+  );
   await until('the watch is cut off', () => watch.closed, 20_000);
   for (const peer of [first, second]) {
-    await until('the kubeconfig is refused', async () => await statusWith(peer, copied.kubeconfig) === 401, 20_000);
+    await until('the kubeconfig is refused', async () => (await statusWith(peer, copied.kubeconfig)) === 401, 20_000);
   }
 });
 
 on('during the grace period old and new credentials both work, without a failed request', async (cluster) => {
-  const first = cluster.peer(1), laptop = join(cluster.dir, 'laptop'), statuses = new Set();
+  const first = cluster.peer(1),
+    laptop = join(cluster.dir, 'laptop'),
+    statuses = new Set();
   cpSync(first.kubeconfig, laptop);
-  const rotating = { done: false }, agent = new Agent({ keepAlive: true });
-  const rotation = shoal('certs', 'rotate', '--grace', '1h', '--no-wait', '--dir', first.dir)
-    .finally(() => { rotating.done = true; });
+  const rotating = { done: false },
+    agent = new Agent({ keepAlive: true });
+  const rotation = shoal('certs', 'rotate', '--grace', '1h', '--no-wait', '--dir', first.dir).finally(() => {
+    rotating.done = true;
+  });
   while (!rotating.done) {
     for (const credentials of [copied.signed, copied.token, readCredentials(first.kubeconfig)]) {
       statuses.add(await statusWith(first, credentials));
@@ -95,7 +118,8 @@ on('during the grace period old and new credentials both work, without a failed 
 });
 
 on('after the rotation nothing from the copy is accepted', async (cluster) => {
-  const [first, second] = cluster.peers, laptop = join(cluster.dir, 'laptop');
+  const [first, second] = cluster.peers,
+    laptop = join(cluster.dir, 'laptop');
   const watches = [await watchWith(first, copied.signed), await watchWith(second, copied.token)];
   assert.match(await shoal('certs', 'rotate', '--grace', '0s', '--kubeconfig', laptop), 'Rotation complete');
   await until('the watches are cut off', () => watches.every(({ closed }) => closed), 20_000);
@@ -118,14 +142,17 @@ on('after the rotation nothing from the copy is accepted', async (cluster) => {
   assert.match(restarted.stdout, 'left the cluster');
   assert.not.match(restarted.stdout, 'renewed the certificates');
 
-  const admin = connectClient(laptop), { data } = await admin.json('GET', `${secrets}/robot`);
+  const admin = connectClient(laptop),
+    { data } = await admin.json('GET', `${secrets}/robot`);
   assert.is(await statusWith(first, bearer(decode(data['ca.crt']), decode(data.token))), 200);
   const published = await admin.json('GET', `${namespace}/configmaps/kube-root-ca.crt`);
   assert.is(published.data['ca.crt'], readAuthority(first.dir).cert);
 });
 
 on('a peer restores an empty ca.key, and serves under the names of --tls-san', async (cluster) => {
-  const second = cluster.peer(2), keyFile = join(second.dir, 'tls', 'ca.key'), key = readFileSync(keyFile, 'utf8');
+  const second = cluster.peer(2),
+    keyFile = join(second.dir, 'tls', 'ca.key'),
+    key = readFileSync(keyFile, 'utf8');
   await second.stop();
   writeFileSync(keyFile, '');
   await second.run(['start', '--dir', second.dir, '--tls-san', 'API.example.test,192.0.2.10']);

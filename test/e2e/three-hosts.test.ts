@@ -10,13 +10,18 @@ import { isolationTests } from './three-hosts/isolation.ts';
 import { networkFaultTests, podNetworkTests, serviceTests } from './three-hosts/network.ts';
 
 const register = needingHosts(test);
-let started = null, failed = false;
+let started = null,
+  failed = false;
 
 function clusterTest(name, body) {
   register(name, async () => {
     if (failed) throw new Error('not run, because an earlier test failed');
     failed = true;
-    const cluster = await (started ??= startHostCluster({ lans: [0, 0, 1], inMemory: true, flags: ['--pod-network', 'auto'] }));
+    const cluster = await (started ??= startHostCluster({
+      lans: [0, 0, 1],
+      inMemory: true,
+      flags: ['--pod-network', 'auto'],
+    }));
     const startMs = performance.now();
     try {
       await body(cluster);

@@ -11,7 +11,8 @@ import { clusterTests, shoalCommand, until } from './cluster.ts';
 import type { TestPeer } from './cluster.ts';
 import { fetchPage, helloImage, paths, readyPods } from './workloads.ts';
 
-const on = clusterTests(test, { peers: 1, runtime: 'process' }), patienceMs = 60_000;
+const on = clusterTests(test, { peers: 1, runtime: 'process' }),
+  patienceMs = 60_000;
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const secrets = { own: 'for the pod on the worker', foreign: 'for nobody on the worker' };
 let member: TestPeer, worker: TestPeer, kubeletUrl: string, podIP: string;
@@ -20,17 +21,26 @@ const shoal = (...args: string[]) => shoalCommand(...args, '--kubeconfig', membe
 const workerKubeconfig = (): string => join(worker.dir, 'worker.kubeconfig');
 /** A rotation replaces the kubeconfig. */
 const api = () => connectClient(member.kubeconfig);
-const inPod = (script: string): Promise<string> => member.kubectlOk('exec', 'app', '-c', 'shell', '--', 'sh', '-c', script);
+const inPod = (script: string): Promise<string> =>
+  member.kubectlOk('exec', 'app', '-c', 'shell', '--', 'sh', '-c', script);
 
 async function runPod() {
   await api().json('POST', paths.pods, {
-    apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app', labels: { app: 'app' } },
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'app', labels: { app: 'app' } },
     spec: {
-      nodeSelector: { 'shoal.dev/worker': 'true' }, terminationGracePeriodSeconds: 0,
-      containers: [{ name: 'page', image: helloImage }, {
-        name: 'shell', image: 'shoal.dev/host', command: ['sh', '-c', 'echo "$OWN"; exec sleep 600'],
-        env: [{ name: 'OWN', valueFrom: { secretKeyRef: { name: 'own', key: 'value' } } }],
-      }],
+      nodeSelector: { 'shoal.dev/worker': 'true' },
+      terminationGracePeriodSeconds: 0,
+      containers: [
+        { name: 'page', image: helloImage },
+        {
+          name: 'shell',
+          image: 'shoal.dev/host',
+          command: ['sh', '-c', 'echo "$OWN"; exec sleep 600'],
+          env: [{ name: 'OWN', valueFrom: { secretKeyRef: { name: 'own', key: 'value' } } }],
+        },
+      ],
     },
   });
   return until('the pod', async () => (await readyPods(api(), 'app=app'))[0], patienceMs);
@@ -41,7 +51,8 @@ on('a worker runs a pod, with logs and exec, and its certificate allows little',
   const [kubeletPort] = await freePorts(1, member.hostIP);
   worker = await cluster.joinWorker('--kubelet-port', String(kubeletPort));
   kubeletUrl = `https://${worker.hostIP}:${kubeletPort}`;
-  for (const [name, value] of Object.entries(secrets)) await member.kubectlOk('create', 'secret', 'generic', name, `--from-literal=value=${value}`);
+  for (const [name, value] of Object.entries(secrets))
+    await member.kubectlOk('create', 'secret', 'generic', name, `--from-literal=value=${value}`);
   await runPod();
   assert.is((await inPod('echo $OWN')).trim(), secrets.own);
   assert.is((await member.kubectlOk('logs', 'app', '-c', 'shell')).trim(), secrets.own);
@@ -57,7 +68,8 @@ on('a worker runs a pod, with logs and exec, and its certificate allows little',
 });
 
 on('its kubelet port asks a member who may read, also after a rotation', async () => {
-  const scrape = async (tls: object) => clientOf(kubeletUrl, { ca: readCredentials(member.kubeconfig).ca, ...tls }).send('GET', '/metrics/resource');
+  const scrape = async (tls: object) =>
+    clientOf(kubeletUrl, { ca: readCredentials(member.kubeconfig).ca, ...tls }).send('GET', '/metrics/resource');
   const asAdmin = () => scrape(readCredentials(member.kubeconfig));
   assert.match((await asAdmin()).body, 'pod="app"');
   assert.is((await scrape({})).status, 401);
@@ -67,7 +79,11 @@ on('its kubelet port asks a member who may read, also after a rotation', async (
 });
 
 on('its disk holds no other Secret and no key of the cluster', async () => {
-  [{ status: { podIP } }] = await api().pods('app=app');
+  [
+    {
+      status: { podIP },
+    },
+  ] = await api().pods('app=app');
   await worker.stop();
   await member.stop();
   const [held, all] = await Promise.all([worker, member].map(({ dir }) => contentsOf(dir)));
@@ -77,16 +93,28 @@ on('its disk holds no other Secret and no key of the cluster', async () => {
     assert.ok(all.includes(secret) || all.includes(base64(secret)));
     assert.not.ok(held.includes(secret) || held.includes(base64(secret)), secret);
   }
-  assert.equal(['kubeconfig', 'tls/ca.key'].filter((file) => existsSync(join(worker.dir, file))), []);
+  assert.equal(
+    ['kubeconfig', 'tls/ca.key'].filter((file) => existsSync(join(worker.dir, file))),
+    [],
+  );
 });
 
 /** The decrypted log, and all other files. */
 async function contentsOf(dir: string): Promise<string> {
-  const disk = await openDisk(dir, () => undefined), { snapshot, log, facts } = disk.recovery;
+  const disk = await openDisk(dir, () => undefined),
+    { snapshot, log, facts } = disk.recovery;
   await disk.close();
-  const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile() && entry.parentPath !== join(dir, 'log'));
-  return [snapshot ?? [], ...log.entries.map(({ data }) => data), JSON.stringify(facts), ...files.map((file) => readFileSync(join(file.parentPath, file.name)))]
-    .map((bytes) => Buffer.from(bytes).toString('latin1')).join('\n');
+  const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter(
+    (entry) => entry.isFile() && entry.parentPath !== join(dir, 'log'),
+  );
+  return [
+    snapshot ?? [],
+    ...log.entries.map(({ data }) => data),
+    JSON.stringify(facts),
+    ...files.map((file) => readFileSync(join(file.parentPath, file.name))),
+  ]
+    .map((bytes) => Buffer.from(bytes).toString('latin1'))
+    .join('\n');
 }
 
 on('restarted while no member answers, it runs its pod again', async () => {
@@ -95,27 +123,42 @@ on('restarted while no member answers, it runs its pod again', async () => {
   await worker.start();
   assert.is(await until('the page', () => fetchPage(`http://${podIP}:8080`), patienceMs), 'Hello from app');
   await member.start();
-  await until('the restart to be reported', async () => (await readyPods(api(), 'app=app'))[0]?.status.containerStatuses.some(({ restartCount }) => restartCount > 0), patienceMs);
+  await until(
+    'the restart to be reported',
+    async () =>
+      (await readyPods(api(), 'app=app'))[0]?.status.containerStatuses.some(({ restartCount }) => restartCount > 0),
+    patienceMs,
+  );
 });
 
 function podProcesses(): number[] {
-  return readdirSync('/proc').filter((name) => /^\d+$/.test(name)).filter((pid) => {
-    try {
-      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').startsWith(join(worker.dir, 'runtime', 'tiny\0hello'));
-    } catch {
-      return false;
-    }
-  }).map(Number);
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .filter((pid) => {
+      try {
+        return readFileSync(`/proc/${pid}/cmdline`, 'utf8').startsWith(join(worker.dir, 'runtime', 'tiny\0hello'));
+      } catch {
+        return false;
+      }
+    })
+    .map(Number);
 }
 
 on('leaving revokes its certificate, even once its name is in use again', async (cluster) => {
   const copy = join(cluster.dir, 'copied-kubeconfig');
-  await until('its kubeconfig', async () => (await connectClient(workerKubeconfig()).send('GET', '/api/v1/nodes/peer-2')).status === 200, patienceMs);
+  await until(
+    'its kubeconfig',
+    async () => (await connectClient(workerKubeconfig()).send('GET', '/api/v1/nodes/peer-2')).status === 200,
+    patienceMs,
+  );
   copyFileSync(workerKubeconfig(), copy);
   const left = await shoalCommand('leave', '--yes', '--dir', worker.dir);
   assert.is(left.code, 0, left.stderr);
   await until('it to exit', () => worker.pid() === 0, patienceMs);
-  assert.equal(['identity.key', 'worker.kubeconfig', 'log', 'disk.key'].filter((file) => existsSync(join(worker.dir, file))), []);
+  assert.equal(
+    ['identity.key', 'worker.kubeconfig', 'log', 'disk.key'].filter((file) => existsSync(join(worker.dir, file))),
+    [],
+  );
   assert.equal(podProcesses(), []);
   await until('its pod to go', async () => (await api().pods('app=app')).length === 0, patienceMs);
   await worker.join(member, true);
@@ -124,10 +167,20 @@ on('leaving revokes its certificate, even once its name is in use again', async 
 
 on('promoted, it is a member with the same processes', async () => {
   await runPod();
-  const before = podProcesses(), promoted = await shoal('promote', 'peer-2', '--yes');
+  const before = podProcesses(),
+    promoted = await shoal('promote', 'peer-2', '--yes');
   assert.match(promoted.stdout, 'peer-2 is a member', promoted.stderr);
-  await until('its API', async () => (await connectClient(worker.kubeconfig).send('GET', '/api/v1/namespaces/default/secrets/foreign')).status === 200, patienceMs);
-  await until('the label to go', async () => (await api().nodes()).every(({ object }) => !('shoal.dev/worker' in object.metadata.labels)), patienceMs);
+  await until(
+    'its API',
+    async () =>
+      (await connectClient(worker.kubeconfig).send('GET', '/api/v1/namespaces/default/secrets/foreign')).status === 200,
+    patienceMs,
+  );
+  await until(
+    'the label to go',
+    async () => (await api().nodes()).every(({ object }) => !('shoal.dev/worker' in object.metadata.labels)),
+    patienceMs,
+  );
   assert.is((await inPod('echo $OWN')).trim(), secrets.own);
   assert.is(before.length, 1);
   assert.equal(podProcesses(), before);

@@ -7,16 +7,21 @@ import { readFileSync } from 'node:fs';
 /** Small enough that the last batch doesn't keep one core busy for long. */
 const filesPerBatch = 12;
 
-const canShare = (file) => /^test\/(unit|scenario|sim)\//.test(file)
-  && !/\b(async|await|child_process|laterTranscripts)\b/.test(readFileSync(file, 'utf8'));
+const canShare = (file) =>
+  /^test\/(unit|scenario|sim)\//.test(file) &&
+  !/\b(async|await|child_process|laterTranscripts)\b/.test(readFileSync(file, 'utf8'));
 
 const sharedClusterOf = (file) => /\bshared: '([\w-]+)'/.exec(readFileSync(file, 'utf8'))?.[1];
 
 export function batches(files) {
   const sharing = files.filter(canShare);
-  const shared = [...Map.groupBy(sharing, (file) => file.split('/')[1]).values()]
-    .flatMap((folder) => Object.values(Object.groupBy(folder, (_, i) => Math.floor(i / filesPerBatch))));
-  const others = Map.groupBy(files.filter((file) => !sharing.includes(file)), (file) => sharedClusterOf(file) ?? file);
+  const shared = [...Map.groupBy(sharing, (file) => file.split('/')[1]).values()].flatMap((folder) =>
+    Object.values(Object.groupBy(folder, (_, i) => Math.floor(i / filesPerBatch))),
+  );
+  const others = Map.groupBy(
+    files.filter((file) => !sharing.includes(file)),
+    (file) => sharedClusterOf(file) ?? file,
+  );
   return [...others.values(), ...shared.reverse()];
 }
 

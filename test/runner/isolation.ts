@@ -19,8 +19,12 @@ export const canIsolate = hostsObstacle() === null;
 
 export async function placeFor(files, user) {
   const docker = !user && files.some((file) => /needingDocker|probeDocker/.test(readFileSync(file, 'utf8')));
-  if (!canIsolate || files.includes(needsUplink) || !(docker || user || /^test\/(e2e|contract)\//.test(files[0]))) return direct;
-  const { all: [host], close } = await startHosts({ lans: [0], docker });
+  if (!canIsolate || files.includes(needsUplink) || !(docker || user || /^test\/(e2e|contract)\//.test(files[0])))
+    return direct;
+  const {
+    all: [host],
+    close,
+  } = await startHosts({ lans: [0], docker });
   return { spawn: (command) => host.spawn(user ? asUser(user, command) : command), close };
 }
 
@@ -32,11 +36,25 @@ function asUser(user, command) {
   stage ??= createStage(uid, gid);
   const [checkout, bin, home] = ['checkout', 'bin', 'home'].map((name) => join(stage, name));
   return [
-    'unshare', '--mount', 'sh', '-c', 'mount --bind . "$0" && mount --bind "$1" "$2" && cd "$0" && shift 2 && exec "$@"',
-    checkout, dirname(process.execPath), bin,
-    'setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups',
-    'env', '-i', `HOME=${home}`, `NODE_COMPILE_CACHE=${home}/compiled`, `PATH=${bin}:/usr/local/bin:/usr/bin:/bin`,
-    'DOCKER_HOST=unix:///nonexistent', ...command.map((word) => (word === process.execPath ? join(bin, 'node') : word)),
+    'unshare',
+    '--mount',
+    'sh',
+    '-c',
+    'mount --bind . "$0" && mount --bind "$1" "$2" && cd "$0" && shift 2 && exec "$@"',
+    checkout,
+    dirname(process.execPath),
+    bin,
+    'setpriv',
+    `--reuid=${uid}`,
+    `--regid=${gid}`,
+    '--clear-groups',
+    'env',
+    '-i',
+    `HOME=${home}`,
+    `NODE_COMPILE_CACHE=${home}/compiled`,
+    `PATH=${bin}:/usr/local/bin:/usr/bin:/bin`,
+    'DOCKER_HOST=unix:///nonexistent',
+    ...command.map((word) => (word === process.execPath ? join(bin, 'node') : word)),
   ];
 }
 

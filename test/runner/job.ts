@@ -8,13 +8,28 @@ import { placeFor } from './isolation.ts';
 const minute = 60_000;
 
 export async function runJob({ files, kind, user }, slot) {
-  const startMs = performance.now(), place = await placeFor(files, user);
+  const startMs = performance.now(),
+    place = await placeFor(files, user);
   // A simulation gets hardly any CPU time until the last cluster has stopped, so its limit covers the whole run.
   const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 60 * minute] : [[], 15 * minute];
-  const env = [...user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`], `SHOAL_TEST_SLOT=${slot}`, 'SHOAL_SHARED_HOST=1'];
-  const child = place.spawn([...priority, 'env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', ...nodeArguments(files)]);
+  const env = [
+    ...(user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`]),
+    `SHOAL_TEST_SLOT=${slot}`,
+    'SHOAL_SHARED_HOST=1',
+  ];
+  const child = place.spawn([
+    ...priority,
+    'env',
+    ...env,
+    process.execPath,
+    '--disable-warning=ExperimentalWarning',
+    ...nodeArguments(files),
+  ]);
   let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => { output += data; });
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (data) => {
+      output += data;
+    });
   const timer = setTimeout(() => {
     output += `\n${files[0]}: no end after ${timeoutMs / 1000} s\n`;
     child.kill('SIGKILL');
@@ -29,7 +44,10 @@ export async function runJob({ files, kind, user }, slot) {
 
 /** Reads uvu's closing lines. A job that ends badly, or runs no test, counts as one failure. */
 function count(output, code) {
-  const sum = (name) => [...output.matchAll(new RegExp(`^\\s+${name}:\\s+(\\d+)`, 'gm'))].reduce((total, [, n]) => total + Number(n), 0);
-  const total = sum('Total'), passed = sum('Passed'), skipped = sum('Skipped');
+  const sum = (name) =>
+    [...output.matchAll(new RegExp(`^\\s+${name}:\\s+(\\d+)`, 'gm'))].reduce((total, [, n]) => total + Number(n), 0);
+  const total = sum('Total'),
+    passed = sum('Passed'),
+    skipped = sum('Skipped');
   return { passed, skipped, failed: Math.max(total - passed, code === 0 ? 0 : 1, total + skipped === 0 ? 1 : 0) };
 }

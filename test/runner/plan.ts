@@ -7,26 +7,52 @@ const e2e = (...names) => names.map((name) => `test/e2e/${name}.test.ts`);
 
 /** These wait more than they work, and use no fixed port and no engine. */
 const patient = e2e(
-  'access', 'aggregation', 'certificates', 'client-node', 'commands', 'dashboard', 'debug', 'drain', 'fuzz', 'helm',
-  'jobs', 'join', 'kubectl', 'large-lists', 'minority', 'package', 'recover', 'report-page',
-  'streams-process', 'tokens', 'webhooks', 'worker',
+  'access',
+  'aggregation',
+  'certificates',
+  'client-node',
+  'commands',
+  'dashboard',
+  'debug',
+  'drain',
+  'fuzz',
+  'helm',
+  'jobs',
+  'join',
+  'kubectl',
+  'large-lists',
+  'minority',
+  'package',
+  'recover',
+  'report-page',
+  'streams-process',
+  'tokens',
+  'webhooks',
+  'worker',
 );
 
 /** These start first, so that the run doesn't end with one of them alone. */
 const longest = e2e('three-hosts', 'docker', 'machines', 'package', 'dashboard', 'commands');
 
 /** Without root, the process runtime has no cgroups and no DNS, and commands may not touch the network. */
-const dependsOnRoot = new RegExp(String.raw`/(${[
-  'e2e/(commands|streams-process|pod-lifecycle)', 'contract/(containers|disk-full|hung-mounts|mounts|volumes|watchdog)',
-  'runtime/(admin|host|storage)/.*', 'process-runtime',
-].join('|')})\.test\.ts$`);
+const dependsOnRoot = new RegExp(
+  String.raw`/(${[
+    'e2e/(commands|streams-process|pod-lifecycle)',
+    'contract/(containers|disk-full|hung-mounts|mounts|volumes|watchdog)',
+    'runtime/(admin|host|storage)/.*',
+    'process-runtime',
+  ].join('|')})\.test\.ts$`,
+);
 
 /** `user` also runs the files that depend on root. */
 export function jobsFor(files, user) {
   if (user && !canIsolate) throw new Error('SHOAL_TEST_USER needs root, Docker and the network tools');
   const own = batches(files).map((batch) => ({ files: batch }));
-  const others = !user ? [] : batches(files.filter((file) => dependsOnRoot.test(file))).map((batch) => ({ files: batch, user }));
-  const rank = ({ files: [file] }) => (longest.includes(file) ? longest.indexOf(file) : longest.length + Number(!file.includes('/e2e/')));
+  const others = !user
+    ? []
+    : batches(files.filter((file) => dependsOnRoot.test(file))).map((batch) => ({ files: batch, user }));
+  const rank = ({ files: [file] }) =>
+    longest.includes(file) ? longest.indexOf(file) : longest.length + Number(!file.includes('/e2e/'));
   return [...own, ...others].map((job) => ({ ...job, kind: kindOf(job.files[0]) })).sort((a, b) => rank(a) - rank(b));
 }
 

@@ -5,8 +5,11 @@ import { basename } from 'node:path';
 const reasonLength = 3_000;
 
 export function createReport(jobs) {
-  const startMs = performance.now(), fileCount = jobs.flatMap(({ files }) => files).length;
-  const total = { passed: 0, failed: 0, skipped: 0 }, failures = [], skips = new Map();
+  const startMs = performance.now(),
+    fileCount = jobs.flatMap(({ files }) => files).length;
+  const total = { passed: 0, failed: 0, skipped: 0 },
+    failures = [],
+    skips = new Map();
   let filesDone = 0;
   console.log(`Running ${fileCount} test files`);
 
@@ -18,16 +21,20 @@ export function createReport(jobs) {
   return {
     add({ files, user }, result) {
       const name = `${files[0]}${files.length > 1 ? ` and ${files.length - 1} more` : ''}${user ? `, as ${user}` : ''}`;
-      const counts = Object.keys(total).filter((key) => key === 'passed' || result[key] > 0).map((key) => `${result[key]} ${key}`);
+      const counts = Object.keys(total)
+        .filter((key) => key === 'passed' || result[key] > 0)
+        .map((key) => `${result[key]} ${key}`);
       filesDone += files.length;
       for (const key of Object.keys(total)) total[key] += result[key];
-      console.log(`${progress()} ${result.failed ? 'FAIL' : '  ok'} ${name}  ${counts.join(', ')}  ${result.seconds.toFixed(1)} s`);
+      console.log(
+        `${progress()} ${result.failed ? 'FAIL' : '  ok'} ${name}  ${counts.join(', ')}  ${result.seconds.toFixed(1)} s`,
+      );
       for (const [, why] of result.output.matchAll(/\bSKIP (.*)/g)) {
         const where = `${basename(files[0], '.test.ts')}${user ? ` as ${user}` : ''}`;
-        skips.set(why, new Set([...skips.get(why) ?? [], where]));
+        skips.set(why, new Set([...(skips.get(why) ?? []), where]));
       }
       if (result.failed) failures.push(`FAIL ${name}\n  ${reasons(result.output)}`);
-      const shown = result.failed ? [result.output] : result.output.match(/^FIGURE .*/gm) ?? [];
+      const shown = result.failed ? [result.output] : (result.output.match(/^FIGURE .*/gm) ?? []);
       for (const line of shown) console.log(`     ${line}`);
     },
     /** Returns whether the run passed. */
@@ -42,7 +49,14 @@ export function createReport(jobs) {
 
 /** The messages of the tests that failed, without what was printed around them. */
 function reasons(output) {
-  const parts = output.split(/^ {3}FAIL {2}/m).slice(1)
-    .map((part) => part.split(/^ {4}at |^ {2}Total: /m, 1)[0].trimEnd().slice(0, reasonLength));
+  const parts = output
+    .split(/^ {3}FAIL {2}/m)
+    .slice(1)
+    .map((part) =>
+      part
+        .split(/^ {4}at |^ {2}Total: /m, 1)[0]
+        .trimEnd()
+        .slice(0, reasonLength),
+    );
   return parts.length > 0 ? parts.join('\n  ') : output.slice(-reasonLength);
 }

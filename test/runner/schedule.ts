@@ -3,7 +3,8 @@
 import { availableParallelism } from 'node:os';
 
 /** Three light jobs fit, or a cluster and a light one, or two clusters. */
-const capacity = 8, weights = { light: 2.5, cluster: 4, exclusive: 5 };
+const capacity = 8,
+  weights = { light: 2.5, cluster: 4, exclusive: 5 };
 
 /** Calls `run(job, slot)` for each job. No two jobs that start peers have the same slot at the same time. */
 export async function runAll(jobs, run) {
@@ -12,7 +13,13 @@ export async function runAll(jobs, run) {
   const background = Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (simulations.length > 0) await run(simulations.shift(), 0);
   });
-  await Promise.all([runWeighted(jobs.filter(({ kind }) => kind !== 'simulation'), run), ...background]);
+  await Promise.all([
+    runWeighted(
+      jobs.filter(({ kind }) => kind !== 'simulation'),
+      run,
+    ),
+    ...background,
+  ]);
 }
 
 async function runWeighted(queue, run) {
@@ -24,7 +31,8 @@ async function runWeighted(queue, run) {
       await Promise.race([...running.values()].map(({ done }) => done));
       continue;
     }
-    const [job] = queue.splice(next, 1), slot = [0, 1, 2].find((each) => !running.has(each));
+    const [job] = queue.splice(next, 1),
+      slot = [0, 1, 2].find((each) => !running.has(each));
     running.set(slot, { job, done: run(job, slot).finally(() => running.delete(slot)) });
   }
 }

@@ -8,11 +8,13 @@ import { list } from '../../cluster/state/query.ts';
 import { accepted, calmPlan, createScene } from './world.ts';
 
 function clusterOn(backend, seed, peers = 3, change = {}) {
-  const scene = createScene(calmPlan(seed, peers, change)), { paths, machines } = scene.world;
+  const scene = createScene(calmPlan(seed, peers, change)),
+    { paths, machines } = scene.world;
   scene.form();
   const setBackend = (value) => scene.call(1, 'PATCH', networkConfigPath, { data: { backend: value } });
   accepted(setBackend(backend), 200);
-  const names = machines.map(({ name }) => name), pairs = names.flatMap((a) => names.filter((b) => b !== a).map((b) => [a, b]));
+  const names = machines.map(({ name }) => name),
+    pairs = names.flatMap((a) => names.filter((b) => b !== a).map((b) => [a, b]));
   const state = () => scene.leader().life.peer.state();
   /** Such as `2=1=3`: `=` is a tunnel, and `-` a direct route. */
   function way(a, b) {
@@ -20,8 +22,20 @@ function clusterOn(backend, seed, peers = 3, change = {}) {
     return `${a}${legs.map(({ to, isEncrypted }) => `${isEncrypted ? '=' : '-'}${to.slice(5)}`).join('')}`;
   }
   const cluster = {
-    scene, paths, pairs, way, setBackend, state,
-    voters: () => scene.leader()?.life.peer.log().members.filter(({ voter }) => voter).map(({ name }) => name.slice(5)).sort().join(),
+    scene,
+    paths,
+    pairs,
+    way,
+    setBackend,
+    state,
+    voters: () =>
+      scene
+        .leader()
+        ?.life.peer.log()
+        .members.filter(({ voter }) => voter)
+        .map(({ name }) => name.slice(5))
+        .sort()
+        .join(),
     problems: (n = 1) => machines[n - 1].life.peer.status().problems.map(({ reason }) => reason),
     awaitMesh: (ms) => scene.until('every path to work', () => pairs.every(([a, b]) => paths.carries(a, b)), ms),
     awaitWay: (a, b, expected, ms) => scene.until(`the way ${expected}`, () => way(a, b) === expected, ms),
@@ -48,7 +62,7 @@ test('a LAN is routed directly, falls back on WireGuard where that fails, and re
   awaitWay(1, 3, '1-3', 12_000);
 });
 
-test('two nodes that can\'t reach each other go through a third, and step back down', () => {
+test("two nodes that can't reach each other go through a third, and step back down", () => {
   const { scene, paths, awaitMesh, awaitWay, way, problems } = clusterOn('adaptive', 2);
   const lift = paths.block({ node: 'peer-2', other: 'peer-3' });
   awaitMesh(30_000);
@@ -61,7 +75,8 @@ test('two nodes that can\'t reach each other go through a third, and step back d
 });
 
 test('the MTU follows a narrow path down and up again', () => {
-  const { scene, paths, awaitMesh } = clusterOn('wireguard', 3), mtu = (to) => paths.route('peer-1', to).mtu;
+  const { scene, paths, awaitMesh } = clusterOn('wireguard', 3),
+    mtu = (to) => paths.route('peer-1', to).mtu;
   const lift = paths.block({ node: 'peer-1', other: 'peer-2', drops: 'large' });
   awaitMesh(8_000);
   assert.equal([mtu('peer-2'), mtu('peer-3')], [1_350, 1_440]);
@@ -73,7 +88,9 @@ test('in a large cloud, each node lists one detour for all others', () => {
   const { scene, paths, awaitMesh, state } = clusterOn('adaptive', 4, 11);
   for (const { name } of scene.world.machines) paths.block({ node: name, drops: 'direct' });
   awaitMesh(40_000);
-  const lists = list(state(), resources.nodes).map(({ metadata }) => JSON.parse(metadata.annotations['shoal.dev/wireguard']).detours ?? []);
+  const lists = list(state(), resources.nodes).map(
+    ({ metadata }) => JSON.parse(metadata.annotations['shoal.dev/wireguard']).detours ?? [],
+  );
   assert.ok(lists.every(({ length }) => length <= 9));
   assert.ok(lists.flat().some(({ node }) => node === '*'));
 });
@@ -97,7 +114,9 @@ test('wireguard stays on through failing paths, a typing error and the loss of t
 
 test('behind two NATs, a member and a worker relay through the reachable member, which alone votes', () => {
   const { scene, paths, way, awaitMesh, voters, problems, setBackend } = clusterOn('adaptive', 6, 4, { workers: 1 });
-  const leader = scene.leader().number, open = leader === 1 ? 2 : 1, [a, b] = [1, 2, 3].filter((n) => n !== open);
+  const leader = scene.leader().number,
+    open = leader === 1 ? 2 : 1,
+    [a, b] = [1, 2, 3].filter((n) => n !== open);
   for (const n of [a, b, 4]) paths.setNat(`peer-${n}`, `203.0.113.${n}`);
   scene.until('one voter', () => voters() === String(open), 20_000);
   awaitMesh(5_000);

@@ -12,10 +12,17 @@ test('90 simultaneous patches of one object through three peers all succeed', ()
   accepted(scene.call(1, 'POST', configMapsPath, configMap('hot')), 201);
   const answers = [];
   for (let i = 0; i < 90; i++) {
-    scene.world.request(1 + (i % 3), {
-      method: 'PATCH', path: `${configMapsPath}/hot`, query: '',
-      headers: { 'content-type': 'application/merge-patch+json' }, body: Buffer.from(`{"data": {"k${i}": ""}}`),
-    }, { answer: (answer) => answers.push(answer), broken: assert.unreachable });
+    scene.world.request(
+      1 + (i % 3),
+      {
+        method: 'PATCH',
+        path: `${configMapsPath}/hot`,
+        query: '',
+        headers: { 'content-type': 'application/merge-patch+json' },
+        body: Buffer.from(`{"data": {"k${i}": ""}}`),
+      },
+      { answer: (answer) => answers.push(answer), broken: assert.unreachable },
+    );
   }
   scene.until('all answers', () => answers.length === 90, 30_000);
   assert.equal([...new Set(answers.map(({ status }) => status))], [200]);
@@ -25,7 +32,11 @@ test('90 simultaneous patches of one object through three peers all succeed', ()
 test('a watch from a forgotten revision gets 200 and an ERROR event', () => {
   const world = createApiWorld();
   for (const name of ['a', 'b', 'c']) {
-    world.ask({ method: 'POST', path: '/api/v1/namespaces', body: Buffer.from(JSON.stringify({ metadata: { name } })) });
+    world.ask({
+      method: 'POST',
+      path: '/api/v1/namespaces',
+      body: Buffer.from(JSON.stringify({ metadata: { name } })),
+    });
   }
   world.restore();
   const sent = [];

@@ -3,7 +3,16 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allLinks } from '../../sim/faults/draw.ts';
-import { accepted, calmPlan, configMap, configMapsPath, createScene, deployment, deploymentsPath, isReady } from './world.ts';
+import {
+  accepted,
+  calmPlan,
+  configMap,
+  configMapsPath,
+  createScene,
+  deployment,
+  deploymentsPath,
+  isReady,
+} from './world.ts';
 import type { Scene } from './world.ts';
 import { logLines } from './log-lines.ts';
 
@@ -12,14 +21,15 @@ function formed(seed: number, peers = 3) {
   const scene = createScene(calmPlan(seed, peers), options);
   scene.form();
   scene.pass(1_000);
-  const leader = scene.leader()?.number ?? 0, term = termOf(scene);
+  const leader = scene.leader()?.number ?? 0,
+    term = termOf(scene);
   const followers = scene.world.machines.map(({ number }) => number).filter((number) => number !== leader);
   lines.length = 0;
   let writes = 0;
   /** Returns how long the write took. */
   function write(peer = followers[0] ?? 0): number {
     const startMs = scene.nowMs();
-    accepted(scene.call(peer, 'POST', configMapsPath, configMap(`write-${writes += 1}`)), 201);
+    accepted(scene.call(peer, 'POST', configMapsPath, configMap(`write-${(writes += 1)}`)), 201);
     return scene.nowMs() - startMs;
   }
   return { scene, leader, followers, lines, write, noElection: () => assert.is(termOf(scene), term, lines.join('\n')) };
@@ -28,7 +38,8 @@ function formed(seed: number, peers = 3) {
 const termOf = ({ world }: Scene): number => Math.max(...world.machines.map(({ life }) => life?.peer.log().term ?? 0));
 
 function stall(scene: Scene, peers: readonly number[], ms: number): void {
-  for (const peer of peers) scene.strike({ kind: 'slow-disk', peer, conditions: { syncMsMin: ms, syncMsMax: ms }, forMs: 100 });
+  for (const peer of peers)
+    scene.strike({ kind: 'slow-disk', peer, conditions: { syncMsMin: ms, syncMsMax: ms }, forMs: 100 });
 }
 
 test('20 disk stalls of 1.5 s cause no election, and are logged', () => {
@@ -40,7 +51,10 @@ test('20 disk stalls of 1.5 s cause no election, and are logged', () => {
   }
   noElection();
   assert.match(lines.join('\n'), `peer-${leader}: slow disk: a write to the log took 1.5 s`);
-  assert.equal(lines.filter((line) => !line.includes('slow disk')), []);
+  assert.equal(
+    lines.filter((line) => !line.includes('slow disk')),
+    [],
+  );
 });
 
 test('80 ms with 2 % loss causes no election', () => {
@@ -65,7 +79,13 @@ test('pauses of the leader while 100 pods start cause no election, and raise the
   scene.until('the pods are ready', () => scene.pods().filter(isReady).length === 100, 60_000);
   noElection();
   scene.pass(35_000);
-  scene.strike({ kind: 'partition', a: [leader], b: [1, 2, 3].filter((peer) => peer !== leader), direction: 'both', forMs: 60_000 });
+  scene.strike({
+    kind: 'partition',
+    a: [leader],
+    b: [1, 2, 3].filter((peer) => peer !== leader),
+    direction: 'both',
+    forMs: 60_000,
+  });
   assert.ok(write() < 3_000);
 });
 
@@ -105,12 +125,16 @@ test('a leader whose disk stays stuck hands over', () => {
   write();
   scene.until('another leads', () => (scene.leader()?.number ?? leader) !== leader, 4_000);
   write();
-  assert.match(lines.join('\n'), 'no longer leads (term 2): this peer handed over, because its disk had been stuck for 3.');
+  assert.match(
+    lines.join('\n'),
+    'no longer leads (term 2): this peer handed over, because its disk had been stuck for 3.',
+  );
 });
 
 test('an election succeeds although every sync takes longer than its timeout', () => {
   const { scene, leader, followers } = formed(8);
-  for (const peer of followers) scene.strike({ kind: 'slow-disk', peer, conditions: { syncMsMin: 700, syncMsMax: 700 }, forMs: 60_000 });
+  for (const peer of followers)
+    scene.strike({ kind: 'slow-disk', peer, conditions: { syncMsMin: 700, syncMsMax: 700 }, forMs: 60_000 });
   scene.world.crash(leader);
   scene.until('another leads', () => scene.leader() !== null, 20_000);
 });

@@ -7,7 +7,10 @@ import * as assert from 'uvu/assert';
 import { rejection } from '../../actors/agents/kubelet/admit.ts';
 import { calmPlan, createScene, deployment, isReady } from './world.ts';
 
-let scene, follower, namespace, count = 0;
+let scene,
+  follower,
+  namespace,
+  count = 0;
 
 test.before(() => {
   scene = createScene(calmPlan(1, 3));
@@ -16,7 +19,7 @@ test.before(() => {
 });
 
 test.before.each(() => {
-  namespace = `test-${count += 1}`;
+  namespace = `test-${(count += 1)}`;
   create('/api/v1/namespaces', namespace, {});
 });
 
@@ -24,7 +27,13 @@ function call(method, target, body) {
   const [path, query] = target.split('?');
   let root = /^(deployments|\w+sets)/.test(path) ? '/apis/apps/v1' : '/api/v1';
   if (path.startsWith('endpointslices')) root = '/apis/discovery.k8s.io/v1';
-  return scene.call(follower.number, method, path[0] === '/' ? path : `${root}/namespaces/${namespace}/${path}`, body, query);
+  return scene.call(
+    follower.number,
+    method,
+    path[0] === '/' ? path : `${root}/namespaces/${namespace}/${path}`,
+    body,
+    query,
+  );
 }
 
 function ok(method, path, body) {
@@ -36,7 +45,10 @@ function ok(method, path, body) {
 const get = (path) => ok('GET', path);
 const create = (path, name, { metadata, ...rest }) => ok('POST', path, { metadata: { name, ...metadata }, ...rest });
 const pods = () => scene.pods().filter(({ metadata }) => metadata.namespace === namespace);
-const podSpec = (container = {}, spec = {}) => ({ containers: [{ name: 'app', image: 'shoal/app:1', ...container }], ...spec });
+const podSpec = (container = {}, spec = {}) => ({
+  containers: [{ name: 'app', image: 'shoal/app:1', ...container }],
+  ...spec,
+});
 const env = (values) => Object.entries(values).map(([name, value]) => ({ name, value }));
 
 function eventually(look, expected) {
@@ -54,14 +66,20 @@ function runPod(container, spec, metadata) {
 function runWorkload(resource) {
   const { replicas, selector, template } = deployment('web', 3, 1).spec;
   const spec = { template, selector: resource === 'replicationcontrollers' ? selector.matchLabels : selector };
-  create(resource, 'web', { metadata: { labels: { run: namespace } }, spec: resource === 'daemonsets' ? spec : { ...spec, replicas } });
+  create(resource, 'web', {
+    metadata: { labels: { run: namespace } },
+    spec: resource === 'daemonsets' ? spec : { ...spec, replicas },
+  });
   expectReady(3);
   scene.pass(1_000);
   return `${resource}/web`;
 }
 
 test('[sig-architecture] Conformance Tests should have at least two untainted nodes', () => {
-  assert.equal(get('/api/v1/nodes').items.map(({ spec }) => spec.taints ?? []), [[], [], []]);
+  assert.equal(
+    get('/api/v1/nodes').items.map(({ spec }) => spec.taints ?? []),
+    [[], [], []],
+  );
 });
 
 test('[sig-node] Pods should run through the lifecycle of Pods and PodStatus', () => {
@@ -69,13 +87,22 @@ test('[sig-node] Pods should run through the lifecycle of Pods and PodStatus', (
   // The simulator lets only a pod's own peer write its status.
   runPod({}, { nodeName: follower.name }, { labels: { kept: 'yes' } });
   const { spec } = get('pods/p');
-  ok('PATCH', 'pods/p', { metadata: { labels: { patched: 'yes' } }, spec: { containers: [{ ...spec.containers[0], image: 'shoal/app:2' }] } });
-  eventually(() => get('pods/p').status.containerStatuses.map(({ image, ready }) => [image, ready]), [['shoal/app:2', true]]);
+  ok('PATCH', 'pods/p', {
+    metadata: { labels: { patched: 'yes' } },
+    spec: { containers: [{ ...spec.containers[0], image: 'shoal/app:2' }] },
+  });
+  eventually(
+    () => get('pods/p').status.containerStatuses.map(({ image, ready }) => [image, ready]),
+    [['shoal/app:2', true]],
+  );
 
   const pod = get('pods/p/status');
   assert.equal(pod.metadata.labels, { kept: 'yes', patched: 'yes' });
   for (const condition of readiness(pod.status)) condition.status = 'False';
-  assert.equal(readiness(ok('PUT', 'pods/p/status', pod).status).map(({ status }) => status), ['False', 'False']);
+  assert.equal(
+    readiness(ok('PUT', 'pods/p/status', pod).status).map(({ status }) => status),
+    ['False', 'False'],
+  );
 
   ok('DELETE', 'pods?labelSelector=kept%3Dyes');
   expectReady(0);
@@ -100,7 +127,8 @@ for (const [resource, name] of Object.entries({
   replicationcontrollers: '[sig-apps] ReplicationController should get and update a ReplicationController scale',
 })) {
   test(name, () => {
-    const path = runWorkload(resource), scale = get(`${path}/scale`);
+    const path = runWorkload(resource),
+      scale = get(`${path}/scale`);
     assert.equal([scale.spec.replicas, scale.status.replicas], [3, 3]);
     ok('PUT', `${path}/scale`, { ...scale, spec: { replicas: 4 } });
     expectReady(4);
@@ -113,10 +141,12 @@ for (const [resource, name] of Object.entries({
 for (const [resource, name] of Object.entries({
   daemonsets: '[sig-apps] Daemon set should list and delete a collection of DaemonSets',
   replicasets: '[sig-apps] ReplicaSet should list and delete a collection of ReplicaSets',
-  statefulsets: '[sig-apps] StatefulSet Basic StatefulSet functionality should list, patch and delete a collection of StatefulSets',
+  statefulsets:
+    '[sig-apps] StatefulSet Basic StatefulSet functionality should list, patch and delete a collection of StatefulSets',
 })) {
   test(name, () => {
-    const path = runWorkload(resource), selected = `${resource}?labelSelector=run%3D${namespace}`;
+    const path = runWorkload(resource),
+      selected = `${resource}?labelSelector=run%3D${namespace}`;
     if (resource === 'statefulsets') {
       ok('PATCH', path, { spec: { replicas: 2, template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
       eventually(() => pods().map(({ spec }) => spec.containers[0].image), ['shoal/app:2', 'shoal/app:2']);
@@ -130,13 +160,19 @@ for (const [resource, name] of Object.entries({
 }
 
 test('[sig-apps] ReplicaSet Replace and Patch tests', () => {
-  const path = runWorkload('replicasets'), set = get(path);
+  const path = runWorkload('replicasets'),
+    set = get(path);
   ok('PUT', path, { ...set, spec: { ...set.spec, replicas: 1 } });
   expectReady(1);
   ok('PATCH', path, { spec: { replicas: 2, template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
   expectReady(2);
   eventually(() => get(path).status.availableReplicas, 2);
-  assert.equal(pods().map(({ spec }) => spec.containers[0].image).sort(), ['shoal/app:1', 'shoal/app:2']);
+  assert.equal(
+    pods()
+      .map(({ spec }) => spec.containers[0].image)
+      .sort(),
+    ['shoal/app:1', 'shoal/app:2'],
+  );
 });
 
 const brokenTemplate = { spec: podSpec({ image: 'shoal/absent:1', imagePullPolicy: 'Never' }) };
@@ -144,8 +180,14 @@ const brokenTemplate = { spec: podSpec({ image: 'shoal/absent:1', imagePullPolic
 // [sig-apps] Deployment deployment should support proportional scaling
 // [sig-apps] Deployment deployment should support rollover
 test('a stuck rollout scales in proportion, and a newer template takes over from it', () => {
-  const path = runWorkload('deployments'), sizes = () => get('replicasets').items.map(({ spec }) => spec.replicas).sort();
-  ok('PATCH', path, { spec: { template: brokenTemplate, strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } } });
+  const path = runWorkload('deployments'),
+    sizes = () =>
+      get('replicasets')
+        .items.map(({ spec }) => spec.replicas)
+        .sort();
+  ok('PATCH', path, {
+    spec: { template: brokenTemplate, strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } },
+  });
   eventually(sizes, [1, 3]);
   ok('PATCH', path, { spec: { replicas: 7 } });
   eventually(sizes, [2, 6]);
@@ -155,23 +197,35 @@ test('a stuck rollout scales in proportion, and a newer template takes over from
 });
 
 test('[sig-apps] Daemon set should update pod when spec was updated and update strategy is RollingUpdate', () => {
-  const path = runWorkload('daemonsets'), hashOf = ({ metadata }) => metadata.labels['controller-revision-hash'];
+  const path = runWorkload('daemonsets'),
+    hashOf = ({ metadata }) => metadata.labels['controller-revision-hash'];
   ok('PATCH', path, { spec: { template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
-  scene.until('the rollout', () => {
-    assert.ok(pods().filter(isReady).length >= 2, 'at most one pod is unavailable');
-    return pods().filter((pod) => isReady(pod) && pod.spec.containers[0].image === 'shoal/app:2').length === 3;
-  }, 60_000);
-  const latest = get(`/apis/apps/v1/namespaces/${namespace}/controllerrevisions`).items.find(({ revision }) => revision === 2);
+  scene.until(
+    'the rollout',
+    () => {
+      assert.ok(pods().filter(isReady).length >= 2, 'at most one pod is unavailable');
+      return pods().filter((pod) => isReady(pod) && pod.spec.containers[0].image === 'shoal/app:2').length === 3;
+    },
+    60_000,
+  );
+  const latest = get(`/apis/apps/v1/namespaces/${namespace}/controllerrevisions`).items.find(
+    ({ revision }) => revision === 2,
+  );
   assert.equal(pods().map(hashOf), Array(3).fill(hashOf(latest)));
   // Clients compare these bytes. The layout is what Kubernetes 1.34.3 writes.
-  assert.is(JSON.stringify(latest.data), '{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"web"}},'
-    + '"spec":{"containers":[{"image":"shoal/app:2","imagePullPolicy":"IfNotPresent","name":"app","resources":{},'
-    + '"terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File"}],"dnsPolicy":"ClusterFirst",'
-    + '"restartPolicy":"Always","schedulerName":"default-scheduler","securityContext":{},"terminationGracePeriodSeconds":30}}}}');
+  assert.is(
+    JSON.stringify(latest.data),
+    '{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"web"}},' +
+      '"spec":{"containers":[{"image":"shoal/app:2","imagePullPolicy":"IfNotPresent","name":"app","resources":{},' +
+      '"terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File"}],"dnsPolicy":"ClusterFirst",' +
+      '"restartPolicy":"Always","schedulerName":"default-scheduler","securityContext":{},"terminationGracePeriodSeconds":30}}}}',
+  );
 });
 
 test('[sig-apps] Daemon set should rollback without unnecessary restarts', () => {
-  const path = runWorkload('daemonsets'), { template } = get(path).spec, before = pods().map(({ metadata }) => metadata.uid);
+  const path = runWorkload('daemonsets'),
+    { template } = get(path).spec,
+    before = pods().map(({ metadata }) => metadata.uid);
   ok('PATCH', path, { spec: { template: brokenTemplate } });
   eventually(() => pods().some(({ spec }) => spec.containers[0].imagePullPolicy === 'Never'), true);
   ok('PATCH', path, { spec: { template } });
@@ -184,35 +238,53 @@ test('[sig-apps] Daemon set should rollback without unnecessary restarts', () =>
 // [sig-network] EndpointsController should create and delete Endpoints for a Service with a selector that matches no pods
 test('a Service without pods has empty endpoints until it is deleted', () => {
   const contents = () => [
-    get('endpoints').items.map(({ subsets }) => subsets ?? []), get('endpointslices').items.map(({ endpoints }) => endpoints ?? []),
+    get('endpoints').items.map(({ subsets }) => subsets ?? []),
+    get('endpointslices').items.map(({ endpoints }) => endpoints ?? []),
   ];
   create('services', 's', { spec: { selector: { app: 'none' }, ports: [{ port: 80 }] } });
   eventually(contents, [[[]], [[]]]);
-  assert.is(get('endpointslices').items[0].metadata.labels['endpointslice.kubernetes.io/managed-by'], 'endpointslice-controller.k8s.io');
+  assert.is(
+    get('endpointslices').items[0].metadata.labels['endpointslice.kubernetes.io/managed-by'],
+    'endpointslice-controller.k8s.io',
+  );
   ok('DELETE', 'services/s');
   eventually(contents, [[], []]);
 });
 
 test('[sig-network] EndpointsController should create Endpoints for Pods matching a Service', () => {
   for (const containerPort of [3000, 3001]) {
-    create('pods', `p${containerPort}`, { metadata: { labels: { app: 'a' } }, spec: podSpec({ ports: [{ name: 'http', containerPort }] }) });
+    create('pods', `p${containerPort}`, {
+      metadata: { labels: { app: 'a' } },
+      spec: podSpec({ ports: [{ name: 'http', containerPort }] }),
+    });
   }
   create('services', 's', { spec: { selector: { app: 'a' }, ports: [{ port: 80, targetPort: 'http' }] } });
   expectReady(2);
-  const endpoints = () => get('endpoints').items[0]?.subsets
-    ?.map(({ addresses, ports }) => `${ports[0].port} ${addresses?.[0].ip}`).sort();
-  eventually(endpoints, pods().map(({ status }, i) => `${3000 + i} ${status.podIP}`));
+  const endpoints = () =>
+    get('endpoints')
+      .items[0]?.subsets?.map(({ addresses, ports }) => `${ports[0].port} ${addresses?.[0].ip}`)
+      .sort();
+  eventually(
+    endpoints,
+    pods().map(({ status }, i) => `${3000 + i} ${status.podIP}`),
+  );
 });
 
 const generations = () => [pods()[0].metadata.generation, pods()[0].status.observedGeneration];
 
 test('[sig-node] Pods Extended (pod generation) Pod Generation pod generation should start at 1 and increment per update', () => {
   runPod();
-  const { tolerations = [], containers: [container] } = get('pods/p').spec;
+  const {
+    tolerations = [],
+    containers: [container],
+  } = get('pods/p').spec;
   for (const [patch, generation] of [
-    [{}, 1], [{ metadata: { annotations: { a: 'b' } } }, 1], [{ metadata: { generation: 100 } }, 1],
+    [{}, 1],
+    [{ metadata: { annotations: { a: 'b' } } }, 1],
+    [{ metadata: { generation: 100 } }, 1],
     [{ spec: { tolerations: [...tolerations, { key: 'k', operator: 'Exists' }] } }, 2],
-    [{ spec: { activeDeadlineSeconds: 5_000 } }, 3], [{ spec: { containers: [{ ...container, image: 'shoal/app:2' }] } }, 4],
+    [{ spec: { activeDeadlineSeconds: 5_000 } }, 3],
+    [{ spec: { containers: [{ ...container, image: 'shoal/app:2' }] } }, 4],
   ]) {
     assert.is(ok('PATCH', 'pods/p', patch).metadata.generation, generation);
     eventually(generations, [generation, generation]);
@@ -249,17 +321,29 @@ for (const [name, servesAfterMs, restarts] of [
 
 test('[sig-node] Sysctls should reject invalid sysctls', () => {
   const sysctls = ['foo-', 'kernel.shmmax', 'safe-and-unsafe', 'bar..'].map((name) => ({ name, value: '1' }));
-  const { object } = call('POST', 'pods', { metadata: { name: 'p' }, spec: podSpec({}, { securityContext: { sysctls } }) });
-  assert.equal(object.details.causes.map(({ field }) => field), [0, 3].map((i) => `spec.securityContext.sysctls[${i}].name`));
+  const { object } = call('POST', 'pods', {
+    metadata: { name: 'p' },
+    spec: podSpec({}, { securityContext: { sysctls } }),
+  });
+  assert.equal(
+    object.details.causes.map(({ field }) => field),
+    [0, 3].map((i) => `spec.securityContext.sysctls[${i}].name`),
+  );
 });
 
 const volumeMounts = [{ name: 'v', mountPath: '/v' }];
 const expectFailedMount = (text) =>
-  eventually(() => get('events').items.some(({ reason, message }) => reason === 'FailedMount' && message.includes(text)), true);
+  eventually(
+    () => get('events').items.some(({ reason, message }) => reason === 'FailedMount' && message.includes(text)),
+    true,
+  );
 
 test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API', () => {
   const volume = { name: 'v', csi: { driver: 'example.com' } };
-  const { warning } = call('POST', 'pods', { metadata: { name: 'p' }, spec: podSpec({ volumeMounts }, { volumes: [volume] }) });
+  const { warning } = call('POST', 'pods', {
+    metadata: { name: 'p' },
+    spec: podSpec({ volumeMounts }, { volumes: [volume] }),
+  });
   assert.is(warning, '');
   assert.equal(ok('PATCH', 'pods/p', { metadata: { annotations: { a: 'b' } } }).spec.volumes[0], volume);
   expectFailedMount('not supported by driver example.com (no CSIDriver object)');
@@ -269,15 +353,20 @@ test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API',
 
 test('a node rejects a pod that bypassed the scheduler and wants a host port in use', () => {
   const pod = (port) => ({ spec: podSpec({ ports: [{ containerPort: 80, hostPort: 8080, ...port }] }) });
-  const offer = { cpuMilli: 1_000, memoryBytes: 2 ** 30, pods: 10, labels: {} }, hostIP = '127.0.0.1';
-  const reasons = [{ hostIP: '127.0.0.2' }, { protocol: 'UDP' }, {}, { hostIP }]
-    .map((port) => rejection(pod(port), [pod({ hostIP })], offer)?.reason);
+  const offer = { cpuMilli: 1_000, memoryBytes: 2 ** 30, pods: 10, labels: {} },
+    hostIP = '127.0.0.1';
+  const reasons = [{ hostIP: '127.0.0.2' }, { protocol: 'UDP' }, {}, { hostIP }].map(
+    (port) => rejection(pod(port), [pod({ hostIP })], offer)?.reason,
+  );
   assert.equal(reasons, [undefined, undefined, 'NodePorts', 'NodePorts']);
 });
 
 test('an image volume follows its pull policy', () => {
   const spec = (pullPolicy) =>
-    podSpec({ volumeMounts }, { nodeName: 'peer-1', volumes: [{ name: 'v', image: { reference: 'shoal/files:1', pullPolicy } }] });
+    podSpec(
+      { volumeMounts },
+      { nodeName: 'peer-1', volumes: [{ name: 'v', image: { reference: 'shoal/files:1', pullPolicy } }] },
+    );
   create('pods', 'never', { spec: spec('Never') });
   expectFailedMount('ErrImageNeverPull');
   assert.is(create('pods', 'default', { spec: spec() }).spec.volumes[0].image.pullPolicy, 'IfNotPresent');

@@ -38,9 +38,17 @@ test('a volume is held for a node that is cut off, however long, and moves once 
   replace(scene);
   // Longer than the six minutes after which Kubernetes detaches by force.
   expectHeld(scene, 400_000);
-  assert.match(scene.events(), /new FailedAttachVolume: Multi-Attach error .*`kubectl taint node peer-2 node.kubernetes.io\/out-of-service/);
+  assert.match(
+    scene.events(),
+    /new FailedAttachVolume: Multi-Attach error .*`kubectl taint node peer-2 node.kubernetes.io\/out-of-service/,
+  );
   scene.ready('new', 60_000);
-  assert.equal(scene.calls(), ['peer-2 unmount published', 'peer-2 unmount staged', 'peer-3 mount staged', 'peer-3 mount published']);
+  assert.equal(scene.calls(), [
+    'peer-2 unmount published',
+    'peer-2 unmount staged',
+    'peer-3 mount staged',
+    'peer-3 mount published',
+  ]);
   assert.equal(scene.attachedTo(), ['peer-3']);
 });
 
@@ -49,24 +57,29 @@ test('the out-of-service taint frees the volume of a node that is off', () => {
   powerOff(scene);
   replace(scene);
   expectHeld(scene, 60_000);
-  const { spec: { taints } } = scene.call('GET', '/api/v1/nodes/peer-2').object;
-  scene.patch('/api/v1/nodes/peer-2', { spec: { taints: [...taints, { key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] } });
+  const {
+    spec: { taints },
+  } = scene.call('GET', '/api/v1/nodes/peer-2').object;
+  scene.patch('/api/v1/nodes/peer-2', {
+    spec: { taints: [...taints, { key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] },
+  });
   scene.ready('new');
   assert.is(scene.call('GET', '/api/v1/nodes/peer-2').object.status.volumesAttached, undefined);
 });
 
-for (const workers of [0, 2]) test(`deleting the Node of a ${workers ? 'worker' : 'member'} does not free its volume, and leaving does`, () => {
-  const scene = withDatabase({ workers });
-  powerOff(scene);
-  scene.pass(10_000);
-  accepted(scene.call('DELETE', '/api/v1/nodes/peer-2'), 200);
-  scene.run('new', 3, 'data');
-  expectHeld(scene, 30_000);
-  assert.match(scene.events(), 'run `shoal leave peer-2`');
-  scene.world.machine(2).leaves = true;
-  accepted(scene.call('POST', '/shoal/v1/leave', { name: 'peer-2' }), 202);
-  scene.ready('new', 20_000);
-});
+for (const workers of [0, 2])
+  test(`deleting the Node of a ${workers ? 'worker' : 'member'} does not free its volume, and leaving does`, () => {
+    const scene = withDatabase({ workers });
+    powerOff(scene);
+    scene.pass(10_000);
+    accepted(scene.call('DELETE', '/api/v1/nodes/peer-2'), 200);
+    scene.run('new', 3, 'data');
+    expectHeld(scene, 30_000);
+    assert.match(scene.events(), 'run `shoal leave peer-2`');
+    scene.world.machine(2).leaves = true;
+    accepted(scene.call('POST', '/shoal/v1/leave', { name: 'peer-2' }), 202);
+    scene.ready('new', 20_000);
+  });
 
 test('a Node that is created again keeps its volume until the peer has unstaged it', () => {
   const scene = withDatabase();
@@ -81,7 +94,9 @@ test('a Node that is created again keeps its volume until the peer has unstaged 
 });
 
 test('a hung driver keeps its own pods waiting and its volumes attached, and no other pod waits', () => {
-  const scene = withDatabase(), node = scene.csi.node('peer-2'), other = 'files.example.com';
+  const scene = withDatabase(),
+    node = scene.csi.node('peer-2'),
+    other = 'files.example.com';
   scene.create(`${storageApi}/csidrivers`, { metadata: { name: other }, spec: { attachRequired: false } });
   node.register({ name: other });
   node.behave(driver, 'hangs');
@@ -91,9 +106,15 @@ test('a hung driver keeps its own pods waiting and its volumes attached, and no 
   scene.remove('old');
   scene.run('new', 3, 'data');
   scene.pass(20_000);
-  assert.match(scene.events(), `stuck FailedMount: MountVolume.SetUp failed for volume "data" : the CSI driver ${driver} has not responded`);
+  assert.match(
+    scene.events(),
+    `stuck FailedMount: MountVolume.SetUp failed for volume "data" : the CSI driver ${driver} has not responded`,
+  );
 
-  for (const [name, volume] of [['plain', { emptyDir: {} }], ['shared', 'share']]) {
+  for (const [name, volume] of [
+    ['plain', { emptyDir: {} }],
+    ['shared', 'share'],
+  ]) {
     scene.run(name, 2, volume);
     scene.ready(name, 3_000);
     scene.remove(name);
@@ -111,13 +132,15 @@ test('a hung driver keeps its own pods waiting and its volumes attached, and no 
 });
 
 test('a mount outlives the peer and the driver, and a container restarts without either driver or quorum', () => {
-  const scene = withDatabase(), node = scene.csi.node('peer-2');
+  const scene = withDatabase(),
+    node = scene.csi.node('peer-2');
   node.unregister(driver);
   scene.pass(3_000);
   scene.strike({ kind: 'crash', peers: [2], forMs: 1_000 });
   scene.strike({ kind: 'partition', a: [2], b: [1, 3], direction: 'both', forMs: 40_000 });
   scene.pass(20_000);
-  const running = () => scene.world.checker.containers.live().map(({ container }) => container.id), [before] = running();
+  const running = () => scene.world.checker.containers.live().map(({ container }) => container.id),
+    [before] = running();
   scene.strike({ kind: 'containers', peer: 2, oneIn: 1, how: 'exit', forMs: 0 });
   scene.until('a new container', () => running().length === 1 && running()[0] !== before, 15_000);
   scene.pass(10_000);
@@ -136,7 +159,11 @@ test('after a power cut the volume is staged and published again before the pod 
   const scene = withDatabase();
   scene.csi.node('peer-2').powerOff();
   scene.strike({ kind: 'power', peers: [2], forMs: 2_000 });
-  scene.until('a restart', () => scene.pod('old').status.containerStatuses[0].restartCount === 1 && isReady(scene.pod('old')), 60_000);
+  scene.until(
+    'a restart',
+    () => scene.pod('old').status.containerStatuses[0].restartCount === 1 && isReady(scene.pod('old')),
+    60_000,
+  );
   assert.equal(scene.calls(), ['peer-2 mount staged', 'peer-2 mount published']);
 });
 

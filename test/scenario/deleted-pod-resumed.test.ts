@@ -12,7 +12,10 @@ test('without a quorum, a peer resumes its replicas but not one that it has remo
   scene.settle();
   scene.pass(2_000);
   const machine = world.machines.find((each) => each !== scene.leader());
-  const [deleted, kept] = scene.pods().filter(({ spec }) => spec.nodeName === machine.name).map((pod) => pod.metadata);
+  const [deleted, kept] = scene
+    .pods()
+    .filter(({ spec }) => spec.nodeName === machine.name)
+    .map((pod) => pod.metadata);
   const putBack = machine.disk.backUp();
   accepted(scene.call(1, 'DELETE', `/api/v1/namespaces/default/pods/${deleted.name}`), 200);
   scene.until('the pod is gone', () => scene.pods().every(({ metadata }) => metadata.uid !== deleted.uid), 40_000);

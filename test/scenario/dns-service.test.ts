@@ -6,20 +6,31 @@ import { accepted, calmPlan, createScene } from './world.ts';
 
 const path = '/api/v1/namespaces/kube-system/services/kube-dns';
 const scene = createScene(calmPlan(1, 4));
-const routes = () => scene.world.machines[0].traffic.routes().filter(({ name }) => name.startsWith('kube-system/kube-dns:'));
-const nodes = () => routes()[0]?.backends.map(({ node }) => node).sort() ?? [];
+const routes = () =>
+  scene.world.machines[0].traffic.routes().filter(({ name }) => name.startsWith('kube-system/kube-dns:'));
+const nodes = () =>
+  routes()[0]
+    ?.backends.map(({ node }) => node)
+    .sort() ?? [];
 
 test('it has the usual address, and three nodes behind it', () => {
   scene.form();
   scene.until('three servers', () => nodes().length === 3, 30_000);
-  assert.equal(routes().map(({ clusterIP, port, protocol }) => `${clusterIP}:${port}/${protocol}`), ['10.96.0.10:53/UDP', '10.96.0.10:53/TCP']);
+  assert.equal(
+    routes().map(({ clusterIP, port, protocol }) => `${clusterIP}:${port}/${protocol}`),
+    ['10.96.0.10:53/UDP', '10.96.0.10:53/TCP'],
+  );
   for (const { ip, port } of routes()[0].backends) assert.match(`${ip}:${port}`, /\.1:53$/);
 });
 
 test('it comes back when it is deleted', () => {
   const { uid } = scene.call(1, 'GET', path).object.metadata;
   accepted(scene.call(1, 'DELETE', path), 200);
-  scene.until('a new Service', () => ![uid, undefined].includes(scene.call(1, 'GET', path).object.metadata.uid) && nodes().length === 3, 10_000);
+  scene.until(
+    'a new Service',
+    () => ![uid, undefined].includes(scene.call(1, 'GET', path).object.metadata.uid) && nodes().length === 3,
+    10_000,
+  );
 });
 
 test('another node takes the place of a dead one', () => {

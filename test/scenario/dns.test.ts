@@ -23,7 +23,13 @@ test('an isolated peer answers with the endpoints that it can still reach', () =
     return addresses;
   }
   const local = scene.pods().find((pod) => pod.spec.nodeName === machine.name).status.podIP;
-  assert.equal(resolve().toSorted(), scene.pods().map((pod) => pod.status.podIP).toSorted());
+  assert.equal(
+    resolve().toSorted(),
+    scene
+      .pods()
+      .map((pod) => pod.status.podIP)
+      .toSorted(),
+  );
   assert.is(new Set(Array.from({ length: 30 }, () => resolve()[0])).size, 3, 'each address comes first at times');
 
   scene.strike({ kind: 'partition', a: [3], b: [1, 2], direction: 'both', forMs: 600_000 });

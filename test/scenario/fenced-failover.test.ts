@@ -9,12 +9,15 @@ import { list } from '../../cluster/state/query.ts';
 import { driftPpmMax } from '../../sim/ports/clock.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
-const sets = '/apis/apps/v1/namespaces/default/statefulsets', podPath = '/api/v1/namespaces/default/pods/db-0';
+const sets = '/apis/apps/v1/namespaces/default/statefulsets',
+  podPath = '/api/v1/namespaces/default/pods/db-0';
 const forMs = 60_000;
 
 function statefulSet(node, { seconds = '15', finalizers, terminationGracePeriodSeconds, ...spec } = {}) {
   const labels = { app: 'db' };
-  const preference = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [`peer-${node}`] }] };
+  const preference = {
+    matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [`peer-${node}`] }],
+  };
   const template = {
     metadata: { labels, finalizers, annotations: { [fenceAnnotation]: seconds } },
     spec: {
@@ -33,11 +36,17 @@ function begin(node, options, prepare = () => {}) {
   scene.form();
   accepted(scene.call(1, 'POST', sets, statefulSet(node, options)), 201);
   scene.pass(4_000);
-  const [{ metadata: { uid }, spec }] = scene.pods();
+  const [
+    {
+      metadata: { uid },
+      spec,
+    },
+  ] = scene.pods();
   assert.is(spec.nodeName, `peer-${node}`);
   const { containers, history } = scene.world.checker;
   return {
-    ...scene, uid,
+    ...scene,
+    uid,
     running: () => containers.live().map(({ container }) => container.id),
     leases: () => list(history.state, resources.leases),
     replaced: (ms = 40_000) =>
@@ -53,7 +62,10 @@ const faults = {
 };
 
 for (const [what, fault] of Object.entries(faults)) {
-  for (const [role, node] of [['the leader', 1], ['a follower', 2]]) {
+  for (const [role, node] of [
+    ['the leader', 1],
+    ['a follower', 2],
+  ]) {
     test(`the pod moves when its peer, ${role}, is ${what}`, () => {
       const scene = begin(node);
       scene.strike({ ...fault(node), forMs: 30_000 });
@@ -93,7 +105,8 @@ test('deleting a pod that has no grace period still waits for its lease', () => 
 });
 
 test('a start that reaches the engine after the failover fails', () => {
-  const scene = begin(2), { host } = scene.world.machine(2);
+  const scene = begin(2),
+    { host } = scene.world.machine(2);
   host.exit(scene.running()[0], 1);
   const created = () => host.inspect().containers.find(({ state }) => state === 'created');
   scene.until('the next container', () => created() !== undefined, 5_000);
@@ -108,7 +121,8 @@ test('a start that reaches the engine after the failover fails', () => {
 });
 
 test('a peer that restarts within the lease keeps its container', () => {
-  const scene = begin(1), before = scene.running();
+  const scene = begin(1),
+    before = scene.running();
   scene.strike({ ...faults.killed(1), forMs: 6_000 });
   scene.pass(30_000);
   assert.equal(scene.running(), before);
@@ -135,7 +149,9 @@ test('a pod on a local volume has no lease and keeps running', () => {
   assert.equal([scene.running(), scene.leases(), scene.pods()[0].metadata.uid], [[before], [], scene.uid]);
 });
 
-const withoutWatchdog = ({ watchdog }) => { watchdog.open = () => undefined; };
+const withoutWatchdog = ({ watchdog }) => {
+  watchdog.open = () => undefined;
+};
 
 test('a pod whose node never took a lease does not start, and moves when the node fails', () => {
   const scene = begin(2, {}, withoutWatchdog);
@@ -171,7 +187,8 @@ test('a pod that a finalizer holds is marked as failed, and does not start again
 });
 
 test('the API rejects a wrong or misplaced annotation', () => {
-  const scene = begin(2), metadata = { annotations: { [fenceAnnotation]: '20' } };
+  const scene = begin(2),
+    metadata = { annotations: { [fenceAnnotation]: '20' } };
   const messageOf = (...request) => scene.call(1, ...request).object.message;
   for (const seconds of ['', 'true', '15s', '9', '3601', '1e2', '-15']) {
     assert.match(messageOf('PATCH', `${sets}/db`, statefulSet(2, { seconds })), 'seconds from 10 to 3600');

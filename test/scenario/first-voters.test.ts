@@ -22,7 +22,8 @@ function growToThree(seed: number): Scene {
 test('any two of three members restore writes, wherever the promotion was interrupted', () => {
   for (const afterMs of [0, 30, 60]) {
     for (const lost of [2, 3]) {
-      const scene = growToThree(1), survivor = 5 - lost;
+      const scene = growToThree(1),
+        survivor = 5 - lost;
       scene.until('a promotion begins', () => votersAt(scene, 1) > 1, 10_000);
       scene.pass(afterMs);
       scene.world.crash(1);

@@ -6,25 +6,42 @@ import { resources } from '../../cluster/objects/objects.ts';
 import { list } from '../../cluster/state/query.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath } from './world.ts';
 
-const settings = '/api/v1/namespaces/kube-system/configmaps/shoal-network', services = '/api/v1/namespaces/default/services';
+const settings = '/api/v1/namespaces/kube-system/configmaps/shoal-network',
+  services = '/api/v1/namespaces/default/services';
 const virtualIP = '10.0.199.1';
 
 function cluster(data, seed = 1) {
-  const scene = createScene(calmPlan(seed, 3)), { lan, machines } = scene.world;
+  const scene = createScene(calmPlan(seed, 3)),
+    { lan, machines } = scene.world;
   scene.form();
   const configure = (changes) => scene.call(1, 'PATCH', settings, { data: changes });
   accepted(configure(data), 200);
   scene.pass(6_000);
   const peer = () => machines.find(({ life }) => life !== null).life.peer;
-  const statusOf = (name) => list(peer().state(), resources.services).find(({ metadata }) => metadata.name === name).status;
+  const statusOf = (name) =>
+    list(peer().state(), resources.services).find(({ metadata }) => metadata.name === name).status;
   return {
-    scene, lan, configure, peer,
+    scene,
+    lan,
+    configure,
+    peer,
     holder: (ip = virtualIP) => machines.find(({ name }) => name === lan.reached(ip))?.number,
     holders: (ip = virtualIP) => machines.filter(({ name }) => lan.heldBy(name).includes(ip)).length,
-    address: (name) => statusOf(name).loadBalancer.ingress?.map(({ ip }) => ip).join() ?? statusOf(name).conditions?.[0].reason,
-    problems: () => peer().status().problems.filter(({ reason }) => reason === 'FloatingIP').map(({ message }) => message).join('\n'),
+    address: (name) =>
+      statusOf(name)
+        .loadBalancer.ingress?.map(({ ip }) => ip)
+        .join() ?? statusOf(name).conditions?.[0].reason,
+    problems: () =>
+      peer()
+        .status()
+        .problems.filter(({ reason }) => reason === 'FloatingIP')
+        .map(({ message }) => message)
+        .join('\n'),
     expose(name, spec = {}) {
-      const body = { metadata: { name }, spec: { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port: 80 }], ...spec } };
+      const body = {
+        metadata: { name },
+        spec: { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port: 80 }], ...spec },
+      };
       accepted(scene.call(1, 'POST', services, body), 201);
       scene.pass(5_000);
     },
@@ -32,16 +49,27 @@ function cluster(data, seed = 1) {
 }
 
 test('each Service gets a free address of the range, until the range is changed or removed', () => {
-  const { scene, expose, address, configure, problems, holders } = cluster({ loadBalancerRange: '10.0.200.1-10.0.200.4' });
+  const { scene, expose, address, configure, problems, holders } = cluster({
+    loadBalancerRange: '10.0.200.1-10.0.200.4',
+  });
   expose('wish', { loadBalancerIP: '10.0.200.4' });
   for (const name of ['first', 'second', 'third']) expose(name);
   expose('rival', { loadBalancerIP: '10.0.200.4' });
   expose('other', { loadBalancerClass: 'example.com/other' });
   // The printer has 10.0.200.2.
-  assert.equal(['wish', 'first', 'second', 'third', 'rival', 'other'].map(address),
-    ['10.0.200.4', '10.0.200.1', '10.0.200.3', 'RangeFull', 'AddressInUse', undefined]);
+  assert.equal(['wish', 'first', 'second', 'third', 'rival', 'other'].map(address), [
+    '10.0.200.4',
+    '10.0.200.1',
+    '10.0.200.3',
+    'RangeFull',
+    'AddressInUse',
+    undefined,
+  ]);
   assert.match(problems(), 'default/third has no address');
-  assert.equal([1, 2, 3, 4].map((n) => holders(`10.0.200.${n}`)), [1, 0, 1, 1]);
+  assert.equal(
+    [1, 2, 3, 4].map((n) => holders(`10.0.200.${n}`)),
+    [1, 0, 1, 1],
+  );
   for (const name of ['first', 'wish', 'rival']) accepted(scene.call(1, 'DELETE', `${services}/${name}`), 200);
   scene.pass(5_000);
   assert.equal([address('third'), holders('10.0.200.4')], ['10.0.200.1', 0]);
@@ -50,7 +78,10 @@ test('each Service gets a free address of the range, until the range is changed 
   assert.equal([['second', 'third'].map(address).sort(), holders('10.0.200.1')], [['10.0.201.0', '10.0.201.1'], 0]);
   accepted(configure({ loadBalancerRange: null }), 200);
   scene.pass(2_000);
-  assert.equal([['second', 'third'].map(address).sort(), holders('10.0.201.0')], [['10.0.0.1,10.0.0.2,10.0.0.3', 'PortInUse'], 0]);
+  assert.equal(
+    [['second', 'third'].map(address).sort(), holders('10.0.201.0')],
+    [['10.0.0.1,10.0.0.2,10.0.0.3', 'PortInUse'], 0],
+  );
 });
 
 test('a virtual IP that is wrong, taken or on another LAN is refused with its reason', () => {
@@ -63,16 +94,28 @@ test('a virtual IP that is wrong, taken or on another LAN is refused with its re
   scene.pass(1_000);
   assert.match(problems(), 'peer-1, peer-2, peer-3: it is not on that LAN');
   for (const [data, error] of [
-    [{ virtualIP: '10.0.0.2' }, 'address of node peer-2'], [{ virtualIP: '10.0.0.9/24' }, 'one IPv4 address'],
-    [{ virtualIP: '10.96.0.9' }, 'pods or cluster IPs'], [{ virtualIP: '224.0.0.9' }, 'reserved'],
-    [{ loadBalancerRange: '10.0.9.9-10.0.9.1' }, 'ends before it begins'], [{ loadBalancerRange: '10.0.0.0/16' }, 'more than 1024'],
-    [{ loadBalancerRange: '192.168.7.0/24' }, 'contain the virtual IP'], [{ loadBalancerRange: '10.0.9.1-9' }, 'must be a range'],
-  ]) assert.match(configure(data).object.message, error);
+    [{ virtualIP: '10.0.0.2' }, 'address of node peer-2'],
+    [{ virtualIP: '10.0.0.9/24' }, 'one IPv4 address'],
+    [{ virtualIP: '10.96.0.9' }, 'pods or cluster IPs'],
+    [{ virtualIP: '224.0.0.9' }, 'reserved'],
+    [{ loadBalancerRange: '10.0.9.9-10.0.9.1' }, 'ends before it begins'],
+    [{ loadBalancerRange: '10.0.0.0/16' }, 'more than 1024'],
+    [{ loadBalancerRange: '192.168.7.0/24' }, 'contain the virtual IP'],
+    [{ loadBalancerRange: '10.0.9.1-9' }, 'must be a range'],
+  ])
+    assert.match(configure(data).object.message, error);
 });
 
 test('the address leaves a node that is cut off, and stays away when it returns', () => {
-  const { scene, holder, holders } = cluster({ virtualIP }), first = holder();
-  scene.strike({ kind: 'partition', a: [first], b: [1, 2, 3].filter((n) => n !== first), direction: 'both', forMs: 20_000 });
+  const { scene, holder, holders } = cluster({ virtualIP }),
+    first = holder();
+  scene.strike({
+    kind: 'partition',
+    a: [first],
+    b: [1, 2, 3].filter((n) => n !== first),
+    direction: 'both',
+    forMs: 20_000,
+  });
   scene.until('a takeover', () => (holder() ?? first) !== first, 3_500);
   scene.pass(10_000);
   const second = holder();
@@ -83,14 +126,16 @@ test('the address leaves a node that is cut off, and stays away when it returns'
 test('the holder wins back clients that went to a node which has died since', () => {
   const { scene, lan, holder } = cluster({ virtualIP });
   scene.pass(20_000);
-  const before = holder(), rival = lan.open({ name: 'cut-off', id: scene.world.machines[0].id }, () => {});
+  const before = holder(),
+    rival = lan.open({ name: 'cut-off', id: scene.world.machines[0].id }, () => {});
   rival.hold({ addresses: [virtualIP], lifetimeSeconds: 1, announce: [virtualIP] });
   assert.is(holder(), undefined);
   scene.until('clients to return', () => holder() === before, 40_000);
 });
 
 test('a cordon and a planned stop leave no gap', () => {
-  const { scene, holder, holders } = cluster({ virtualIP }), first = holder();
+  const { scene, holder, holders } = cluster({ virtualIP }),
+    first = holder();
   const expectMove = (from) => {
     scene.until('a handover', () => (assert.ok(holder()), holder() !== from && holders() === 1), 4_000);
   };
@@ -102,7 +147,8 @@ test('a cordon and a planned stop leave no gap', () => {
 });
 
 test('the address expires on a killed peer, and the last peer holds it without a quorum, also after a restart', () => {
-  const { scene, holder, holders } = cluster({ virtualIP }), last = holder() % 3 + 1;
+  const { scene, holder, holders } = cluster({ virtualIP }),
+    last = (holder() % 3) + 1;
   for (const n of [1, 2, 3]) if (n !== last) scene.world.crash(n);
   scene.until('the survivor', () => holder() === last && holders() === 1, 10_000);
   scene.world.crash(last);
@@ -134,7 +180,10 @@ test('Shoal backs off when another controller keeps clearing the status', () => 
     scene.pass(1_000);
   }
   assert.equal([clears, address('web')], [3, 'StatusCleared']);
-  assert.match(list(peer().state(), resources.events).find(({ reason }) => reason === 'StatusCleared').message, 'loadBalancer: none');
+  assert.match(
+    list(peer().state(), resources.events).find(({ reason }) => reason === 'StatusCleared').message,
+    'loadBalancer: none',
+  );
   scene.until('the addresses to return', () => address('web').startsWith('10.'), 60_000);
 });
 

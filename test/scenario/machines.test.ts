@@ -21,11 +21,17 @@ function write(scene, prefix, count) {
 const followers = (scene) => scene.world.machines.filter((machine) => machine !== scene.leader());
 const statusOf = (machine) => machine.life.peer.status();
 const reasonsOn = (machine) => statusOf(machine).problems.map(({ reason }) => reason);
-const containersOn = (scene, { name }) => scene.world.checker.containers.live()
-  .filter(({ machine }) => machine === name).map(({ container }) => container.id);
+const containersOn = (scene, { name }) =>
+  scene.world.checker.containers
+    .live()
+    .filter(({ machine }) => machine === name)
+    .map(({ container }) => container.id);
 const slowDisk = (ms) => ({ syncMsMin: ms, syncMsMax: ms });
 
-for (const [by, logBounds] of Object.entries({ entries: {}, snapshot: { logEntriesBeforeSnapshot: 20, logEntriesKept: 5 } })) {
+for (const [by, logBounds] of Object.entries({
+  entries: {},
+  snapshot: { logEntriesBeforeSnapshot: 20, logEntriesKept: 5 },
+})) {
   test(`a voter restored from an old copy is refilled by ${by}, without a change of leader`, () => {
     const notes = [];
     const scene = formed(1, 3, { logBounds }, { onNote: ({ what }) => notes.push(what) });
@@ -59,7 +65,10 @@ test('a restored voter that is slow to refill is a learner until it has caught u
 test('no peer counts a voter that is alive but does not keep up', () => {
   const scene = formed(3, 3);
   const [slow] = followers(scene);
-  assert.equal(scene.world.machines.map((machine) => statusOf(machine).survives), [1, 1, 1]);
+  assert.equal(
+    scene.world.machines.map((machine) => statusOf(machine).survives),
+    [1, 1, 1],
+  );
   assert.equal(reasonsOn(slow), []);
   scene.strike({ kind: 'slow-disk', peer: slow.number, conditions: slowDisk(60_000), forMs: 60_000 });
   write(scene, 'unsynced', 5);
@@ -144,8 +153,14 @@ test('when every address has changed, the address of one member is enough', () =
   scene.until('a leader', () => scene.leader() !== null, 30_000);
   scene.settle();
   scene.pass(5_000);
-  const logged = scene.leader().life.peer.log().members.map(({ addresses }) => addresses[0]);
-  assert.equal(logged, world.machines.map(({ address }) => address));
+  const logged = scene
+    .leader()
+    .life.peer.log()
+    .members.map(({ addresses }) => addresses[0]);
+  assert.equal(
+    logged,
+    world.machines.map(({ address }) => address),
+  );
 });
 
 for (const kind of ['zone', 'rack']) {

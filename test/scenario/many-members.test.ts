@@ -7,25 +7,39 @@ import { lastMembers } from '../../cluster/log/record.ts';
 import { decodeMembers, decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 
-const peers = 10, late = peers, valueBytes = 100_000;
-const received = new Map(), chunks = [];
+const peers = 10,
+  late = peers,
+  valueBytes = 100_000;
+const received = new Map(),
+  chunks = [];
 const ignore = () => undefined;
-const witness = new Proxy({
-  sent(from, to, plane, frame) {
-    received.set(to, (received.get(to) ?? 0) + frame.length);
-    const { message } = plane === 'message' ? decodeMessage(frame) : {};
-    if (message?.type === 'snapshot-chunk') chunks.push({ from, offset: message.offset, members: message.meta.members.length });
+const witness = new Proxy(
+  {
+    sent(from, to, plane, frame) {
+      received.set(to, (received.get(to) ?? 0) + frame.length);
+      const { message } = plane === 'message' ? decodeMessage(frame) : {};
+      if (message?.type === 'snapshot-chunk')
+        chunks.push({ from, offset: message.offset, members: message.meta.members.length });
+    },
   },
-}, { get: (own, name) => own[name] ?? ignore });
-const scene = createScene(calmPlan(1, peers, { logBounds: { logEntriesBeforeSnapshot: 400, logEntriesKept: 10 } }), { witness });
-const { world } = scene, running = () => world.machines.filter(({ life }) => life !== null);
+  { get: (own, name) => own[name] ?? ignore },
+);
+const scene = createScene(calmPlan(1, peers, { logBounds: { logEntriesBeforeSnapshot: 400, logEntriesKept: 10 } }), {
+  witness,
+});
+const { world } = scene,
+  running = () => world.machines.filter(({ life }) => life !== null);
 const isVoter = ({ id }) => scene.leader().life.peer.log().voters.includes(id);
-const write = (machine, name) => accepted(scene.call(machine.number, 'POST', configMapsPath, configMap(name, { value: 'x'.repeat(valueBytes) })), 201);
+const write = (machine, name) =>
+  accepted(scene.call(machine.number, 'POST', configMapsPath, configMap(name, { value: 'x'.repeat(valueBytes) })), 201);
 
 test('every member receives each write once', () => {
   for (let number = 1; number < late; number += 1) world.start(number);
-  scene.until('five of nine vote', () => scene.leader()?.life.peer.log().members.length === 9
-    && scene.leader().life.peer.log().voters.length === 5, 60_000);
+  scene.until(
+    'five of nine vote',
+    () => scene.leader()?.life.peer.log().members.length === 9 && scene.leader().life.peer.log().voters.length === 5,
+    60_000,
+  );
   scene.pass(5_000);
   received.clear();
   for (let n = 0; n < 24; n += 1) write(scene.leader(), `once-${n}`);
@@ -37,7 +51,8 @@ test('every member receives each write once', () => {
 });
 
 test('a learner whose source is cut off pulls from another, and then stays with that', () => {
-  const leader = scene.leader(), learner = running().find((each) => !isVoter(each));
+  const leader = scene.leader(),
+    learner = running().find((each) => !isVoter(each));
   const [source] = sourcesOf(learner.id, leader.life.peer.log().members, leader.id);
   const { number } = world.machines.find(({ id }) => id === source);
   world.pause(number);
@@ -49,16 +64,24 @@ test('a learner whose source is cut off pulls from another, and then stays with 
 });
 
 test('a late join takes one snapshot from one member, and the log holds only the newcomer', () => {
-  for (let n = 0; n < 400; n += 1) accepted(scene.call(scene.leader().number, 'POST', configMapsPath, configMap(`small-${n}`)), 201);
+  for (let n = 0; n < 400; n += 1)
+    accepted(scene.call(scene.leader().number, 'POST', configMapsPath, configMap(`small-${n}`)), 201);
   scene.pass(2_000);
   world.start(late);
   scene.settle();
   assert.is(new Set(chunks.map(({ from }) => from)).size, 1);
   assert.ok(chunks.length > 8);
-  assert.equal(chunks.filter(({ members }) => members > 0).map(({ offset }) => offset), [0]);
-  const { synced } = scene.leader().disk, { data } = synced.entries.findLast(({ kind }) => kind === 'config');
+  assert.equal(
+    chunks.filter(({ members }) => members > 0).map(({ offset }) => offset),
+    [0],
+  );
+  const { synced } = scene.leader().disk,
+    { data } = synced.entries.findLast(({ kind }) => kind === 'config');
   assert.ok(isRefusal(decodeMembers(data)));
-  assert.equal(decodeMembers(data, []).map(({ name }) => name), [`peer-${late}`]);
+  assert.equal(
+    decodeMembers(data, []).map(({ name }) => name),
+    [`peer-${late}`],
+  );
   assert.is(lastMembers(synced).length, peers);
 });
 

@@ -10,7 +10,8 @@ function formed(seed: number) {
   const scene = createScene(calmPlan(seed, 3), options);
   scene.form();
   scene.pass(1_000);
-  const linesOf = (peer: number, pattern: RegExp) => lines.filter((line) => line.startsWith(`peer-${peer}: `) && pattern.test(line));
+  const linesOf = (peer: number, pattern: RegExp) =>
+    lines.filter((line) => line.startsWith(`peer-${peer}: `) && pattern.test(line));
   return { scene, lines, linesOf };
 }
 
@@ -31,8 +32,11 @@ test('a member that returns does not make the others look dead', () => {
 });
 
 test('a peer without a quorum logs once whom it needs, but not when it merely restarts', () => {
-  const { scene, linesOf } = formed(2), { world } = scene;
-  assert.equal(linesOf(3, /survive/), ['peer-3: the cluster survives the failure of any one node (voters: peer-1, peer-2, peer-3)']);
+  const { scene, linesOf } = formed(2),
+    { world } = scene;
+  assert.equal(linesOf(3, /survive/), [
+    'peer-3: the cluster survives the failure of any one node (voters: peer-1, peer-2, peer-3)',
+  ]);
   world.crash(3);
   world.start(3);
   scene.pass(15_000);
@@ -48,9 +52,15 @@ test('a peer without a quorum logs once whom it needs, but not when it merely re
 
 test('clocks that differ by a few seconds are named in the status and the log', () => {
   const { scene, linesOf } = formed(3);
-  const problemsAt = (peer: number) => (scene.world.machine(peer).life?.peer.status().problems ?? [])
-    .filter(({ reason }) => reason === 'ClockSkew').map(({ message }) => message.split('. ')[0]);
-  for (const [skewMs, text] of [[1_000, null], [-4_000, '4 s behind'], [600_000, '10 min ahead of']] as const) {
+  const problemsAt = (peer: number) =>
+    (scene.world.machine(peer).life?.peer.status().problems ?? [])
+      .filter(({ reason }) => reason === 'ClockSkew')
+      .map(({ message }) => message.split('. ')[0]);
+  for (const [skewMs, text] of [
+    [1_000, null],
+    [-4_000, '4 s behind'],
+    [600_000, '10 min ahead of'],
+  ] as const) {
     scene.strike({ kind: 'clock-jump', peer: 2, skewMs, forMs: 6_000 });
     scene.pass(5_000);
     assert.equal(problemsAt(1), text === null ? [] : [`The clock of peer-2 is ${text} that of peer-1`]);

@@ -12,10 +12,15 @@ function cluster(hookSeconds, replicas) {
   scene.form();
   const host = scene.leader();
   accepted(scene.call(1, 'POST', deploymentsPath, deployment('web', replicas)), 201);
-  const containers = [{ name: 'app', image: 'shoal/app:1', lifecycle: { preStop: { sleep: { seconds: hookSeconds } } } }];
+  const containers = [
+    { name: 'app', image: 'shoal/app:1', lifecycle: { preStop: { sleep: { seconds: hookSeconds } } } },
+  ];
   const kinds = { bare: {}, once: { restartPolicy: 'Never' }, critical: { priorityClassName: 'system-node-critical' } };
   const create = (name, spec) =>
-    accepted(scene.call(1, 'POST', podsPath, { metadata: { name }, spec: { nodeName: host.name, containers, ...spec } }), 201);
+    accepted(
+      scene.call(1, 'POST', podsPath, { metadata: { name }, spec: { nodeName: host.name, containers, ...spec } }),
+      201,
+    );
   for (const [name, spec] of Object.entries(kinds)) create(name, spec);
   scene.until('all pods are ready', () => scene.pods().filter(isReady).length === 3 + replicas, 60_000);
   const pod = (name) => scene.pods().find(({ metadata }) => metadata.name === name);

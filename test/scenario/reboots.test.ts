@@ -11,7 +11,10 @@ function busyCluster() {
   accepted(scene.call(1, 'POST', deploymentsPath, deployment('web', 3)), 201);
   for (const { name, number } of scene.world.machines) {
     const spec = { nodeName: name, containers: [{ name: 'app', image: 'shoal/app:1' }] };
-    accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: `bare-${number}` }, spec }), 201);
+    accepted(
+      scene.call(1, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: `bare-${number}` }, spec }),
+      201,
+    );
   }
   scene.settle();
   const original = scene.pods().map(({ metadata }) => metadata.name);
@@ -26,7 +29,10 @@ function stopCleanly(scene, peer, forMs) {
   scene.strike({ kind: 'crash', peers: [peer], forMs });
 }
 
-for (const fault of [{ kind: 'pause', peer: 2, forMs: 15_000 }, { kind: 'power', peers: [2], forMs: 20_000 }]) {
+for (const fault of [
+  { kind: 'pause', peer: 2, forMs: 15_000 },
+  { kind: 'power', peers: [2], forMs: 20_000 },
+]) {
   test(`an unannounced ${fault.kind} fault moves the replica and keeps the bare pod`, () => {
     const { scene, evicted } = busyCluster();
     scene.strike(fault);
@@ -53,7 +59,10 @@ for (const peer of [1, 2]) {
   });
 }
 
-for (const late of [{ kind: 'power', peers: [3] }, { kind: 'runtime-down', peer: 3 }]) {
+for (const late of [
+  { kind: 'power', peers: [3] },
+  { kind: 'runtime-down', peer: 3 },
+]) {
   test(`after a power cut, a ${late.kind} fault that lasts a minute longer evicts nothing`, () => {
     const { scene, evicted } = busyCluster();
     scene.strike({ kind: 'power', peers: [1, 2, 3], forMs: 10_000 });

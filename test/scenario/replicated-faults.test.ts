@@ -5,16 +5,30 @@ import * as assert from 'uvu/assert';
 import { database } from './replicated.ts';
 
 const all = ['peer-1', 'peer-2', 'peer-3'];
-const cut = (node, forMs) => ({ kind: 'partition', a: [node], b: [1, 2, 3].filter((other) => other !== node), direction: 'both', forMs });
+const cut = (node, forMs) => ({
+  kind: 'partition',
+  a: [node],
+  b: [1, 2, 3].filter((other) => other !== node),
+  direction: 'both',
+  forMs,
+});
 const power = (peers, forMs) => ({ kind: 'power', peers, forMs });
 
-for (const [what, node, fault] of [['is cut off', 1, cut(1, 30_000)], ['loses power', 2, power([2], 30_000)]]) {
+for (const [what, node, fault] of [
+  ['is cut off', 1, cut(1, 30_000)],
+  ['loses power', 2, power([2], 30_000)],
+]) {
   test(`the database moves when its node ${what}, and the old copy rejoins`, () => {
     const scene = database({ node });
     scene.strike(fault);
     scene.until('a new primary', () => scene.inSync().length === 2, 10_000);
     assert.is(scene.record().attachment.node, `peer-${node}`, 'the copies are ready before the lease has run out');
-    scene.until('a new mount', () => scene.record().attachment?.node !== `peer-${node}` && scene.record().attachment?.report?.state === 'mounted', 12_000);
+    scene.until(
+      'a new mount',
+      () =>
+        scene.record().attachment?.node !== `peer-${node}` && scene.record().attachment?.report?.state === 'mounted',
+      12_000,
+    );
     scene.writes(10_000);
     assert.is(scene.health(), 'Degraded');
     scene.healthy();
@@ -24,18 +38,24 @@ for (const [what, node, fault] of [['is cut off', 1, cut(1, 30_000)], ['loses po
 }
 
 test('the loss and return of a replica only pause the pod', () => {
-  const scene = database(), before = scene.running();
+  const scene = database(),
+    before = scene.running();
   scene.strike(cut(3, 20_000));
   scene.writes(15_000);
   assert.equal(scene.inSync(), ['peer-1', 'peer-2']);
   scene.until('a resync', () => scene.record().copies.some(({ role }) => role === 'learner'), 40_000);
-  assert.type(scene.record().copies.find(({ role }) => role === 'learner').session.resync, 'number', 'it copies only what changed');
+  assert.type(
+    scene.record().copies.find(({ role }) => role === 'learner').session.resync,
+    'number',
+    'it copies only what changed',
+  );
   scene.healthy();
   assert.equal(scene.running(), before);
 });
 
 test('a restarted peer adopts the daemons without a new epoch', () => {
-  const scene = database(), before = [scene.running(), scene.record().attachment.id];
+  const scene = database(),
+    before = [scene.running(), scene.record().attachment.id];
   scene.world.replication.writeUntil(0);
   scene.pass(8_000);
   const { epoch } = scene.record();
@@ -48,12 +68,22 @@ test('the database moves when its peer stops and stays away', () => {
   const scene = database();
   scene.world.replication.writeUntil(0);
   scene.strike({ kind: 'roll', order: [2], everyMs: 400_000, forMs: 200_000 });
-  scene.until('a new mount', () => scene.record().attachment?.node !== 'peer-2' && scene.record().attachment?.report?.state === 'mounted', 100_000);
+  scene.until(
+    'a new mount',
+    () => scene.record().attachment?.node !== 'peer-2' && scene.record().attachment?.report?.state === 'mounted',
+    100_000,
+  );
 });
 
 test('a killed store or writer is replaced under a new epoch, and the pod runs on', () => {
-  const scene = database(), before = scene.running();
-  for (const [peer, harm] of [[3, 'store'], [2, 'store'], [2, 'writer'], [1, 'paused']]) {
+  const scene = database(),
+    before = scene.running();
+  for (const [peer, harm] of [
+    [3, 'store'],
+    [2, 'store'],
+    [2, 'writer'],
+    [1, 'paused'],
+  ]) {
     const { epoch } = scene.record();
     scene.strike({ kind: 'storage', peer, harm, forMs: 12_000 });
     scene.writes(15_000);
@@ -63,12 +93,19 @@ test('a killed store or writer is replaced under a new epoch, and the pod runs o
   assert.equal(scene.running(), before);
 });
 
-for (const [peer, harm] of [[2, 'front'], [2, 'reset-all']]) {
+for (const [peer, harm] of [
+  [2, 'front'],
+  [2, 'reset-all'],
+]) {
   test(`after the fault "${harm}" the volume is mounted again and the container restarts`, () => {
-    const scene = database(), [before] = scene.running();
+    const scene = database(),
+      [before] = scene.running();
     scene.strike({ kind: 'storage', peer, harm, forMs: 10_000 });
     scene.writes();
-    assert.equal([scene.running().includes(before), scene.pods()[0].status.containerStatuses[0].restartCount], [false, 1]);
+    assert.equal(
+      [scene.running().includes(before), scene.pods()[0].status.containerStatuses[0].restartCount],
+      [false, 1],
+    );
     scene.healthy();
   });
 }
@@ -111,7 +148,8 @@ test('a copy that is being resynced is not promoted', () => {
 });
 
 test('writes wait rather than go on with one copy', () => {
-  const scene = database(), before = scene.running();
+  const scene = database(),
+    before = scene.running();
   for (const peer of [1, 3]) scene.strike({ kind: 'storage', peer, harm: 'isolated', forMs: 30_000 });
   scene.pass(1_000);
   const count = scene.acknowledged();
@@ -123,7 +161,9 @@ test('writes wait rather than go on with one copy', () => {
 });
 
 test('a missing copy is rebuilt under another id, but missing data is never replaced', () => {
-  const scene = database(), idOn3 = () => scene.record().copies.find(({ node }) => node === 'peer-3')?.id, before = idOn3();
+  const scene = database(),
+    idOn3 = () => scene.record().copies.find(({ node }) => node === 'peer-3')?.id,
+    before = idOn3();
   scene.strike({ kind: 'storage', peer: 3, harm: 'lost-copy', forMs: 1 });
   scene.writes();
   scene.healthy();

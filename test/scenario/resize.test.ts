@@ -6,7 +6,9 @@ import { conditionOf } from '../../cluster/objects/conditions.ts';
 import { cpuMilli, memoryBytes } from '../../cluster/objects/quantity.ts';
 import { accepted, calmPlan, createScene, isReady } from './world.ts';
 
-const space = '/api/v1/namespaces/default', pods = `${space}/pods`, classes = '/apis/node.k8s.io/v1/runtimeclasses';
+const space = '/api/v1/namespaces/default',
+  pods = `${space}/pods`,
+  classes = '/apis/node.k8s.io/v1/runtimeclasses';
 let scene, capacity;
 
 const call = (...args) => scene.call(1, ...args);
@@ -15,11 +17,14 @@ const condition = (name, type) => conditionOf(pod(name).status.conditions, type)
 const until = (holds) => scene.until(String(holds), holds, 60_000);
 const guaranteed = (cpu, memory) => ({ requests: { cpu, memory }, limits: { cpu, memory } });
 const milli = (amount) => ({ requests: { cpu: `${amount}m` } });
-const containersOf = (sizes, more) => sizes.map((resources, i) => ({ name: `c${i}`, image: 'app:1', resources, ...more }));
+const containersOf = (sizes, more) =>
+  sizes.map((resources, i) => ({ name: `c${i}`, image: 'app:1', resources, ...more }));
 const create = (name, sizes, spec, more) =>
   call('POST', pods, { metadata: { name }, spec: { containers: containersOf(sizes, more), ...spec } });
-const resize = (name, sizes, more) => call('PATCH', `${pods}/${name}/resize`, { spec: { containers: containersOf(sizes, more) } });
-const createClass = (name, more) => accepted(call('POST', classes, { metadata: { name }, handler: 'runc', ...more }), 201);
+const resize = (name, sizes, more) =>
+  call('PATCH', `${pods}/${name}/resize`, { spec: { containers: containersOf(sizes, more) } });
+const createClass = (name, more) =>
+  accepted(call('POST', classes, { metadata: { name }, handler: 'runc', ...more }), 201);
 
 function start(name, ...rest) {
   accepted(create(name, ...rest), 201);
@@ -37,12 +42,25 @@ function inRuntime(name) {
 }
 
 function assertResized(name, sizes, restarts = 0) {
-  until(() => pod(name).status.observedGeneration === pod(name).metadata.generation && isReady(pod(name))
-    && !condition(name, 'PodResizePending') && !condition(name, 'PodResizeInProgress'));
-  assert.equal(pod(name).status.containerStatuses.map((each) => [each.resources, each.allocatedResources, each.restartCount]),
-    sizes.map((size) => [size, size.requests, restarts]));
-  assert.equal(inRuntime(name), sizes.map(({ requests, limits }) =>
-    ({ cpuRequestMilli: cpuMilli(requests), cpuLimitMilli: cpuMilli(limits), memoryLimitBytes: memoryBytes(limits) })));
+  until(
+    () =>
+      pod(name).status.observedGeneration === pod(name).metadata.generation &&
+      isReady(pod(name)) &&
+      !condition(name, 'PodResizePending') &&
+      !condition(name, 'PodResizeInProgress'),
+  );
+  assert.equal(
+    pod(name).status.containerStatuses.map((each) => [each.resources, each.allocatedResources, each.restartCount]),
+    sizes.map((size) => [size, size.requests, restarts]),
+  );
+  assert.equal(
+    inRuntime(name),
+    sizes.map(({ requests, limits }) => ({
+      cpuRequestMilli: cpuMilli(requests),
+      cpuLimitMilli: cpuMilli(limits),
+      memoryLimitBytes: memoryBytes(limits),
+    })),
+  );
 }
 
 test.before(() => {
@@ -56,8 +74,11 @@ test.before.each(() => {
   until(() => scene.pods().length === 0);
 });
 
-const small = guaranteed('100m', '100Mi'), medium = guaranteed('200m', '200Mi'), large = guaranteed('300m', '300Mi');
-const three = [medium, medium, medium], burstable = { requests: small.requests, limits: large.limits };
+const small = guaranteed('100m', '100Mi'),
+  medium = guaranteed('200m', '200Mi'),
+  large = guaranteed('300m', '300Mi');
+const three = [medium, medium, medium],
+  burstable = { requests: small.requests, limits: large.limits };
 const cases = {
   '[sig-node] Pod InPlace Resize Container guaranteed pods with multiple containers 3 containers - increase cpu & mem on c1, c2, decrease cpu & mem on c3 - net increase [MinimumKubeletVersion:1.34]':
     [three, [large, large, small]],
@@ -66,7 +87,10 @@ const cases = {
   '[sig-node] Pod InPlace Resize Container guaranteed pods with multiple containers 3 containers - increase: CPU (c1,c3), memory (c2, c3) ; decrease: CPU (c2) [MinimumKubeletVersion:1.34]':
     [three, [guaranteed('300m', '200Mi'), guaranteed('100m', '300Mi'), large]],
   '[sig-node] Pod InPlace Resize Container burstable pods - extended 6 containers - various operations performed (including adding limits and requests) [MinimumKubeletVersion:1.34]':
-    [[{}, {}, milli(100), burstable, burstable, medium], [{}, milli(50), burstable, large, small, burstable]],
+    [
+      [{}, {}, milli(100), burstable, burstable, medium],
+      [{}, milli(50), burstable, large, small, burstable],
+    ],
 };
 for (const [title, [before, after]] of Object.entries(cases)) {
   test(title, () => {
@@ -78,7 +102,8 @@ for (const [title, [before, after]] of Object.entries(cases)) {
 
 test('[sig-node] Pod InPlace Resize Container burstable pods - extended resize with equivalents [MinimumKubeletVersion:1.34]', () => {
   start('a', [{ ...milli(2), limits: { cpu: '10m' } }]);
-  const before = inRuntime('a'), equivalent = { ...milli(1), limits: { cpu: '5m' } };
+  const before = inRuntime('a'),
+    equivalent = { ...milli(1), limits: { cpu: '5m' } };
   accepted(resize('a', [equivalent]), 200);
   until(() => pod('a').status.observedGeneration === 2);
   assert.equal(pod('a').status.containerStatuses[0].resources, equivalent);
@@ -143,32 +168,51 @@ test('[sig-node] RuntimeClass should reject a Pod requesting a deleted RuntimeCl
 });
 
 test('[sig-node] RuntimeClass should schedule a Pod requesting a RuntimeClass without PodOverhead [NodeConformance]', () => {
-  const scheduling = { nodeSelector: { 'kubernetes.io/os': 'linux' }, tolerations: [{ key: 'vm', operator: 'Exists' }] };
+  const scheduling = {
+    nodeSelector: { 'kubernetes.io/os': 'linux' },
+    tolerations: [{ key: 'vm', operator: 'Exists' }],
+  };
   createClass('plain', { scheduling });
   start('a', [{}], { runtimeClassName: 'plain' });
   const { overhead, nodeSelector, tolerations } = pod('a').spec;
-  assert.equal([overhead, nodeSelector, tolerations.at(-1)], [undefined, scheduling.nodeSelector, ...scheduling.tolerations]);
-  refused(create('b', [{}], { runtimeClassName: 'plain', nodeSelector: { 'kubernetes.io/os': 'other' } }), 403, 'conflict');
+  assert.equal(
+    [overhead, nodeSelector, tolerations.at(-1)],
+    [undefined, scheduling.nodeSelector, ...scheduling.tolerations],
+  );
+  refused(
+    create('b', [{}], { runtimeClassName: 'plain', nodeSelector: { 'kubernetes.io/os': 'other' } }),
+    403,
+    'conflict',
+  );
   refused(create('b', [{}], { overhead: { cpu: '1' } }), 403, 'without corresponding RuntimeClass');
 });
 
 test('[sig-node] RuntimeClass should schedule a Pod requesting a RuntimeClass and initialize its Overhead [NodeConformance]', () => {
-  const podFixed = { cpu: `${capacity - 100}m`, memory: '1Mi' }, spec = { runtimeClassName: 'heavy' };
+  const podFixed = { cpu: `${capacity - 100}m`, memory: '1Mi' },
+    spec = { runtimeClassName: 'heavy' };
   createClass('heavy', { overhead: { podFixed } });
   start('a', [{}], spec);
   assert.equal(pod('a').spec.overhead, podFixed);
   refused(create('b', [{}], { ...spec, overhead: { cpu: '1m' } }), 403, "doesn't match");
   create('b', [milli(200)]);
   create('c', [{}], { ...spec, nodeName: pod('a').spec.nodeName });
-  until(() => condition('b', 'PodScheduled')?.message?.includes('Insufficient cpu') && pod('c').status.reason === 'OutOfcpu');
+  until(
+    () =>
+      condition('b', 'PodScheduled')?.message?.includes('Insufficient cpu') && pod('c').status.reason === 'OutOfcpu',
+  );
 });
 
 test('profiles are validated, and an AppArmor annotation is fixed', () => {
-  const profile = (kind, localhostProfile) => ({ securityContext: { [kind]: { type: 'Localhost', localhostProfile } } });
+  const profile = (kind, localhostProfile) => ({
+    securityContext: { [kind]: { type: 'Localhost', localhostProfile } },
+  });
   refused(create('a', [{}], profile('seccompProfile', '../a.json')), 422, "must not contain '..'");
   refused(create('a', [{}], profile('seccompProfile', '/a.json')), 422, 'must be a relative path');
   refused(create('a', [{}], profile('appArmorProfile', '')), 422, 'must be set when AppArmor type is Localhost');
-  const annotated = (value) => ({ name: 'a', annotations: { 'container.apparmor.security.beta.kubernetes.io/c0': value } });
+  const annotated = (value) => ({
+    name: 'a',
+    annotations: { 'container.apparmor.security.beta.kubernetes.io/c0': value },
+  });
   const spec = { containers: containersOf([{}]) };
   refused(call('POST', pods, { metadata: annotated('strict'), spec }), 422, 'invalid AppArmor profile name');
   accepted(call('POST', pods, { metadata: annotated('localhost/strict'), spec }), 201);

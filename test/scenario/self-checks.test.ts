@@ -18,23 +18,54 @@ function setUp(seed = 1) {
   accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/services', { metadata: { name: 'web' }, spec }), 201);
   scene.settle();
   scene.pass(6_000);
-  const leader = scene.leader()?.number ?? 0, victim = leader % 3 + 1, third = victim % 3 + 1;
-  const names = (): string[] => scene.pods().filter(({ metadata }) => !metadata.deletionTimestamp).map(({ metadata }) => metadata.name);
+  const leader = scene.leader()?.number ?? 0,
+    victim = (leader % 3) + 1,
+    third = (victim % 3) + 1;
+  const names = (): string[] =>
+    scene
+      .pods()
+      .filter(({ metadata }) => !metadata.deletionTimestamp)
+      .map(({ metadata }) => metadata.name);
   const original = names();
-  const ready = (peer: number) => conditionOf(list<Node>(scene.world.checker.history.state, resources.nodes)
-    .find(({ metadata }) => metadata.name === `peer-${peer}`)?.status?.conditions, 'Ready');
+  const ready = (peer: number) =>
+    conditionOf(
+      list<Node>(scene.world.checker.history.state, resources.nodes).find(
+        ({ metadata }) => metadata.name === `peer-${peer}`,
+      )?.status?.conditions,
+      'Ready',
+    );
   return {
-    scene, leader, victim, third, ready,
+    scene,
+    leader,
+    victim,
+    third,
+    ready,
     evicted: (): string[] => original.filter((name) => !names().includes(name)),
     podsOn: (peer: number): Pod[] => scene.pods().filter((pod) => pod.spec.nodeName === `peer-${peer}`),
     logged: (...whats: string[]) => notes.filter(({ what }) => whats.includes(what)).map(({ fields }) => fields),
-    backends: (peer: number, service: string) => scene.world.machine(peer).traffic.routes()
-      .find(({ name }) => name.startsWith(`default/${service}:`))?.backends ?? [],
-    problems: (peer: number): string => scene.world.machine(peer).life?.peer.status().problems.map(({ message }) => message).join() ?? '',
+    backends: (peer: number, service: string) =>
+      scene.world
+        .machine(peer)
+        .traffic.routes()
+        .find(({ name }) => name.startsWith(`default/${service}:`))?.backends ?? [],
+    problems: (peer: number): string =>
+      scene.world
+        .machine(peer)
+        .life?.peer.status()
+        .problems.map(({ message }) => message)
+        .join() ?? '',
     readyz(peer: number): string {
       let body = '';
-      scene.world.request(peer, { method: 'GET', path: '/readyz', query: '', headers: {}, body: null },
-        { answer: (answer) => { body = answer.body; }, broken: assert.unreachable });
+      scene.world.request(
+        peer,
+        { method: 'GET', path: '/readyz', query: '', headers: {}, body: null },
+        {
+          answer: (answer) => {
+            body = answer.body;
+          },
+          broken: assert.unreachable,
+        },
+      );
       scene.until('/readyz', () => body !== '', 1_000);
       return body;
     },
@@ -71,10 +102,19 @@ test('a frozen disk is named within 15 s even in an idle cluster, and its node k
   scene.settle();
   assert.is(cluster.readyz(victim), 'ok');
   const cause = 'the disk is failing: writes to the log have stalled';
-  assert.equal(cluster.logged('failed').map(({ problem }) => problem), [cause]);
+  assert.equal(
+    cluster.logged('failed').map(({ problem }) => problem),
+    [cause],
+  );
   assert.equal(cluster.logged('not-ready'), [{ node: `peer-${victim}`, cause }]);
-  assert.equal(cluster.logged('evicted').map((line) => line['cause']), Array(2).fill(`the node is NotReady: ${cause}`));
-  assert.equal(cluster.logged('recovered').map(({ check }) => check), ['disk']);
+  assert.equal(
+    cluster.logged('evicted').map((line) => line['cause']),
+    Array(2).fill(`the node is NotReady: ${cause}`),
+  );
+  assert.equal(
+    cluster.logged('recovered').map(({ check }) => check),
+    ['disk'],
+  );
 });
 
 test('neither a disk that pauses nor a paused process fails a check', () => {
@@ -124,7 +164,10 @@ test('a check that fails on most nodes evicts nothing, nor does the last node lo
   const { scene, leader, victim, third, ...cluster } = setUp();
   for (const peer of [victim, third]) cluster.breakDns(peer, 'no answer');
   scene.pass(60_000);
-  assert.equal([victim, third].map((peer) => cluster.ready(peer)?.message), Array(2).fill('cluster DNS is down: no answer'));
+  assert.equal(
+    [victim, third].map((peer) => cluster.ready(peer)?.message),
+    Array(2).fill('cluster DNS is down: no answer'),
+  );
   assert.is(cluster.backends(leader, 'web').length, 6);
   cluster.breakDns(victim, null);
   scene.pass(15_000);
@@ -138,15 +181,27 @@ test('no node turns NotReady for having lost the log together with all others', 
   scene.strike({ kind: 'partition', a: [1], b: [2, 3], direction: 'both', forMs: 20_000 });
   scene.strike({ kind: 'partition', a: [2], b: [3], direction: 'both', forMs: 20_000 });
   scene.pass(40_000);
-  assert.equal(cluster.logged('not-ready').filter(({ cause }) => String(cause).includes('the log')), []);
+  assert.equal(
+    cluster.logged('not-ready').filter(({ cause }) => String(cause).includes('the log')),
+    [],
+  );
   assert.equal(cluster.evicted(), []);
 });
 
 // Noticing an outage takes 3 s. A taint's time has whole seconds, so the toleration of 5 s ends at least 4 s later.
-for (const [downMs, upMs] of [[4_000, 6_000], [6_000, 5_000]] as const) {
+for (const [downMs, upMs] of [
+  [4_000, 6_000],
+  [6_000, 5_000],
+] as const) {
   test(`a link that is down for ${downMs} ms and up for ${upMs} ms moves no replica`, () => {
     const { scene, leader, victim, third, ...cluster } = setUp();
-    const links = [leader, third].flatMap((peer) => [[peer, victim], [victim, peer]] as const);
+    const links = [leader, third].flatMap(
+      (peer) =>
+        [
+          [peer, victim],
+          [victim, peer],
+        ] as const,
+    );
     scene.strike({ kind: 'flap', links, downMs, everyMs: downMs + upMs, forMs: 90_000 });
     scene.pass(95_000);
     assert.equal(cluster.evicted(), []);

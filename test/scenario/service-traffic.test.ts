@@ -14,7 +14,11 @@ function webCluster(seed) {
   scene.settle();
   const backends = (peer, name) =>
     scene.world.machines[peer - 1].traffic.routes().find((route) => route.name === name)?.backends ?? [];
-  const targets = (peer) => backends(peer, 'default/web:80').map(({ node }) => node).sort().join();
+  const targets = (peer) =>
+    backends(peer, 'default/web:80')
+      .map(({ node }) => node)
+      .sort()
+      .join();
   assert.is(targets(2), 'peer-1,peer-2,peer-3');
   return { scene, backends, targets };
 }
@@ -25,7 +29,10 @@ test('both sides of a partition stop sending to the other, with or without a quo
     scene.strike({ kind: 'partition', a: [1], b: [2, 3], direction: 'both', forMs: 30_000 });
     scene.until('the majority to avoid peer-1', () => [2, 3].every((n) => targets(n) === 'peer-2,peer-3'), 3_100);
     scene.until('peer-1 to use its own pod', () => targets(1) === 'peer-1', 6_000);
-    assert.equal(backends(1, 'default/kubernetes:https').map(({ ip }) => ip), [scene.world.machines[0].hostIP]);
+    assert.equal(
+      backends(1, 'default/kubernetes:https').map(({ ip }) => ip),
+      [scene.world.machines[0].hostIP],
+    );
     scene.pass(30_000);
     scene.settle();
   }
@@ -44,7 +51,8 @@ test('a restarting peer never withdraws its routes', () => {
 
 test('after a power failure, a node restores its subnet and routes without a quorum', () => {
   const { scene, targets } = webCluster(5);
-  const { podNetwork } = scene.world.machines[1], { subnet } = podNetwork.plan().self;
+  const { podNetwork } = scene.world.machines[1],
+    { subnet } = podNetwork.plan().self;
   scene.pass(10_000);
   scene.strike({ kind: 'power', peers: [1, 3], forMs: 600_000 });
   scene.strike({ kind: 'power', peers: [2], forMs: 1_000 });

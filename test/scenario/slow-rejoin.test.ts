@@ -12,7 +12,12 @@ test('a wiped member that is slow to rejoin catches up', () => {
   const wiped = scene.world.machines.find((each) => each !== scene.leader());
   scene.strike({ kind: 'wipe', peer: wiped.number, containers: 'die', forMs: 15_000 });
   scene.pass(14_000);
-  scene.strike({ kind: 'slow-disk', peer: wiped.number, conditions: { syncMsMin: 6_000, syncMsMax: 6_000 }, forMs: 2_000 });
+  scene.strike({
+    kind: 'slow-disk',
+    peer: wiped.number,
+    conditions: { syncMsMin: 6_000, syncMsMax: 6_000 },
+    forMs: 2_000,
+  });
   // Enough for its start, one slow sync and one unanswered question.
   scene.pass(13_000);
   assert.is(wiped.life.peer.phase(), 'running');

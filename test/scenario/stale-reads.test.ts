@@ -17,15 +17,24 @@ const gadgetsPath = '/apis/example.com/v1/gadgets';
 function send(scene: Scene, peer: number, target: string, headers: Headers, body?: unknown) {
   const [path = '', query = ''] = target.split('?');
   const seen: Partial<ApiResponse> & { ended: boolean } = { ended: false };
-  scene.world.request(peer, {
-    method: body === undefined ? 'GET' : 'POST', path, query, headers: { 'content-type': 'application/json', ...headers },
-    body: body === undefined ? null : new TextEncoder().encode(JSON.stringify(body)),
-  }, {
-    answer: (response) => Object.assign(seen, response),
-    open: (status, head) => Object.assign(seen, { status, headers: head }),
-    end: () => { seen.ended = true; },
-    broken: (why) => assert.unreachable(why),
-  });
+  scene.world.request(
+    peer,
+    {
+      method: body === undefined ? 'GET' : 'POST',
+      path,
+      query,
+      headers: { 'content-type': 'application/json', ...headers },
+      body: body === undefined ? null : new TextEncoder().encode(JSON.stringify(body)),
+    },
+    {
+      answer: (response) => Object.assign(seen, response),
+      open: (status, head) => Object.assign(seen, { status, headers: head }),
+      end: () => {
+        seen.ended = true;
+      },
+      broken: (why) => assert.unreachable(why),
+    },
+  );
   scene.until(target, () => seen.status !== undefined, 10_000);
   return seen;
 }
@@ -42,15 +51,21 @@ function setUp(staleReads: StaleReads = 'admins'): { scene: Scene; victim: numbe
   create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
     metadata: { name: 'gadgets.example.com' },
     spec: {
-      group: 'example.com', scope: 'Cluster', names: { plural: 'gadgets', kind: 'Gadget' },
+      group: 'example.com',
+      scope: 'Cluster',
+      names: { plural: 'gadgets', kind: 'Gadget' },
       versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
     },
   });
   create('/apis/apiregistration.k8s.io/v1/apiservices', {
     metadata: { name: 'v1.aggregated.example.com' },
     spec: {
-      group: 'aggregated.example.com', version: 'v1', groupPriorityMinimum: 100, versionPriority: 100,
-      service: { namespace: 'default', name: 'extension' }, insecureSkipTLSVerify: true,
+      group: 'aggregated.example.com',
+      version: 'v1',
+      groupPriorityMinimum: 100,
+      versionPriority: 100,
+      service: { namespace: 'default', name: 'extension' },
+      insecureSkipTLSVerify: true,
     },
   });
   create(leasePath, { metadata: { name: 'primary' }, spec: { holderIdentity: 'db-1' } });
@@ -61,10 +76,16 @@ function setUp(staleReads: StaleReads = 'admins'): { scene: Scene; victim: numbe
 }
 
 const reads = [
-  `${leasePath}/primary`, leasePath, `${leasePath}/missing`, `${leasePath}?watch=1`,
+  `${leasePath}/primary`,
+  leasePath,
+  `${leasePath}/missing`,
+  `${leasePath}?watch=1`,
   `${leasePath}?watch=1&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan`,
-  '/api/v1/namespaces/default/status', gadgetsPath, '/apis/unknown.example.com/v1/things',
-  '/apis/aggregated.example.com/v1/things', '/apis/metrics.k8s.io/v1beta1/nodes',
+  '/api/v1/namespaces/default/status',
+  gadgetsPath,
+  '/apis/unknown.example.com/v1/things',
+  '/apis/aggregated.example.com/v1/things',
+  '/apis/metrics.k8s.io/v1beta1/nodes',
   '/api/v1/namespaces/default/pods/any/log?resourceVersion=0',
 ];
 
@@ -76,7 +97,11 @@ test('a cut-off peer refuses every kind of read to a program, and ends its watch
   assert.is(send(scene, victim, `${leasePath}/primary`, program).status, 503, 'from the first moment');
   scene.until('the watch ends', () => watch.ended, 8_000);
   for (const target of [...reads, `${leasePath}?watch=1&resourceVersion=1`]) {
-    assert.match(send(scene, victim, target, program).body ?? '', /can't confirm that its state is current.*"code":503/, target);
+    assert.match(
+      send(scene, victim, target, program).body ?? '',
+      /can't confirm that its state is current.*"code":503/,
+      target,
+    );
   }
   const review = { spec: { resourceAttributes: { verb: 'get', resource: 'pods' } } };
   assert.is(send(scene, victim, '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', program, review).status, 503);
@@ -93,16 +118,20 @@ test('administrators and the dashboard get stale answers with their true age', (
   const { scene, victim, others } = setUp();
   scene.strike({ kind: 'partition', a: [victim], b: others, direction: 'both', forMs: 60_000 });
   scene.pass(40_000);
-  for (const [target, headers] of [[leasePath, {}], ['/shoal/v1/dashboard/overview', program]] as const) {
+  for (const [target, headers] of [
+    [leasePath, {}],
+    ['/shoal/v1/dashboard/overview', program],
+  ] as const) {
     const { status, headers: head } = send(scene, victim, target, headers);
     assert.is(status, 200);
     assert.match(head?.['warning'] ?? '', /no quorum .* the answer is 4[0-3] s old/);
   }
 });
 
-test('a peer that hears the leader but can\'t reach it gives the true age, and sends programs to the other peers', () => {
+test("a peer that hears the leader but can't reach it gives the true age, and sends programs to the other peers", () => {
   const { scene, victim } = setUp();
-  const leader = scene.leader()?.number ?? 0, machine = scene.world.machine(victim);
+  const leader = scene.leader()?.number ?? 0,
+    machine = scene.world.machine(victim);
   const watch = send(scene, victim, `${leasePath}?watch=1`, program);
   scene.strike({ kind: 'partition', a: [victim], b: [leader], direction: 'a-to-b', forMs: 60_000 });
   scene.pass(12_000);
@@ -113,12 +142,15 @@ test('a peer that hears the leader but can\'t reach it gives the true age, and s
   assert.equal([...new Set(api?.backends.map(({ ip }) => ip === machine.hostIP))], [false]);
 });
 
-test('with stale reads turned off, only the peer\'s status still answers', () => {
+test("with stale reads turned off, only the peer's status still answers", () => {
   const { scene, victim, others } = setUp('none');
   assert.is(send(scene, victim, '/shoal/v1/dashboard/overview', {}).status, 200);
   scene.strike({ kind: 'partition', a: [victim], b: others, direction: 'both', forMs: 60_000 });
   const targets = [leasePath, '/shoal/v1/dashboard/overview', '/shoal/v1/status'];
-  assert.equal(targets.map((target) => send(scene, victim, target, {}).status), [503, 503, 200]);
+  assert.equal(
+    targets.map((target) => send(scene, victim, target, {}).status),
+    [503, 503, 200],
+  );
 });
 
 test('a peer that restarts while it is cut off ends the watches that it took in its first seconds', () => {

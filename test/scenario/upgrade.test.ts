@@ -11,7 +11,8 @@ import { encodeMessage } from '../../cluster/wire.ts';
 function oldCluster() {
   // Scenes don't inject the plan's faults. This one only selects the release to start on.
   const faults = [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }];
-  const scene = createScene(calmPlan(1, 4, { faults })), { world } = scene;
+  const scene = createScene(calmPlan(1, 4, { faults })),
+    { world } = scene;
   const status = () => world.machine(1).life.peer.status();
   for (const n of [1, 2, 3]) world.start(n);
   scene.until('three voters', () => scene.leader()?.life.peer.log().voters.length === 3, 60_000);
@@ -22,14 +23,21 @@ function oldCluster() {
     return world.machine(n).life;
   }
   return {
-    ...scene, status,
+    ...scene,
+    status,
     install(release, ...peers) {
       for (const n of peers) {
         restart(n, release);
-        scene.until(`peer ${n} reports its release`, () => {
-          const { version, liveness } = status().members[n - 1] ?? {};
-          return version === release.version && liveness === 'alive' && world.machine(n).life.peer.phase() === 'running';
-        }, 60_000);
+        scene.until(
+          `peer ${n} reports its release`,
+          () => {
+            const { version, liveness } = status().members[n - 1] ?? {};
+            return (
+              version === release.version && liveness === 'alive' && world.machine(n).life.peer.phase() === 'running'
+            );
+          },
+          60_000,
+        );
       }
     },
     refusal(n, release) {
@@ -55,7 +63,10 @@ test('the level waits for the operator, for a member that rolled back, and for o
   pass(5_000);
   assert.equal(status().upgrade, { level: 1, nextLevel: 3, mode: 'hold', waitingFor: [] });
   install(releases.previous, 3);
-  assert.equal(status().members.map(({ version }) => version), ['0.3.0', '0.3.0', '0.1.0']);
+  assert.equal(
+    status().members.map(({ version }) => version),
+    ['0.3.0', '0.3.0', '0.1.0'],
+  );
   assert.match(mode('now').object.message, "feature level 2 can't turn on: peer-3 runs 0.1.0");
   accepted(mode('soon'), 400);
   install(releases.current, 3);
@@ -87,7 +98,8 @@ test('a release that does not fit is refused when it joins, opens its directory 
 
 test('an old peer that was checked just before the level turned on is not admitted after it', () => {
   const { leader, level, mode, pass, status, until, world } = heldCluster();
-  const asOf = status().applied, { id, name } = world.machine(4);
+  const asOf = status().applied,
+    { id, name } = world.machine(4);
   accepted(mode('now'), 200);
   until('level 3', () => level() === 3, 5_000);
   const from = world.machines.find((machine) => machine !== leader()).id;

@@ -11,11 +11,26 @@ function startDatabase(seed) {
   scene.form();
   scene.strike({ kind: 'runtime', peer: 2, faults: { createFails: 300, callMsMax: 500 }, forMs: 3_600_000 });
   const create = (kind, fields) =>
-    accepted(scene.call(1, 'POST', `${home}/${kind.toLowerCase()}s`, { apiVersion: 'v1', kind, metadata: { name: 'db' }, ...fields }), 201);
+    accepted(
+      scene.call(1, 'POST', `${home}/${kind.toLowerCase()}s`, {
+        apiVersion: 'v1',
+        kind,
+        metadata: { name: 'db' },
+        ...fields,
+      }),
+      201,
+    );
   create('Secret', { stringData: { password: 'hidden' } });
-  create('PersistentVolumeClaim', { spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } });
-  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'db' } }, { name: 'secret', secret: { secretName: 'db' } }];
-  const containers = [{ name: 'app', image: 'shoal/app:1', volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })) }];
+  create('PersistentVolumeClaim', {
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+  const volumes = [
+    { name: 'data', persistentVolumeClaim: { claimName: 'db' } },
+    { name: 'secret', secret: { secretName: 'db' } },
+  ];
+  const containers = [
+    { name: 'app', image: 'shoal/app:1', volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })) },
+  ];
   create('Pod', { spec: { nodeSelector: { 'kubernetes.io/hostname': 'peer-2' }, volumes, containers } });
   scene.pass(90_000);
   const [pod] = scene.pods();
@@ -33,7 +48,10 @@ test('data survives a power cut, a Secret comes back, and both go when they are 
   for (const peer of [1, 2, 3]) scene.world.start(peer);
   scene.pass(90_000);
   assert.equal([isReady(scene.pods()[0]), contents()], [true, ['committed', 'hidden']]);
-  for (const [resource, left] of [['pods', ['committed']], ['persistentvolumeclaims', []]]) {
+  for (const [resource, left] of [
+    ['pods', ['committed']],
+    ['persistentvolumeclaims', []],
+  ]) {
     accepted(scene.call(1, 'DELETE', `${home}/${resource}/db`), 200);
     scene.pass(90_000);
     assert.equal(contents(), left);
@@ -45,9 +63,16 @@ test('a pod that ends while its peer is down leaves no Secret behind', () => {
   const scene = createScene(calmPlan(3, 1));
   scene.form();
   accepted(scene.call(1, 'POST', `${home}/secrets`, { metadata: { name: 'key' }, stringData: { key: 'hidden' } }), 201);
-  const env = [{ name: 'SIM_EXIT_AFTER_MS', value: '3000' }], volumes = [{ name: 'key', secret: { secretName: 'key' } }];
+  const env = [{ name: 'SIM_EXIT_AFTER_MS', value: '3000' }],
+    volumes = [{ name: 'key', secret: { secretName: 'key' } }];
   const containers = [{ name: 'app', image: 'shoal/app:1', env, volumeMounts: [{ name: 'key', mountPath: '/key' }] }];
-  accepted(scene.call(1, 'POST', `${home}/pods`, { metadata: { name: 'once' }, spec: { restartPolicy: 'Never', volumes, containers } }), 201);
+  accepted(
+    scene.call(1, 'POST', `${home}/pods`, {
+      metadata: { name: 'once' },
+      spec: { restartPolicy: 'Never', volumes, containers },
+    }),
+    201,
+  );
   scene.until('it runs', () => scene.pods().some(isReady), 2_000);
   const { storage } = scene.world.machine(1);
   assert.is(storage.pods().length, 1);

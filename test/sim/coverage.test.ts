@@ -16,11 +16,21 @@ export function choose(options: Options): string {
 }
 `;
 
-const range = (from: string, to: string, count: number) =>
-  ({ startOffset: source.indexOf(from), endOffset: source.indexOf(to) + to.length, count });
+const range = (from: string, to: string, count: number) => ({
+  startOffset: source.indexOf(from),
+  endOffset: source.indexOf(to) + to.length,
+  count,
+});
 
 test('comments, imports, types and braces are not code', () => {
-  assert.equal(codeLines(source, []).map(({ number, reached }) => [number, reached]), [[6, false], [8, false], [9, false]]);
+  assert.equal(
+    codeLines(source, []).map(({ number, reached }) => [number, reached]),
+    [
+      [6, false],
+      [8, false],
+      [9, false],
+    ],
+  );
 });
 
 test('a line with a branch that never ran is reached, but not in full', () => {

@@ -9,7 +9,8 @@ import { sampledResources, sampleNamespace } from '../../sim/users/samples.ts';
 import { accepted, calmPlan, createScene } from '../scenario/world.ts';
 
 test('every kind goes through its life and leaves nothing behind', () => {
-  const scene = createScene(calmPlan(1, 3)), random = createRandom(1);
+  const scene = createScene(calmPlan(1, 3)),
+    random = createRandom(1);
   const client = createUserClient(scene.world, 'explorer', random);
   scene.form();
   accepted(scene.call(1, 'POST', '/api/v1/namespaces', { metadata: { name: sampleNamespace } }), 201);
@@ -18,7 +19,9 @@ test('every kind goes through its life and leaves nothing behind', () => {
     let step = script.next();
     while (!step.done) {
       let answer;
-      client.call(step.value, (result) => { answer = result; });
+      client.call(step.value, (result) => {
+        answer = result;
+      });
       scene.until('an answer', () => answer !== undefined, 10_000);
       step = script.next(answer);
     }

@@ -11,11 +11,14 @@ import { loadScenario } from '../../sim/scenario/load.ts';
 const { snapshot } = await fromScenario(await loadScenario({ nodes: [{ count: 2 }], manifests: [] }));
 const options = { image: 'traefik:one', extraArgs: [] };
 const ingress = {
-  ...ingressClass, kind: 'Ingress', metadata: { name: 'shop' },
+  ...ingressClass,
+  kind: 'Ingress',
+  metadata: { name: 'shop' },
   spec: { defaultBackend: { service: { name: 'shop', port: { number: 80 } } } },
 };
 const foreignClass = (name) => ({
-  ...ingressClass, metadata: { name, annotations: { [defaultClassAnnotation]: 'true' } },
+  ...ingressClass,
+  metadata: { name, annotations: { [defaultClassAnnotation]: 'true' } },
   spec: { controller: 'example.com/proxy' },
 });
 
@@ -23,7 +26,7 @@ test('it is installed on every node, updated, and removed without its Ingresses'
   withRestored(snapshot, async ({ client, sleep }) => {
     for (const image of ['traefik:one', 'traefik:two']) {
       assert.is(await install(client, { ...options, image }), true);
-      for (let n = 0; n < 200 && await obstacleOf(client) !== null; n++) await sleep(250);
+      for (let n = 0; n < 200 && (await obstacleOf(client)) !== null; n++) await sleep(250);
       assert.is(await obstacleOf(client), null);
       const pods = (await client.list({ apiVersion: 'v1', kind: 'Pod' })).items;
       assert.is(pods.filter(({ spec }) => spec.containers[0].image === image).length, 2);

@@ -34,8 +34,14 @@ function write(name, content) {
 
 const web = { services: [{ name: 'web', replicas: 2, minReady: 2, cpu: 1 }] };
 const specOf = ({ nodes = [{ count: 3 }], workload = web, failures = {}, policy = {}, ...rest }) => ({
-  clusters: { c: { nodes } }, workloads: { w: workload }, failures: { f: failures }, duration: '1000s', seeds: 1,
-  detection: '5s', policies: { p: { scheduler: { ties: 'name' }, ...policy } }, ...rest,
+  clusters: { c: { nodes } },
+  workloads: { w: workload },
+  failures: { f: failures },
+  duration: '1000s',
+  seeds: 1,
+  detection: '5s',
+  policies: { p: { scheduler: { ties: 'name' }, ...policy } },
+  ...rest,
 });
 const load = (options) => loadExperiment(write('e.yaml', specOf(options)));
 const kill = (target, length, at = '100s') => ({ at, kill: target, for: length });
@@ -50,31 +56,46 @@ test('an outage lasts for detection, toleration and start-up, or until the node 
     const { downtime, podsMoved } = await measure({ failures: { faults }, ...more });
     return [downtime, podsMoved];
   };
-  const slow = { policy: { timings: 'kubernetes' } }, first = 'node node-1';
+  const slow = { policy: { timings: 'kubernetes' } },
+    first = 'node node-1';
   assert.equal(await outage([]), [0, 0]);
   assert.equal(await outage([kill(first)]), [5 + 5 + 5, 1]);
   assert.equal(await outage([kill(first)], slow), [50 + 300 + 5, 1]);
   assert.equal(await outage([kill(first, '60s')], slow), [60 + 5, 0]);
   assert.equal(await outage([kill(first, '60s'), kill(first, '60s', '130s')], slow), [90 + 5, 0]);
   assert.equal(await outage([kill(first, '200s')], { nodes: [{ count: 2, cpu: 1 }] }), [200 + 5, 1], 'no room');
-  assert.equal(await outage([kill(first), kill('node node-3', undefined, '109s')]), [9 + 15, 2], 'bound to a dead node');
+  assert.equal(
+    await outage([kill(first), kill('node node-3', undefined, '109s')]),
+    [9 + 15, 2],
+    'bound to a dead node',
+  );
   assert.equal(await outage([kill('all', '200s')]), [205, 0], 'no eviction while all nodes are down');
   const { unavailability, recovery } = await measure({ failures: { faults: [kill(first)] } });
   assert.equal([unavailability, recovery], [0.75, 15]);
 });
 
 test('failed nodes are evicted in batches', async () => {
-  const downtime = async (evictionInterval) => (await measure({
-    nodes: [{ count: 8, zones: ['a', 'b'] }], workload: { services: [{ name: 's', replicas: 8, minReady: 8 }] },
-    failures: { faults: [kill('zone a')] }, policy: { timings: { evictionInterval } },
-  })).downtime;
+  const downtime = async (evictionInterval) =>
+    (
+      await measure({
+        nodes: [{ count: 8, zones: ['a', 'b'] }],
+        workload: { services: [{ name: 's', replicas: 8, minReady: 8 }] },
+        failures: { faults: [kill('zone a')] },
+        policy: { timings: { evictionInterval } },
+      })
+    ).downtime;
   assert.equal([await downtime('0s'), await downtime('60s')], [15, 75]);
 });
 
 test('pauses and partitions pass without a restart, and evictions in them are needless', async () => {
   const outage = async (action, length, toleration, more) => {
     const faults = [{ at: '100s', [action]: 'node node-1', for: length }];
-    const { downtime, needlessEvictions } = await measure({ failures: { faults }, startup: '30s', policy: { timings: { toleration }, scheduler: { ties: 'name' } }, ...more });
+    const { downtime, needlessEvictions } = await measure({
+      failures: { faults },
+      startup: '30s',
+      policy: { timings: { toleration }, scheduler: { ties: 'name' } },
+      ...more,
+    });
     return [downtime, needlessEvictions];
   };
   assert.equal(await outage('pause', '4s', '1s'), [0, 0]);
@@ -83,19 +104,41 @@ test('pauses and partitions pass without a restart, and evictions in them are ne
   assert.equal(await outage('isolate', '20s', '60s'), [20, 0]);
   assert.equal(await outage('isolate', '20s', '1s'), [5 + 1 + 30, 1]);
   assert.equal(await outage('isolate', '20s', '1s', { briefOutage: '19s' }), [36, 0]);
-  const flapping = async (up) => (await measure({
-    failures: { faults: ['100s', `${108 + up}s`].map((at, i) => ({ at, isolate: 'node node-1', for: i === 0 ? '8s' : '15s' })) },
-  })).podsMoved;
+  const flapping = async (up) =>
+    (
+      await measure({
+        failures: {
+          faults: ['100s', `${108 + up}s`].map((at, i) => ({
+            at,
+            isolate: 'node node-1',
+            for: i === 0 ? '8s' : '15s',
+          })),
+        },
+      })
+    ).podsMoved;
   assert.equal([await flapping(10), await flapping(60)], [0, 1]);
-  const { clusters, failures } = load({ nodes: [{}], failures: { random: [{ uptime: '100s', downtime: '25s', flap: { down: '8s', up: '2s' } }] } });
-  assert.equal(drawOutages(failures.get('f'), clusters.get('c'), 1, 200_000).map(({ untilMs }) => untilMs / 1000), [108, 118, 125]);
+  const { clusters, failures } = load({
+    nodes: [{}],
+    failures: { random: [{ uptime: '100s', downtime: '25s', flap: { down: '8s', up: '2s' } }] },
+  });
+  assert.equal(
+    drawOutages(failures.get('f'), clusters.get('c'), 1, 200_000).map(({ untilMs }) => untilMs / 1000),
+    [108, 118, 125],
+  );
 });
 
 test('pulls and start-ups compete on a node, and an image is pulled once', async () => {
-  const recovery = async (concurrency, image) => (await measure({
-    nodes: [{ count: 2, cpu: 4 }], images: [{ pull: '20s' }], concurrency, failures: { faults: [kill('node node-1')] },
-    workload: { services: [{ name: 's', count: 2, cpu: 1, image }] }, policy: { scheduler: 'packing' },
-  })).recovery;
+  const recovery = async (concurrency, image) =>
+    (
+      await measure({
+        nodes: [{ count: 2, cpu: 4 }],
+        images: [{ pull: '20s' }],
+        concurrency,
+        failures: { faults: [kill('node node-1')] },
+        workload: { services: [{ name: 's', count: 2, cpu: 1, image }] },
+        policy: { scheduler: 'packing' },
+      })
+    ).recovery;
   assert.is(await recovery({}), 10 + 20 + 5);
   assert.is(await recovery({ pulls: 1 }), (35 + 55) / 2);
   assert.is(await recovery({ pulls: 1 }, 'same'), 35);
@@ -106,19 +149,35 @@ test('a pod of higher priority preempts for CPU or a GPU', async () => {
   for (const request of [{ cpu: 3 }, { gpu: 0.6 }]) {
     const run = async (policy, more) => {
       const { preemptions, priorityDowntime } = await measure({
-        nodes: [{ count: 2, resources: { 'nvidia.com/gpu': 1 } }], failures: { faults: [kill('node node-1', '200s')] }, policy,
-        workload: { services: [{ name: 'batch', ...request }, { name: 'web', priority: 10, ...request, ...more }] },
+        nodes: [{ count: 2, resources: { 'nvidia.com/gpu': 1 } }],
+        failures: { faults: [kill('node node-1', '200s')] },
+        policy,
+        workload: {
+          services: [
+            { name: 'batch', ...request },
+            { name: 'web', priority: 10, ...request, ...more },
+          ],
+        },
       });
       return [preemptions, priorityDowntime];
     };
-    assert.equal([await run({}), await run({ preemption: false }), await run({}, { preemptionPolicy: 'Never' })], [[1, 15], [0, 205], [0, 205]]);
+    assert.equal(
+      [await run({}), await run({ preemption: false }), await run({}, { preemptionPolicy: 'Never' })],
+      [
+        [1, 15],
+        [0, 205],
+        [0, 205],
+      ],
+    );
   }
 });
 
 test('a sweep varies a timing or any field', async () => {
   const downtimes = (setting, values) => {
     const experiment = load({ sweep: { setting, values }, failures: { faults: [kill('node node-1')] } });
-    return Promise.all(experiment.runs.map(async (run) => `${run.policy} ${(await executeRun(experiment, run)).metrics.downtime}`));
+    return Promise.all(
+      experiment.runs.map(async (run) => `${run.policy} ${(await executeRun(experiment, run)).metrics.downtime}`),
+    );
   };
   assert.equal(await downtimes('toleration', ['1s', '5m']), ['p@1s 11', 'p@5m 310']);
   assert.equal(await downtimes('workloads.*.services[0].minReady', [1, 2]), ['p@1 0', 'p@2 15']);
@@ -127,7 +186,8 @@ test('a sweep varies a timing or any field', async () => {
 });
 
 test('intervals stay possible, and few or dominant outages are warned of', () => {
-  const judge = (evidence) => compare([0, 0, 130].map((downtime, seed) => ({ policy: 'p', seed, metrics: { downtime }, evidence })))[0];
+  const judge = (evidence) =>
+    compare([0, 0, 130].map((downtime, seed) => ({ policy: 'p', seed, metrics: { downtime }, evidence })))[0];
   const { interval, percentiles } = judge().policies[0];
   assert.equal([interval[0], percentiles.p50, percentiles.p95, judge().warnings], [0, 0, 130, []]);
   const even = { outages: 100, halts: null, costs: { downtime: [100, 100] } };
@@ -138,11 +198,19 @@ test('intervals stay possible, and few or dominant outages are warned of', () =>
 });
 
 test('verify repeats runs in the full simulator, and notices another ranking', () => {
-  const faults = [{ at: '2s', isolate: 'node node-2', for: '10s' }], sweep = { setting: 'toleration', values: ['1s', '60s'] };
+  const faults = [{ at: '2s', isolate: 'node node-2', for: '10s' }],
+    sweep = { setting: 'toleration', values: ['1s', '60s'] };
   const file = write('v.yaml', specOf({ failures: { faults }, sweep, duration: '30s', startup: '15s' }));
   assert.match(lab(['verify', file, '--out', join(dir, 'v'), '--workers=1']).stdout, 'Simulator: p@60s < p@1s');
   const results = (...values) => values.map((downtime, i) => ({ policy: `p${i}`, seed: 1, metrics: { downtime } }));
-  assert.equal([[11, 30], [30, 11], [20, 20]].map((full) => compareRankings(results(10, 20), results(...full)).agree), [true, false, false]);
+  assert.equal(
+    [
+      [11, 30],
+      [30, 11],
+      [20, 20],
+    ].map((full) => compareRankings(results(10, 20), results(...full)).agree),
+    [true, false, false],
+  );
 });
 
 test('tasks wait for room, and maxPerNode holds', async () => {
@@ -155,36 +223,61 @@ test('tasks wait for room, and maxPerNode holds', async () => {
 test('fractions on different GPUs do not add up, and FGD leaves usable ones', async () => {
   const nodes = [{ resources: { 'nvidia.com/gpu': 2 } }];
   const services = (...sizes) => sizes.map((gpu, i) => ({ name: `s${i}`, gpu }));
-  const filled = await measure({ nodes, workload: { services: services(0.6), fill: { resource: 'gpu', percent: 120 } } });
+  const filled = await measure({
+    nodes,
+    workload: { services: services(0.6), fill: { resource: 'gpu', percent: 120 } },
+  });
   assert.equal([filled.gpuAllocated, filled.unplaced], [60, 2]);
   const workload = { services: services(0.4, 0.4, 0.6, 0.6) };
   assert.is((await measure({ nodes, workload, policy: { scheduler: 'best-fit' } })).gpuAllocated, 70);
   assert.is((await measure({ nodes, workload, policy: { scheduler: 'fgd' } })).gpuAllocated, 100);
-  const classes = [[1, 500], [1, 2_000], [9, 100], [1, 0]].map(([cpuMilli, gpuMilli]) => ({ cpuMilli, gpuMilli, share: 0.25 }));
+  const classes = [
+    [1, 500],
+    [1, 2_000],
+    [9, 100],
+    [1, 0],
+  ].map(([cpuMilli, gpuMilli]) => ({ cpuMilli, gpuMilli, share: 0.25 }));
   assert.is(fragmentation(classes, 5, [1_000, 200]), (200 + 3 * 1_200) / 4);
 });
 
 test('random durations have the right mean, and a domain fails as one', () => {
   const random = randomFor(1, 'test');
-  for (const [shape, mean] of [[1, 1e6], [0.5, 2e6], [Infinity, 1e6]]) {
+  for (const [shape, mean] of [
+    [1, 1e6],
+    [0.5, 2e6],
+    [Infinity, 1e6],
+  ]) {
     const found = meanOf(Array.from({ length: 50_000 }, () => drawMs({ scaleMs: 1e6, shape }, random)));
     assert.ok(Math.abs(found / mean - 1) < 0.03, `${found}`);
   }
   const rule = { domain: 'zone', uptime: { exponential: '100s' }, downtime: '1s' };
   const { clusters, failures } = load({ nodes: [{ count: 3, zones: ['a', 'b'] }], failures: { random: [rule] } });
-  const times = (name, seed) => drawOutages(failures.get('f'), clusters.get('c'), seed, 1e6)
-    .filter(({ node }) => node === name).map(({ fromMs }) => fromMs);
+  const times = (name, seed) =>
+    drawOutages(failures.get('f'), clusters.get('c'), seed, 1e6)
+      .filter(({ node }) => node === name)
+      .map(({ fromMs }) => fromMs);
   assert.equal(times('node-1', 1), times('node-3', 1));
   assert.not.equal(times('node-1', 1), times('node-2', 1));
   assert.not.equal(times('node-1', 1), times('node-1', 2));
 });
 
 test('a winner needs paired intervals that exclude zero against every other policy', () => {
-  assert.equal([1, 2, 9, 30].map((degrees) => criticalT(degrees).toFixed(3)), ['12.706', '4.303', '2.262', '2.042']);
-  const judge = (policies, metric = 'downtime') => compare(Object.entries(policies)
-    .flatMap(([policy, values]) => values.map((value, seed) => ({ policy, seed, metrics: { [metric]: value } }))))[0];
-  const a = [10, 200, 3_000], b = [14, 205, 3_006];
-  assert.equal(judge({ a, b }).differences[0].interval.map((end) => end.toFixed(2)), ['2.52', '7.48']);
+  assert.equal(
+    [1, 2, 9, 30].map((degrees) => criticalT(degrees).toFixed(3)),
+    ['12.706', '4.303', '2.262', '2.042'],
+  );
+  const judge = (policies, metric = 'downtime') =>
+    compare(
+      Object.entries(policies).flatMap(([policy, values]) =>
+        values.map((value, seed) => ({ policy, seed, metrics: { [metric]: value } })),
+      ),
+    )[0];
+  const a = [10, 200, 3_000],
+    b = [14, 205, 3_006];
+  assert.equal(
+    judge({ a, b }).differences[0].interval.map((end) => end.toFixed(2)),
+    ['2.52', '7.48'],
+  );
   assert.equal([judge({ a, b }).winner, judge({ a, b }, 'gpuAllocated').winner], ['a', 'b']);
   for (const policies of [{ a, b, c: [9, 210, 3_001] }, { a, b: a }, { a: [1], b: [2] }, { a }]) {
     assert.is(judge(policies).winner, null);
@@ -192,14 +285,17 @@ test('a winner needs paired intervals that exclude zero against every other poli
 });
 
 const deployment = (name, replicas, spec) => ({
-  apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name },
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name },
   spec: { replicas, selector: { matchLabels: { app: name } }, template: { metadata: { labels: { app: name } }, spec } },
 });
 
 for (const policy of ['default', 'best-fit']) {
   test(`the lab and the full simulator place alike through a failure, with the ${policy} policy`, async () => {
     const nodes = [
-      { name: 'big', count: 3, cpu: 8, zones: ['a', 'b'] }, { name: 'small', count: 3, cpu: 3, zones: ['b', 'c'] },
+      { name: 'big', count: 3, cpu: 8, zones: ['a', 'b'] },
+      { name: 'small', count: 3, cpu: 3, zones: ['b', 'c'] },
       { name: 'spare', taints: [{ key: 'spare', effect: 'PreferNoSchedule' }] },
     ];
     const items = [
@@ -207,19 +303,27 @@ for (const policy of ['default', 'best-fit']) {
       deployment('web', 5, { ...asking('700m'), ...spread('web', { maxSkew: 3 }) }),
       deployment('worker', 6, asking('500m')),
     ];
-    const scheduler = { policy, ties: 'name' }, faults = [kill('node small-1', undefined, '20s')];
+    const scheduler = { policy, ties: 'name' },
+      faults = [kill('node small-1', undefined, '20s')];
     // The Deployments arrive one by one, so that both schedulers meet the pods in the same order.
     const changes = items.map((item, i) => ({ at: `${1 + 2 * i}s`, apply: [item] }));
     const full = await runScenario({ nodes, changes, scheduler, faults, duration: '50s' });
     const { clusters, workloads, failures, spec } = load({
-      nodes, workload: { manifests: [write('apps.yaml', { kind: 'List', items })] }, failures: { faults }, detection: undefined,
+      nodes,
+      workload: { manifests: [write('apps.yaml', { kind: 'List', items })] },
+      failures: { faults },
+      detection: undefined,
     });
-    const cluster = new LabCluster(clusters.get('c'), { seed: 1, ...await loadPolicy(scheduler, dir) });
+    const cluster = new LabCluster(clusters.get('c'), { seed: 1, ...(await loadPolicy(scheduler, dir)) });
     const { timings } = spec.policies.p;
     const timeline = new Timeline(cluster, { durationMs: 50_000, startupMs: 0, detectionMs: spec.detection, timings });
-    const { metrics } = timeline.run(drawReplicas(workloads.get('w')), drawOutages(failures.get('f'), cluster.nodes, 1));
+    const { metrics } = timeline.run(
+      drawReplicas(workloads.get('w')),
+      drawOutages(failures.get('f'), cluster.nodes, 1),
+    );
     const fast = [...timeline.placements()].flatMap(([node, apps]) => apps.map((app) => `${app} ${node}`));
-    const slow = Object.entries(full.placements).filter(([, node]) => node !== 'small-1')
+    const slow = Object.entries(full.placements)
+      .filter(([, node]) => node !== 'small-1')
       .map(([pod, node]) => `${pod.split(/[/-]/)[1]} ${node}`);
     assert.equal(fast.sort(), slow.sort());
     assert.equal([fast.length, metrics.podsMoved], [15, 1]);
@@ -239,7 +343,10 @@ test('mistakes are reported with their file and line', () => {
     [{ failures: { random: [{ uptime: { weibull: '1d' }, downtime: '1h' }] } }, /uptime: .*shape: K/],
     [{ failures: { faults: [kill('all')] }, workload: { ...web, fill: { resource: 'cpu', percent: 9 } } }, /"fill"/],
     [{ workload: { services: [{ name: 's', count: 1e9 }] } }, /at most 1000000 replicas/],
-    [manifests('a.yaml', { ...deployment('a', 1, asking('1')), kind: 'StatefulSet' }), /a.yaml:2: .*not model a StatefulSet/],
+    [
+      manifests('a.yaml', { ...deployment('a', 1, asking('1')), kind: 'StatefulSet' }),
+      /a.yaml:2: .*not model a StatefulSet/,
+    ],
     [manifests('b.yaml', deployment('a', -1, asking('1'))), /b.yaml:6: spec.replicas: Invalid value/],
   ];
   for (const [options, message] of cases) assert.throws(() => load(options), message);
@@ -255,34 +362,58 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
   const failures = { random: [{ uptime: { exponential: '5m' }, downtime: '2m' }] };
   write('policies/p.mts', 'export default { score: (_, node) => -node.used.pods };');
   const policies = { slow: 'kubernetes', own: { scheduler: { module: '../policies/p.mts' } } };
-  const file = write('study/s.yaml', specOf({ failures, policies, seeds: 4, duration: '1h' })), out = join(dir, 'out');
-  const files = (folder) => readdirSync(folder).filter((name) => name !== 'runs')
-    .map((name) => [name, readFileSync(join(folder, name), 'utf8')]);
+  const file = write('study/s.yaml', specOf({ failures, policies, seeds: 4, duration: '1h' })),
+    out = join(dir, 'out');
+  const files = (folder) =>
+    readdirSync(folder)
+      .filter((name) => name !== 'runs')
+      .map((name) => [name, readFileSync(join(folder, name), 'utf8')]);
   assert.match(lab([file, '--out', out, '--workers=2']).stdout, 'Winner: own.');
-  const whole = files(out), { runs } = loadExperiment(file);
+  const whole = files(out),
+    { runs } = loadExperiment(file);
   assert.is(whole.length, 9);
   assert.not.match(whole.join(), /NaN|undefined|Infinity/);
   write(`out/runs/${runs[0].id}.json`, '{"id": "torn');
   assert.match(lab([file, '--out', out]).stderr, 'Reusing 7 finished runs');
   assert.equal(files(out), whole);
 
-  const [configMap, job] = parseAllDocuments(lab(['job', file, '--image=x', '--shards=2']).stdout).map((each) => each.toJS());
-  const jobs = resourceByKind('batch/v1', 'Job'), { containers: [{ command }], volumes } = job.spec.template.spec;
-  assert.equal(jobs.validate(jobs.prepareCreate(jobs.defaults({ ...job, metadata: { ...job.metadata, uid: 'u' } })), null), []);
+  const [configMap, job] = parseAllDocuments(lab(['job', file, '--image=x', '--shards=2']).stdout).map((each) =>
+    each.toJS(),
+  );
+  const jobs = resourceByKind('batch/v1', 'Job'),
+    {
+      containers: [{ command }],
+      volumes,
+    } = job.spec.template.spec;
+  assert.equal(
+    jobs.validate(jobs.prepareCreate(jobs.defaults({ ...job, metadata: { ...job.metadata, uid: 'u' } })), null),
+    [],
+  );
   for (const { key, path } of volumes[0].configMap.items) write(`lab/${path}`, atob(configMap.binaryData[key]));
-  const logs = ['0', '1'].map((index) => lab(command.slice(2).map((word) => word.replace(/^\/lab/, `${dir}/lab`)),
-    { env: { ...process.env, JOB_COMPLETION_INDEX: index } }).stdout);
+  const logs = ['0', '1'].map(
+    (index) =>
+      lab(
+        command.slice(2).map((word) => word.replace(/^\/lab/, `${dir}/lab`)),
+        { env: { ...process.env, JOB_COMPLETION_INDEX: index } },
+      ).stdout,
+  );
   const collect = ['collect', file, '--out', join(dir, 'collected')];
   assert.match(lab(collect, { input: `noise\n${logs[1]}`, status: 2 }).stderr, 'only 4 of 8 runs');
   lab(collect, { input: logs[0] });
   assert.equal(files(join(dir, 'collected')), whole);
 
   write('policies/p.mts', 'export default { score: () => 1 };');
-  assert.equal(loadExperiment(file).runs.map(({ id }, i) => id === runs[i].id), runs.map((run) => run.policy === 'slow'));
+  assert.equal(
+    loadExperiment(file).runs.map(({ id }, i) => id === runs[i].id),
+    runs.map((run) => run.policy === 'slow'),
+  );
 });
 
 test('the examples that need no trace load', () => {
-  assert.equal(['zones', 'scale', 'toleration'].map((name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length), [50, 1, 1_200]);
+  assert.equal(
+    ['zones', 'scale', 'toleration'].map((name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length),
+    [50, 1, 1_200],
+  );
 });
 
 test.run();

@@ -4,13 +4,17 @@ export function workload(name, replicas, podSpec = {}, { kind = 'Deployment', co
   const labels = { app: name };
   const template = { metadata: { labels }, spec: { containers: [{ name, image: name, ...container }], ...podSpec } };
   return {
-    apiVersion: 'apps/v1', kind, metadata: { name },
+    apiVersion: 'apps/v1',
+    kind,
+    metadata: { name },
     spec: { replicas, selector: { matchLabels: labels }, template, ...spec },
   };
 }
 
 export const budget = (name, spec) => ({
-  apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name },
+  apiVersion: 'policy/v1',
+  kind: 'PodDisruptionBudget',
+  metadata: { name },
   spec: { selector: { matchLabels: { app: name } }, ...spec },
 });
 

@@ -15,7 +15,10 @@ const withClaim = {
   kind: 'StatefulSet',
   container: { volumeMounts: [{ name: 'data', mountPath: '/data' }] },
   volumeClaimTemplates: [
-    { metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } },
+    {
+      metadata: { name: 'data' },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+    },
   ],
 };
 const snapshotOf = async (manifests) =>
@@ -53,7 +56,9 @@ test('each obstacle to recovery is named, and a long toleration is waited out', 
       },
     },
   };
-  const tolerations = [{ key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 90 }];
+  const tolerations = [
+    { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 90 },
+  ];
   const snapshot = await snapshotOf([
     workload('db', 1, near, withClaim),
     workload('queue', 1, near, { kind: 'StatefulSet' }),
@@ -63,8 +68,10 @@ test('each obstacle to recovery is named, and a long toleration is waited out', 
   ]);
   const { outcomes } = await runTrial(snapshot, { kind: 'node', title: '', nodes: ['node-2'] });
   const found = Object.fromEntries(Object.entries(outcomes).map(([id, outcome]) => [id.split('/')[2], outcome]));
-  assert.equal(Object.entries(found).map(([name, { obstacle }]) => `${name} ${obstacle}`),
-    ['patient null', 'db claim', 'queue identity', 'bare bare-pod']);
+  assert.equal(
+    Object.entries(found).map(([name, { obstacle }]) => `${name} ${obstacle}`),
+    ['patient null', 'db claim', 'queue identity', 'bare bare-pod'],
+  );
   assert.is(found.db.why, 'its only replica is on node-2; its claim data-db-0 is on the dead node');
   assert.ok(found.patient.downSeconds > 90 && found.patient.downSeconds < 110);
   assert.is(failuresOf(snapshot, true).length, 3 + 3 + 3);
@@ -75,10 +82,14 @@ test('a fenced pod moves after its lease, and stops when the quorum is lost', as
   queue.spec.template.metadata.annotations = { 'shoal.dev/fenced-failover-seconds': '90' };
   const snapshot = await snapshotOf([queue]);
   const home = /"nodeName":"(.*?)"/.exec(JSON.stringify(snapshot))[1];
-  const outcomeOf = async (kind, nodes) => Object.values((await runTrial(snapshot, { kind, title: '', nodes })).outcomes)[0];
+  const outcomeOf = async (kind, nodes) =>
+    Object.values((await runTrial(snapshot, { kind, title: '', nodes })).outcomes)[0];
   const { downSeconds } = await outcomeOf('node', [home]);
   assert.ok(downSeconds > 110 && downSeconds < 130, `${downSeconds}`);
-  const stopped = await outcomeOf('pair', snapshot.nodes.map(({ name }) => name).filter((name) => name !== home));
+  const stopped = await outcomeOf(
+    'pair',
+    snapshot.nodes.map(({ name }) => name).filter((name) => name !== home),
+  );
   assert.is(stopped.downSeconds, null);
   assert.match(stopped.why, 'its fenced pods stop when their leases expire');
 });
@@ -86,7 +97,9 @@ test('a fenced pod moves after its lease, and stops when the quorum is lost', as
 test('a snapshot keeps every pod on its node, and holds no environment values', async () => {
   const container = { env: [{ name: 'PASSWORD', value: 'hunter2' }] };
   const snapshot = await snapshotOf([
-    workload('web', 4, {}, { container }), workload('db', 2, {}, withClaim), workload('agent', undefined, {}, { kind: 'DaemonSet' }),
+    workload('web', 4, {}, { container }),
+    workload('db', 2, {}, withClaim),
+    workload('agent', undefined, {}, { kind: 'DaemonSet' }),
   ]);
   assert.not.match(JSON.stringify(snapshot), 'hunter2');
   const { objects } = await withRestored(snapshot, async (cluster) => {
@@ -102,11 +115,15 @@ test('a snapshot keeps every pod on its node, and holds no environment values', 
 test('start-up time is the median of pods that never restarted, or an assumption', () => {
   const pod = (seconds, restartCount = 0) => ({
     status: {
-      startTime: '2025-01-01T00:00:00Z', containerStatuses: [{ restartCount }],
+      startTime: '2025-01-01T00:00:00Z',
+      containerStatuses: [{ restartCount }],
       conditions: [{ type: 'ContainersReady', status: 'True', lastTransitionTime: `2025-01-01T00:00:${seconds}Z` }],
     },
   });
-  assert.equal(measureStartup([pod(40), pod(11), pod(12), pod(50, 1), pod(55, 1)]), { seconds: 12, source: 'measured' });
+  assert.equal(measureStartup([pod(40), pod(11), pod(12), pod(50, 1), pod(55, 1)]), {
+    seconds: 12,
+    source: 'measured',
+  });
   assert.is(measureStartup([pod(50, 1), {}]).source, 'assumed');
 });
 

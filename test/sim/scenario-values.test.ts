@@ -8,8 +8,18 @@ import { check, locator } from '../../sim/scenario/file.ts';
 import { expandNodes, nodeGroup } from '../../sim/scenario/nodes.ts';
 import { duration, timings } from '../../sim/scenario/values.ts';
 
-const parse = (schema, value) => check(value, schema, locator(() => 'input'));
-const nodes = expandNodes([{ count: 4, zones: ['a', 'b'] }, { name: 'big', cpu: 1.5 }].map((g) => parse(nodeGroup, g)));
+const parse = (schema, value) =>
+  check(
+    value,
+    schema,
+    locator(() => 'input'),
+  );
+const nodes = expandNodes(
+  [
+    { count: 4, zones: ['a', 'b'] },
+    { name: 'big', cpu: 1.5 },
+  ].map((g) => parse(nodeGroup, g)),
+);
 
 test('a duration is the sum of its parts, and needs a unit', () => {
   const random = createRandom(1);
@@ -28,8 +38,14 @@ test('timings are a preset or single values', () => {
 });
 
 test('nodes are numbered and take their zones in turn', () => {
-  assert.equal(targetNodes('zone b', nodes).map(({ name }) => name), ['node-2', 'node-4']);
-  assert.equal(targetNodes('node big', nodes).map(({ capacity }) => capacity.cpuMilli), [1500]);
+  assert.equal(
+    targetNodes('zone b', nodes).map(({ name }) => name),
+    ['node-2', 'node-4'],
+  );
+  assert.equal(
+    targetNodes('node big', nodes).map(({ capacity }) => capacity.cpuMilli),
+    [1500],
+  );
 });
 
 test('repeating faults follow the seed, the mean interval and the time window', () => {

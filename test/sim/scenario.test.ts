@@ -39,8 +39,16 @@ test('measures are the integrals and intervals of the replica counts', () => {
   tally.count(13_000, { desired: 2, ready: 2, reported: 2 }, false);
   const { timeline, ...measures } = tally.measures(20_000);
   assert.equal(measures, {
-    replicas: 2, minReady: 0, downtimeSeconds: 10, replicaSecondsMissing: 22, detectSeconds: 3, bindSeconds: 8.5,
-    readySeconds: 12, recovered: true, podsMoved: 2, budgetViolations: 1,
+    replicas: 2,
+    minReady: 0,
+    downtimeSeconds: 10,
+    replicaSecondsMissing: 22,
+    detectSeconds: 3,
+    bindSeconds: 8.5,
+    readySeconds: 12,
+    recovered: true,
+    podsMoved: 2,
+    budgetViolations: 1,
   });
 });
 
@@ -56,17 +64,34 @@ test('a replica is lost when its node dies, and returns after detection, evictio
 });
 
 test('timings delay detection and eviction', async () => {
-  const { applications: [web] } = await run({ duration: '1m', faults: kill, timings: { nodeGrace: '20s', toleration: '15s' } });
+  const {
+    applications: [web],
+  } = await run({ duration: '1m', faults: kill, timings: { nodeGrace: '20s', toleration: '15s' } });
   between(web.detectSeconds, 20, 26);
   between(web.bindSeconds - web.detectSeconds, 14, 16);
 });
 
 test('a reboot too short to be detected still counts, and a short crash or pause does not', async () => {
-  const { applications: [web] } = await run({
-    manifests: [workload('web', 1, on('node-2'))], timings: 'kubernetes',
-    faults: ['crash', 'pause', 'isolate', 'kill'].map((action, i) => ({ at: `${i * 4}s`, for: '1s', [action]: 'node node-2' })),
+  const {
+    applications: [web],
+  } = await run({
+    manifests: [workload('web', 1, on('node-2'))],
+    timings: 'kubernetes',
+    faults: ['crash', 'pause', 'isolate', 'kill'].map((action, i) => ({
+      at: `${i * 4}s`,
+      for: '1s',
+      [action]: 'node node-2',
+    })),
   });
-  assert.equal(web.timeline.slice(0, 4).map(({ at, ready }) => [at, ready]), [[0, 1], [8, 0], [9, 1], [12, 0]]);
+  assert.equal(
+    web.timeline.slice(0, 4).map(({ at, ready }) => [at, ready]),
+    [
+      [0, 1],
+      [8, 0],
+      [9, 1],
+      [12, 0],
+    ],
+  );
   assert.ok(web.recovered && web.downtimeSeconds >= 4 && web.podsMoved === 0);
 });
 
@@ -83,9 +108,15 @@ test('without a quorum nothing is replaced or applied', async () => {
 });
 
 test('a budget blocks a drain, but not a power cut', async () => {
-  const { applications: [web], warnings } = await run({
+  const {
+    applications: [web],
+    warnings,
+  } = await run({
     manifests: [workload('web', 3), budget('web', { maxUnavailable: 0 })],
-    faults: [{ at: '1s', for: '7s', drain: 'node node-1' }, { at: '10s', kill: 'node node-2' }],
+    faults: [
+      { at: '1s', for: '7s', drain: 'node node-1' },
+      { at: '10s', kill: 'node node-2' },
+    ],
   });
   assert.equal([web.timeline[1].at, web.budgetViolations], [10, 1]);
   assert.match(warnings[0], 'the drain of node-1 did not finish');
@@ -95,7 +126,10 @@ test('taints and extended resources decide placement, and a pod that cannot star
   const gpu = { container: { resources: { limits: { 'example.com/gpu': 1 } } } };
   const { placements, warnings } = await run({
     duration: '1s',
-    nodes: [{ name: 'plain' }, { name: 'gpu', resources: { 'example.com/gpu': 1 }, taints: [{ key: 'gpu', effect: 'NoSchedule' }] }],
+    nodes: [
+      { name: 'plain' },
+      { name: 'gpu', resources: { 'example.com/gpu': 1 }, taints: [{ key: 'gpu', effect: 'NoSchedule' }] },
+    ],
     manifests: [workload('web', 2), workload('train', 2, { tolerations: [{ key: 'gpu', operator: 'Exists' }] }, gpu)],
   });
   assert.equal(Object.values(placements), ['gpu', 'plain', 'plain']);
@@ -133,8 +167,11 @@ for (const [lines, expected, manifest = ''] of [
   ['manifests: [m.yaml]', 'm.yaml:6: spec.replicas: ', withField('replicas: 1', 'replicas: two')],
   ['manifests: [m.yaml]', 'm.yaml:17: spec.template.spec.containers[0].imag: ', withField('image', 'imag')],
   ['manifests: [m.yaml]', 'm.yaml:2: kind: no matches', withField('Deployment', 'Deploy')],
-  ['manifests: [m.yaml]', 'm.yaml:4: data.tolerationSeconds: ',
-    'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shoal-timings, namespace: kube-system}\ndata: {tolerationSeconds: 5m}'],
+  [
+    'manifests: [m.yaml]',
+    'm.yaml:4: data.tolerationSeconds: ',
+    'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shoal-timings, namespace: kube-system}\ndata: {tolerationSeconds: 5m}',
+  ],
 ]) {
   test(`a mistake is reported as ${expected}`, async () => {
     write('m.yaml', manifest);
@@ -163,11 +200,20 @@ test('names stay text in the page, the CSV and the terminal', async () => {
 });
 
 test('the command prints a row for each seed, writes the page, and exits with 1 on a failed expectation', () => {
-  const file = write('cli.json', JSON.stringify({ ...base, duration: '5s', faults: kill, expect: [{ app: 'web', minReady: 3 }] }));
+  const file = write(
+    'cli.json',
+    JSON.stringify({ ...base, duration: '5s', faults: kill, expect: [{ app: 'web', minReady: 3 }] }),
+  );
   const flags = ['--seeds', '4..5', '--keep-going', '-o', 'csv', '--page', join(dir, 'page.html')];
   const { status, stdout } = spawnSync(process.execPath, ['sim/main.ts', 'run', file, ...flags]);
   assert.is(status, 1);
-  assert.equal(parseCsv(stdout, { columns: true }).map(({ seed, minReady }) => [seed, minReady]), [['4', '2'], ['5', '2']]);
+  assert.equal(
+    parseCsv(stdout, { columns: true }).map(({ seed, minReady }) => [seed, minReady]),
+    [
+      ['4', '2'],
+      ['5', '2'],
+    ],
+  );
   assert.match(readFileSync(join(dir, 'page.html'), 'utf8'), /Ready replicas of web[^]*kill node node-2/);
 });
 

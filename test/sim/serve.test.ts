@@ -15,31 +15,45 @@ import { openGateway } from '../../sim/serve/gateway.ts';
 import { withLiveCluster } from '../../sim/serve/live.ts';
 import { createTap } from '../../sim/serve/operator/tap.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'shoal-serve-')), kubeconfig = join(folder, 'kubeconfig');
+const folder = mkdtempSync(join(tmpdir(), 'shoal-serve-')),
+  kubeconfig = join(folder, 'kubeconfig');
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
-const sim = (...args) => new Promise((done) => {
-  execFile(process.execPath, ['sim/main.ts', ...args, '--kubeconfig', kubeconfig],
-    (error, out, err) => done({ status: error?.code ?? 0, text: out + err }));
-});
+const sim = (...args) =>
+  new Promise((done) => {
+    execFile(process.execPath, ['sim/main.ts', ...args, '--kubeconfig', kubeconfig], (error, out, err) =>
+      done({ status: error?.code ?? 0, text: out + err }),
+    );
+  });
 
 test('a served cluster takes faults, skips time, and removes its kubeconfig when it stops', async () => {
-  const server = spawn(process.execPath, ['sim/main.ts', 'serve', '--kubeconfig', kubeconfig], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const server = spawn(process.execPath, ['sim/main.ts', 'serve', '--kubeconfig', kubeconfig], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const exited = once(server, 'exit');
   try {
-    assert.match(String(await Promise.race([once(server.stdout, 'data'), exited])), /3 nodes at https:\/\/127\.0\.0\.1:/);
+    assert.match(
+      String(await Promise.race([once(server.stdout, 'data'), exited])),
+      /3 nodes at https:\/\/127\.0\.0\.1:/,
+    );
     const client = openClient({ kubeconfig });
     const readiness = async () =>
       (await client.json('GET', '/api/v1/nodes/node-2')).status.conditions.find(({ type }) => type === 'Ready').status;
     assert.is(await readiness(), 'True');
-    assert.match((await sim('inject', 'kill', 'node', 'node-2', '--for', '10m')).text, 'Injected: kill node node-2, for 600 s');
+    assert.match(
+      (await sim('inject', 'kill', 'node', 'node-2', '--for', '10m')).text,
+      'Injected: kill node node-2, for 600 s',
+    );
     assert.match((await sim('skip', '1m')).text, 'Skipped 60 s');
     assert.is(await readiness(), 'Unknown');
     await client.json('POST', '/shoal/v1/sim/heal');
     await client.json('POST', '/shoal/v1/sim/skip', { duration: '1m' });
     assert.is(await readiness(), 'True');
     const refusal = await client.send('POST', '/shoal/v1/sim/inject', { kill: 'node nine' });
-    assert.equal([refusal.status, JSON.parse(refusal.body).message], [400, 'there is no node "nine"; choose from node-1, node-2, node-3']);
+    assert.equal(
+      [refusal.status, JSON.parse(refusal.body).message],
+      [400, 'there is no node "nine"; choose from node-1, node-2, node-3'],
+    );
   } finally {
     server.kill('SIGINT');
   }
@@ -47,18 +61,24 @@ test('a served cluster takes faults, skips time, and removes its kubeconfig when
   assert.not.ok(existsSync(kubeconfig));
 });
 
-test('another cluster\'s kubeconfig is not overwritten', async () => {
+test("another cluster's kubeconfig is not overwritten", async () => {
   writeFileSync(kubeconfig, 'current-context: production\n');
   const { status, text } = await sim('serve');
   assert.equal([status, readFileSync(kubeconfig, 'utf8')], [2, 'current-context: production\n']);
-  assert.match(text, 'is not a simulated cluster\'s');
+  assert.match(text, "is not a simulated cluster's");
 });
 
 test('only reads that allow it are stale, and a stalled watch catches up or expires', async () => {
-  const credentials = await createCredentials(), path = '/api/v1/namespaces/default/configmaps?labelSelector=test';
+  const credentials = await createCredentials(),
+    path = '/api/v1/namespaces/default/configmaps?labelSelector=test';
   await withLiveCluster(await loadScenario({ nodes: [{ count: 1 }] }), { credentials }, async (cluster, pace) => {
     const write = (size) =>
-      cluster.client.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a', labels: { test: '' } }, data: { size } });
+      cluster.client.apply({
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name: 'a', labels: { test: '' } },
+        data: { size },
+      });
     pace.start(1);
     const tap = createTap(cluster, { request() {}, wrote: () => true });
     const gateway = await openGateway(cluster, pace, { credentials, intercept: tap.intercept });

@@ -22,8 +22,11 @@ interface Fault {
   set(on: boolean): Promise<unknown>;
 }
 
-const namedWithinMs = 15_000, observeMs = 10_000;
-const app = 'shop', clusterIP = '10.96.0.20', nodePort = 30001;
+const namedWithinMs = 15_000,
+  observeMs = 10_000;
+const app = 'shop',
+  clusterIP = '10.96.0.20',
+  nodePort = 30001;
 
 // The default backend would route around a broken pair.
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true, flags: ['--pod-network', 'auto'] });
@@ -33,10 +36,14 @@ const faults: Readonly<Record<string, (leader: HostPeer, a: HostPeer, b: HostPee
   'follower-follower': (_, a, b) => partition(a, b),
   'leader-follower': (leader, a) => partition(leader, a),
   'forward-chain': (leader, a, b) => ({
-    named: new RegExp(b.name), healthy: [leader, a], set: forwardChain(b, 'policy drop; ct state established accept'),
+    named: new RegExp(b.name),
+    healthy: [leader, a],
+    set: forwardChain(b, 'policy drop; ct state established accept'),
   }),
   'probes-only': (_, a) => ({
-    named: /drops only the probes/, healthy: peers, harmless: true,
+    named: /drops only the probes/,
+    healthy: peers,
+    harmless: true,
     set: forwardChain(a, 'udp dport 61000-61999 drop; tcp dport 8473 drop'),
   }),
 };
@@ -46,7 +53,8 @@ function partition(a: HostPeer, b: HostPeer): Fault {
   const isolate = ({ name }: HostPeer, on: boolean): Promise<string> =>
     router.ok(['ip', 'link', 'set', name, 'type', 'bridge_slave', 'isolated', on ? 'on' : 'off']);
   return {
-    named: new RegExp(`${a.name} .* ${b.name}|${b.name} .* ${a.name}`), healthy: peers,
+    named: new RegExp(`${a.name} .* ${b.name}|${b.name} .* ${a.name}`),
+    healthy: peers,
     set: (on) => Promise.all([isolate(a, on), isolate(b, on)]),
   };
 }
@@ -59,26 +67,45 @@ function forwardChain(host: HostPeer, rules: string): Fault['set'] {
 const statusOf = async (peer: HostPeer): Promise<PeerStatus> =>
   JSON.parse(await peer.kubectl('get', '--raw', '/shoal/v1/status')) as PeerStatus;
 const brokenPaths = async (peer: HostPeer): Promise<string> =>
-  (await statusOf(peer)).problems.filter(({ reason }) => reason === 'BrokenPath').map(({ message }) => message).join('\n');
+  (await statusOf(peer)).problems
+    .filter(({ reason }) => reason === 'BrokenPath')
+    .map(({ message }) => message)
+    .join('\n');
 
 async function whenStatus(peer: HostPeer, matches: (text: string) => boolean): Promise<number> {
-  await until(`the status of ${peer.name}`, async () => matches(await brokenPaths(peer)) || sleep(500, false), patienceMs);
+  await until(
+    `the status of ${peer.name}`,
+    async () => matches(await brokenPaths(peer)) || sleep(500, false),
+    patienceMs,
+  );
   return Date.now();
 }
 
 /** Load from outside on the healthy nodes' ports, and from a pod on one of them to the cluster IP. */
 async function startLoads(healthy: readonly HostPeer[], samples: Sample[]): Promise<readonly (() => void)[]> {
-  const client = healthy.at(-1), pods = await cluster.readyPods('app', peers.length);
+  const client = healthy.at(-1),
+    pods = await cluster.readyPods('app', peers.length);
   assert(client !== undefined, 'no host is healthy');
-  const pod = await insidePod(cluster, pods.find(({ spec }) => spec.nodeName === client.name));
+  const pod = await insidePod(
+    cluster,
+    pods.find(({ spec }) => spec.nodeName === client.name),
+  );
   return [
-    startLoad(router, healthy.map(({ ip }) => ({ app, host: ip, port: nodePort })), samples),
+    startLoad(
+      router,
+      healthy.map(({ ip }) => ({ app, host: ip, port: nodePort })),
+      samples,
+    ),
     startLoad({ ...client, spawn: pod.spawn }, [{ app, host: clusterIP, port: 80 }], samples),
   ];
 }
 
-async function inject(name: string, fault: Fault): Promise<{ readonly row: readonly string[]; readonly held: boolean }> {
-  const samples: Sample[] = [], stops = await startLoads(fault.healthy, samples);
+async function inject(
+  name: string,
+  fault: Fault,
+): Promise<{ readonly row: readonly string[]; readonly held: boolean }> {
+  const samples: Sample[] = [],
+    stops = await startLoads(fault.healthy, samples);
   const logged = peers.map((peer) => peer.log().length);
   try {
     await until('the load to start', () => samples.length > 400, patienceMs);
@@ -88,17 +115,29 @@ async function inject(name: string, fault: Fault): Promise<{ readonly row: reado
     await sleep(observeMs);
     const endMs = Date.now();
     await sleep(answerTimeoutMs);
-    console.log(`\n${name}:\n${await brokenPaths(cluster.peer(1))}\n${await cluster.peer(1).kubectl('get', 'nodes').catch(String)}`);
+    console.log(
+      `\n${name}:\n${await brokenPaths(cluster.peer(1))}\n${await cluster.peer(1).kubectl('get', 'nodes').catch(String)}`,
+    );
     for (const [at, peer] of peers.entries()) console.log(peer.log().slice(logged[at]).trimEnd());
     const during = samples.filter(({ startMs }) => startMs >= beganMs && startMs < endMs);
-    const firstMs = Math.min(...namedMs), lastMs = Math.max(...namedMs);
+    const firstMs = Math.min(...namedMs),
+      lastMs = Math.max(...namedMs);
     const judged = during.filter(({ startMs }) => fault.harmless === true || startMs >= firstMs);
     const failed = (some: readonly Sample[]): readonly Sample[] => some.filter(({ outcome }) => outcome !== 'ok');
     const seconds = (ms: number | undefined): string => (ms === undefined ? '-' : ((ms - beganMs) / 1000).toFixed(1));
-    const lastFailureMs = failed(during).map(({ startMs }) => startMs).sort((a, b) => a - b).at(-1);
+    const lastFailureMs = failed(during)
+      .map(({ startMs }) => startMs)
+      .sort((a, b) => a - b)
+      .at(-1);
     return {
-      row: [name, seconds(firstMs), seconds(lastMs), count(failed(during).length), seconds(lastFailureMs),
-        `${failed(judged).length} of ${count(judged.length)}`],
+      row: [
+        name,
+        seconds(firstMs),
+        seconds(lastMs),
+        count(failed(during).length),
+        seconds(lastFailureMs),
+        `${failed(judged).length} of ${count(judged.length)}`,
+      ],
       held: failed(judged).length === 0 && (fault.harmless === true || lastMs - beganMs <= namedWithinMs),
     };
   } finally {
@@ -108,14 +147,22 @@ async function inject(name: string, fault: Fault): Promise<{ readonly row: reado
   }
 }
 
-const chosen = process.argv.slice(2), results = [];
+const chosen = process.argv.slice(2),
+  results = [];
 try {
-  const labels = { app }, metadata = { name: app }, ports = [{ port: 80, targetPort: 8080, nodePort }];
+  const labels = { app },
+    metadata = { name: app },
+    ports = [{ port: 80, targetPort: 8080, nodePort }];
   const template = { metadata: { labels }, spec: { containers: [web] } };
-  await cluster.peer(1).apply(
-    { apiVersion: 'apps/v1', kind: 'DaemonSet', metadata, spec: { selector: { matchLabels: labels }, template } },
-    { apiVersion: 'v1', kind: 'Service', metadata, spec: { type: 'NodePort', selector: labels, clusterIP, ports } });
-  for (const [name, create] of Object.entries(faults).filter(([each]) => chosen.length === 0 || chosen.includes(each))) {
+  await cluster
+    .peer(1)
+    .apply(
+      { apiVersion: 'apps/v1', kind: 'DaemonSet', metadata, spec: { selector: { matchLabels: labels }, template } },
+      { apiVersion: 'v1', kind: 'Service', metadata, spec: { type: 'NodePort', selector: labels, clusterIP, ports } },
+    );
+  for (const [name, create] of Object.entries(faults).filter(
+    ([each]) => chosen.length === 0 || chosen.includes(each),
+  )) {
     const leads = (await statusOf(cluster.peer(1))).members.find(({ leader }) => leader)?.name;
     const [leader, a, b] = peers.toSorted((x, y) => Number(y.name === leads) - Number(x.name === leads));
     assert(leader !== undefined && a !== undefined && b !== undefined, 'a host is missing');
@@ -126,8 +173,15 @@ try {
   throw error;
 } finally {
   const head = ['fault', 'first named (s)', 'named by all (s)', 'failed', 'last failure (s)', 'failed once named'];
-  printTable('Broken paths', head, results.map(({ row }) => row));
+  printTable(
+    'Broken paths',
+    head,
+    results.map(({ row }) => row),
+  );
   await cluster.close();
 }
 assert(results.length > 0, `no such fault; choose from ${Object.keys(faults).join(', ')}`);
-assert(results.every(({ held }) => held), 'a fault was named late, or a request failed after it was');
+assert(
+  results.every(({ held }) => held),
+  'a fault was named late, or a request failed after it was',
+);

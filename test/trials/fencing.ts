@@ -15,8 +15,15 @@ import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
 import { printTable, sizeFrom } from '../../bench/figures.ts';
 
 /** `run` is drawn when the container starts. All hosts share one kernel, and so one uptime. */
-interface Line { readonly run: string; readonly node: string; readonly seconds: number }
-interface Fault { begin(peer: HostPeer): unknown; end(peer: HostPeer): unknown }
+interface Line {
+  readonly run: string;
+  readonly node: string;
+  readonly seconds: number;
+}
+interface Fault {
+  begin(peer: HostPeer): unknown;
+  end(peer: HostPeer): unknown;
+}
 
 const writer = `trap '' TERM; read run < /proc/sys/kernel/random/uuid
   while :; do read now _ < /proc/uptime; echo "$run $NODE $now" >> /shared/record; /bin/busybox usleep 50000; done`;
@@ -44,9 +51,12 @@ async function main(): Promise<void> {
     await cluster.peer(1).apply(statefulSet(cluster.router.dir, leaseSeconds));
     await settled(cluster);
     const rows: string[][] = [];
-    for (const [name, fault] of Object.entries(faults)) rows.push([name, ...await failOver(cluster, fault)]);
-    printTable(`Fenced failover with a lease of ${leaseSeconds} s, in seconds after the fault`,
-      ['fault', 'old pod stopped', 'new pod started'], rows);
+    for (const [name, fault] of Object.entries(faults)) rows.push([name, ...(await failOver(cluster, fault))]);
+    printTable(
+      `Fenced failover with a lease of ${leaseSeconds} s, in seconds after the fault`,
+      ['fault', 'old pod stopped', 'new pod started'],
+      rows,
+    );
     await restartPeer(cluster, leaseSeconds);
     const lines = readRecord(cluster);
     const turns = lines.filter(({ run }, n) => run !== lines[n - 1]?.run).map(({ run }) => run);
@@ -63,19 +73,22 @@ async function main(): Promise<void> {
 }
 
 async function failOver(cluster: HostCluster, fault: Fault): Promise<string[]> {
-  const { peer } = currentWriter(cluster), faultSeconds = uptime();
+  const { peer } = currentWriter(cluster),
+    faultSeconds = uptime();
   await fault.begin(peer);
   const isReplacement = ({ node, seconds }: Line): boolean => node !== peer.name && seconds > faultSeconds;
   const look = async (): Promise<Line | undefined> => readRecord(cluster).find(isReplacement) ?? sleep(500, undefined);
   const first = await until('the replacement', look, patienceMs).finally(() => fault.end(peer));
   await settled(cluster);
   const last = readRecord(cluster).findLast(({ node }) => node === peer.name);
-  if (last === undefined || last.seconds >= first.seconds) throw new Error(`the pod on ${peer.name} outlived its lease`);
+  if (last === undefined || last.seconds >= first.seconds)
+    throw new Error(`the pod on ${peer.name} outlived its lease`);
   return [last, first].map(({ seconds }) => (seconds - faultSeconds).toFixed(1));
 }
 
 async function restartPeer(cluster: HostCluster, leaseSeconds: number): Promise<void> {
-  const { peer, run } = currentWriter(cluster), killedSeconds = uptime();
+  const { peer, run } = currentWriter(cluster),
+    killedSeconds = uptime();
   await peer.stop('SIGKILL');
   await peer.start();
   const downSeconds = (uptime() - killedSeconds).toFixed(1);
@@ -87,7 +100,18 @@ async function restartPeer(cluster: HostCluster, leaseSeconds: number): Promise<
 
 async function settled(cluster: HostCluster): Promise<void> {
   const waitForNodes = ['wait', '--for=condition=Ready', 'nodes', '--all'];
-  await until('all nodes', () => cluster.peer(1).kubectl(...waitForNodes).then(() => true, () => false), patienceMs);
+  await until(
+    'all nodes',
+    () =>
+      cluster
+        .peer(1)
+        .kubectl(...waitForNodes)
+        .then(
+          () => true,
+          () => false,
+        ),
+    patienceMs,
+  );
   await cluster.readyPods('app=writer', 1);
   const sinceSeconds = uptime();
   await until('a new line', async () => readRecord(cluster).some(({ seconds }) => seconds > sinceSeconds), patienceMs);
@@ -99,16 +123,21 @@ function currentWriter(cluster: HostCluster): { readonly peer: HostPeer; readonl
 }
 
 function readRecord({ router }: HostCluster): Line[] {
-  return readFileSync(join(router.dir, 'record'), { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1).map((line) => {
-    const [run = '', node = '', seconds] = line.split(' ');
-    return { run, node, seconds: Number(seconds) };
-  });
+  return readFileSync(join(router.dir, 'record'), { encoding: 'utf8', flag: 'a+' })
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => {
+      const [run = '', node = '', seconds] = line.split(' ');
+      return { run, node, seconds: Number(seconds) };
+    });
 }
 
 function statefulSet(sharedDir: string, leaseSeconds: number): object {
   const labels = { app: 'writer' };
   const container = {
-    name: 'writer', image: busybox, command: ['sh', '-c', writer],
+    name: 'writer',
+    image: busybox,
+    command: ['sh', '-c', writer],
     env: [{ name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
     volumeMounts: [{ name: 'shared', mountPath: '/shared' }],
   };

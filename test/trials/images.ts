@@ -21,36 +21,57 @@ import { removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const hosts = await startHosts({ lans: [0, 0, 0, 0], inMemory: true });
-const peers = hosts.all.map(peerOn), daemons: Containerd[] = [], startMs = performance.now();
+const peers = hosts.all.map(peerOn),
+  daemons: Containerd[] = [],
+  startMs = performance.now();
 const host = (n: number): HostPeer => present(peers[n - 1], `host ${n}`);
-const say = (line: string): void => console.log(`${((performance.now() - startMs) / 1000).toFixed(0).padStart(4)} s  ${line}`);
-const shoal = (on: HostPeer, ...args: string[]): Promise<string> => on.ok([...shoalCommand, ...args, '--kubeconfig', on.kubeconfig]);
+const say = (line: string): void =>
+  console.log(`${((performance.now() - startMs) / 1000).toFixed(0).padStart(4)} s  ${line}`);
+const shoal = (on: HostPeer, ...args: string[]): Promise<string> =>
+  on.ok([...shoalCommand, ...args, '--kubeconfig', on.kubeconfig]);
 const eventually = <T>(what: string, check: () => Promise<T | false | undefined>): Promise<T> =>
-  until(what, async () => await check().catch(() => undefined) || sleep(1_000, undefined), 2 * patienceMs) as Promise<T>;
+  until(
+    what,
+    async () => (await check().catch(() => undefined)) || sleep(1_000, undefined),
+    2 * patienceMs,
+  ) as Promise<T>;
 
-interface Application { readonly name: string; readonly source: string; readonly command: string }
+interface Application {
+  readonly name: string;
+  readonly source: string;
+  readonly command: string;
+}
 
 async function found(): Promise<void> {
   await host(1).start();
   const token = await shoal(host(1), 'token', 'create');
-  await Promise.all([2, 3, 4].map(async (n) => {
-    const dir = join(host(n).dir, 'cri'), flags: string[] = [];
-    if (n > 2) {
-      const daemon = await startContainerd(dir, (command) => host(n).spawn(command, join(dir, 'log')));
-      daemons.push(daemon);
-      flags.push('--runtime', 'containerd', '--container-runtime-endpoint', daemon.socket);
-    }
-    await host(n).start([...shoalCommand, 'join', `${host(1).ip}:7443`, '--token', token, ...flags]);
-  }));
+  await Promise.all(
+    [2, 3, 4].map(async (n) => {
+      const dir = join(host(n).dir, 'cri'),
+        flags: string[] = [];
+      if (n > 2) {
+        const daemon = await startContainerd(dir, (command) => host(n).spawn(command, join(dir, 'log')));
+        daemons.push(daemon);
+        flags.push('--runtime', 'containerd', '--container-runtime-endpoint', daemon.socket);
+      }
+      await host(n).start([...shoalCommand, 'join', `${host(1).ip}:7443`, '--token', token, ...flags]);
+    }),
+  );
   await allReady();
 }
 
 const allReady = (): Promise<boolean> =>
-  eventually('all nodes to be ready', async () => (await host(1).kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length);
+  eventually(
+    'all nodes to be ready',
+    async () => (await host(1).kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length,
+  );
 
 /** Builds an image in host 1's Docker that no other host has. */
 async function build(name: string): Promise<void> {
-  const container = await host(1).docker.createContainer({ Image: busybox, Cmd: ['sh', '-c', `echo ${randomUUID()} > /index.html`] });
+  const container = await host(1).docker.createContainer({
+    Image: busybox,
+    Cmd: ['sh', '-c', `echo ${randomUUID()} > /index.html`],
+  });
   await container.start();
   await container.wait();
   const [repo = '', tag = 'latest'] = name.split(/:(?=[^/]*$)/);
@@ -62,58 +83,95 @@ async function applications(): Promise<Application[]> {
   const [first, firstCommand = '', second, secondCommand = ''] = process.argv.slice(2);
   await makeBusybox(host(1).docker);
   if (first !== undefined && second !== undefined) {
-    return [{ name: 'web', source: first, command: firstCommand }, { name: 'db:1', source: second, command: secondCommand }];
+    return [
+      { name: 'web', source: first, command: firstCommand },
+      { name: 'db:1', source: second, command: secondCommand },
+    ];
   }
   await Promise.all([build('web'), build('db:1')]);
   return ['web', 'db:1'].map((name) => ({ name, source: name, command: 'httpd -f -p 8080' }));
 }
 
-async function startPods(via: HostPeer, label: string, wanted: readonly { image: string; command: string; on: HostPeer }[]): Promise<Pod[]> {
-  await via.apply(...wanted.map(({ image, command, on }, index) => ({
-    apiVersion: 'v1', kind: 'Pod', metadata: { name: `${label}-${index}`, labels: { round: label } },
-    spec: { nodeName: on.name, terminationGracePeriodSeconds: 0, containers: [{ name: 'app', image, command: ['sh', '-c', command] }] },
-  })));
+async function startPods(
+  via: HostPeer,
+  label: string,
+  wanted: readonly { image: string; command: string; on: HostPeer }[],
+): Promise<Pod[]> {
+  await via.apply(
+    ...wanted.map(({ image, command, on }, index) => ({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: `${label}-${index}`, labels: { round: label } },
+      spec: {
+        nodeName: on.name,
+        terminationGracePeriodSeconds: 0,
+        containers: [{ name: 'app', image, command: ['sh', '-c', command] }],
+      },
+    })),
+  );
   const pods = await running(via, label, wanted.length);
   await via.kubectl('delete', 'pods', '-l', `round=${label}`);
   return pods;
 }
 
-const running = (via: HostPeer, label: string, count: number, except = ''): Promise<Pod[]> => eventually(`the pods of ${label}`, async () => {
-  const { items } = JSON.parse(await via.kubectl('get', 'pods', '-l', `round=${label}`, '-o', 'json')) as { items: Pod[] };
-  const ready = items.filter(({ spec, status }) => spec.nodeName !== except && status?.containerStatuses?.[0]?.ready === true);
-  return ready.length === count && ready;
-});
+const running = (via: HostPeer, label: string, count: number, except = ''): Promise<Pod[]> =>
+  eventually(`the pods of ${label}`, async () => {
+    const { items } = JSON.parse(await via.kubectl('get', 'pods', '-l', `round=${label}`, '-o', 'json')) as {
+      items: Pod[];
+    };
+    const ready = items.filter(
+      ({ spec, status }) => spec.nodeName !== except && status?.containerStatuses?.[0]?.ready === true,
+    );
+    return ready.length === count && ready;
+  });
 
 /** So that the next pod has to get its image from the store. */
 async function emptyEngines(): Promise<void> {
   for (const { docker } of peers.slice(0, 2)) {
-    const names = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []).filter((tag) => tag.startsWith('shoal.dev/loaded:'));
+    const names = (await docker.listImages())
+      .flatMap(({ RepoTags }) => RepoTags ?? [])
+      .filter((tag) => tag.startsWith('shoal.dev/loaded:'));
     for (const name of names) await docker.getImage(name).remove({ force: true });
   }
   for (const { ctr } of daemons) {
-    const rows = ctr('images', 'list').split('\n').map((line) => line.split(/\s+/));
+    const rows = ctr('images', 'list')
+      .split('\n')
+      .map((line) => line.split(/\s+/));
     const digests = rows.filter(([name]) => name?.startsWith('shoal.dev/loaded:')).map((row) => row[2]);
     const names = rows.filter((row) => digests.includes(row[2])).map(([name = '']) => name);
     if (names.length > 0) ctr('images', 'remove', '--sync', ...names);
   }
 }
 
-const stored = async (via: HostPeer): Promise<ImageList['items']> => (JSON.parse(await shoal(via, 'image', 'list', '-o', 'json')) as ImageList).items;
+const stored = async (via: HostPeer): Promise<ImageList['items']> =>
+  (JSON.parse(await shoal(via, 'image', 'list', '-o', 'json')) as ImageList).items;
 
 async function loseEachHost(apps: readonly Application[]): Promise<void> {
   for (const { name, source } of apps) say(await shoal(host(1), 'image', 'push', source, '--as', name));
-  assert((await stored(host(1))).every(({ copies }) => copies.length >= 3), 'a push returns with three copies');
+  assert(
+    (await stored(host(1))).every(({ copies }) => copies.length >= 3),
+    'a push returns with three copies',
+  );
   let hasRepaired = false;
   for (const victim of peers) {
-    const survivors = peers.filter((peer) => peer !== victim), via = present(survivors[0], 'a survivor');
+    const survivors = peers.filter((peer) => peer !== victim),
+      via = present(survivors[0], 'a survivor');
     const held = (await stored(via)).some(({ copies }) => copies.includes(victim.name));
     await emptyEngines();
     victim.cut();
-    await eventually('the node to be NotReady', async () => (await via.kubectl('get', 'node', victim.name)).includes('NotReady'));
-    await startPods(via, `without-${victim.name}`, survivors.flatMap((on) => apps.map(({ name, command }) => ({ image: name, command, on }))));
+    await eventually('the node to be NotReady', async () =>
+      (await via.kubectl('get', 'node', victim.name)).includes('NotReady'),
+    );
+    await startPods(
+      via,
+      `without-${victim.name}`,
+      survivors.flatMap((on) => apps.map(({ name, command }) => ({ image: name, command, on }))),
+    );
     say(`without ${victim.name}: both applications started on the other three hosts`);
     if (held && !hasRepaired) {
-      await eventually('three copies again', async () => (await stored(via)).every(({ copies }) => copies.length === 3));
+      await eventually('three copies again', async () =>
+        (await stored(via)).every(({ copies }) => copies.length === 3),
+      );
       say(`the copies of ${victim.name} were made again elsewhere`);
       hasRepaired = true;
     }
@@ -124,14 +182,19 @@ async function loseEachHost(apps: readonly Application[]): Promise<void> {
 
 /** Engines trust a registry on loopback as it is, so each lender has one there. No other host ever has. */
 async function loseRegistry(apps: readonly Application[]): Promise<void> {
-  const config = join(hosts.router.dir, 'registry.json'), address = '127.0.0.1:5000';
+  const config = join(hosts.router.dir, 'registry.json'),
+    address = '127.0.0.1:5000';
   const storage = { filesystem: { rootdirectory: join(hosts.router.dir, 'registry') } };
   writeFileSync(config, JSON.stringify({ version: '0.1', storage, http: { addr: address } }));
-  const registries = [1, 3].map((n) => host(n).spawn(['docker-registry', 'serve', config], join(host(n).dir, 'registry.log')));
+  const registries = [1, 3].map((n) =>
+    host(n).spawn(['docker-registry', 'serve', config], join(host(n).dir, 'registry.log')),
+  );
   const images = apps.map(({ name }) => `${address}/${name}`);
   for (const [index, { source }] of apps.entries()) {
     const image = present(images[index], 'an image');
-    const loaded = source.endsWith('.tar') ? (await host(1).ok(['docker', 'load', '-qi', source])).split(' ').at(-1) ?? '' : source;
+    const loaded = source.endsWith('.tar')
+      ? ((await host(1).ok(['docker', 'load', '-qi', source])).split(' ').at(-1) ?? '')
+      : source;
     await host(1).ok(['docker', 'tag', loaded, image]);
     await eventually('the registry', () => host(1).ok(['docker', 'push', image]));
   }
@@ -145,12 +208,22 @@ async function loseRegistry(apps: readonly Application[]): Promise<void> {
   for (const registry of registries) registry.kill();
 
   for (const [index, { image, command }] of lenders.entries()) {
-    const labels = { round: `replaced-${index}` }, containers = [{ name: 'app', image, command: ['sh', '-c', command] }];
+    const labels = { round: `replaced-${index}` },
+      containers = [{ name: 'app', image, command: ['sh', '-c', command] }];
     await host(1).apply({
-      apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: labels.round },
-      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { nodeSelector: { spare: 'yes' }, containers } } },
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: labels.round },
+      spec: {
+        selector: { matchLabels: labels },
+        template: { metadata: { labels }, spec: { nodeSelector: { spare: 'yes' }, containers } },
+      },
     });
-    const [first] = await running(host(1), labels.round, 1), victim = present(peers.find(({ name }) => name === first?.spec.nodeName), 'its host');
+    const [first] = await running(host(1), labels.round, 1),
+      victim = present(
+        peers.find(({ name }) => name === first?.spec.nodeName),
+        'its host',
+      );
     victim.cut();
     const [replacement] = await running(host(1), labels.round, 1, victim.name);
     const ids = [pulled[index], first, replacement].map((pod) => pod?.status?.containerStatuses?.[0]?.imageID);

@@ -31,7 +31,8 @@ const interruptions: Readonly<Record<string, Interruption>> = {
     await named('the container runtime is down').finally(() => process.kill(enginePid(victim), 'SIGCONT'));
   },
   async dns(victim, named) {
-    const table = 'table inet firewall { chain input { type filter hook input priority 0; udp dport { 53, 7053 } drop; }; }';
+    const table =
+      'table inet firewall { chain input { type filter hook input priority 0; udp dport { 53, 7053 } drop; }; }';
     await victim.ok(['nft', '-f', '-'], table);
     await named('cluster DNS is down');
     await victim.ok(['nft', 'delete table inet firewall']);
@@ -41,28 +42,42 @@ const interruptions: Readonly<Record<string, Interruption>> = {
     process.kill(pid, 'SIGTERM');
     await named('the container runtime is down');
     await sleep(15_000);
-    await until('Docker to exit', async () => (await victim.run(['test', '-d', `/proc/${pid}`])).code !== 0, patienceMs);
+    await until(
+      'Docker to exit',
+      async () => (await victim.run(['test', '-d', `/proc/${pid}`])).code !== 0,
+      patienceMs,
+    );
     victim.spawn(['dockerd', '--config-file', join(victim.dir, 'daemon.json')], join(victim.dir, 'docker.log'));
   },
 };
 
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(interruptions);
-assert(chosen.every((name) => name in interruptions), `choose from ${Object.keys(interruptions).join(', ')}`);
+assert(
+  chosen.every((name) => name in interruptions),
+  `choose from ${Object.keys(interruptions).join(', ')}`,
+);
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
 const statusOf = async (peer: HostPeer): Promise<PeerStatus> =>
   JSON.parse(await peer.kubectl('get', '--raw', '/shoal/v1/status')) as PeerStatus;
-const whenProblems = (peer: HostPeer, matches: (text: string) => boolean): Promise<unknown> => until('a status', async () =>
-  matches((await statusOf(peer)).problems.map(({ message }) => message).join('\n')) || sleep(500, false), patienceMs);
-const podNames = async (): Promise<string[]> => (await cluster.readyPods('app', 6)).map(({ metadata }) => metadata.name);
+const whenProblems = (peer: HostPeer, matches: (text: string) => boolean): Promise<unknown> =>
+  until(
+    'a status',
+    async () => matches((await statusOf(peer)).problems.map(({ message }) => message).join('\n')) || sleep(500, false),
+    patienceMs,
+  );
+const podNames = async (): Promise<string[]> =>
+  (await cluster.readyPods('app', 6)).map(({ metadata }) => metadata.name);
 
 const rows: string[][] = [];
 try {
-  const labels = { app: 'shop' }, template = { metadata: { labels }, spec: { containers: [web] } };
+  const labels = { app: 'shop' },
+    template = { metadata: { labels }, spec: { containers: [web] } };
   const spec = { replicas: 6, selector: { matchLabels: labels }, template };
   await cluster.peer(1).apply({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'shop' }, spec });
   for (const name of chosen) {
-    const before = await podNames(), leads = (await statusOf(cluster.peer(1))).members.find(({ leader }) => leader)?.name;
+    const before = await podNames(),
+      leads = (await statusOf(cluster.peer(1))).members.find(({ leader }) => leader)?.name;
     const [victim, witness] = cluster.peers.filter((peer) => peer.name !== leads);
     assert(victim !== undefined && witness !== undefined, 'a host is missing');
     const beganMs = Date.now();
@@ -80,4 +95,7 @@ try {
   printTable('Short interruptions', ['interruption', 'named after (s)', 'replicas moved'], rows);
   await cluster.close();
 }
-assert(rows.every((row) => row.at(-1) === '0'), 'a replica moved');
+assert(
+  rows.every((row) => row.at(-1) === '0'),
+  'a replica moved',
+);

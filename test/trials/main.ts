@@ -6,14 +6,19 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const pathOf = (name) => join(import.meta.dirname, `${name}.ts`);
-const names = readdirSync(import.meta.dirname).filter((file) => file.endsWith('.ts') && file !== 'main.ts')
-  .map((file) => file.slice(0, -3)).sort();
+const names = readdirSync(import.meta.dirname)
+  .filter((file) => file.endsWith('.ts') && file !== 'main.ts')
+  .map((file) => file.slice(0, -3))
+  .sort();
 const [wanted, ...args] = process.argv.slice(2);
 
 /** The first sentence of its opening comment. */
 function summary(name) {
   const comment = /^(\/\/.*\n)+/.exec(readFileSync(pathOf(name), 'utf8'))[0];
-  return comment.replaceAll(/^\/\/ ?/gm, '').replaceAll('\n', ' ').split(/(?<=\.) /)[0];
+  return comment
+    .replaceAll(/^\/\/ ?/gm, '')
+    .replaceAll('\n', ' ')
+    .split(/(?<=\.) /)[0];
 }
 
 function run(name) {

@@ -13,9 +13,15 @@ import { eventually, insidePod, webPod } from '../e2e/three-hosts/fixtures.ts';
 import { removePodVolumes } from '../../runtime/storage/volumes.ts';
 
 /** The first host has founded a cluster. */
-interface Pair { readonly one: HostPeer; readonly two: HostPeer; readonly router: Namespace; readonly token: string }
+interface Pair {
+  readonly one: HostPeer;
+  readonly two: HostPeer;
+  readonly router: Namespace;
+  readonly token: string;
+}
 
-const ip = (host: Namespace, ...lines: readonly string[]): Promise<string> => host.ok(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
+const ip = (host: Namespace, ...lines: readonly string[]): Promise<string> =>
+  host.ok(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
 const nft = (host: Namespace, hook: string, rule: string): Promise<string> =>
   host.ok(['nft', '-f', '-'], `table ip site { chain c { type ${hook}; ${rule}; }; }`);
 
@@ -26,8 +32,9 @@ async function shoal(peer: HostPeer, ...args: readonly string[]): Promise<string
 
 async function says(peer: HostPeer, command: readonly string[], pattern: RegExp): Promise<void> {
   let output = '';
-  await until(String(pattern), async () => pattern.test(output = await shoal(peer, ...command)), patienceMs)
-    .catch(() => assert.match(output, pattern));
+  await until(String(pattern), async () => pattern.test((output = await shoal(peer, ...command))), patienceMs).catch(
+    () => assert.match(output, pattern),
+  );
   console.log(`  shoal ${command[0]}: ${output.split('\n').find((line) => pattern.test(line))}`);
 }
 
@@ -35,7 +42,9 @@ async function says(peer: HostPeer, command: readonly string[], pattern: RegExp)
 async function join({ one, two, token }: Pair, member = one.ip): Promise<() => Promise<void>> {
   await two.start([...shoalCommand, 'join', `${member}:7443`, '--token', token]);
   await one.apply(webPod('web', 1), webPod('web', 2));
-  const pods = await Promise.all((await readyPods(one, 'app=web', 2)).map((pod) => insidePod({ peers: [one, two] }, pod)));
+  const pods = await Promise.all(
+    (await readyPods(one, 'app=web', 2)).map((pod) => insidePod({ peers: [one, two] }, pod)),
+  );
   return async () => {
     for (const [from, to] of [pods, pods.toReversed()]) {
       const download = `timeout 5 busybox wget -qO- http://${to?.ip}:8080/large | wc -c`;
@@ -55,14 +64,17 @@ const networks: Readonly<Record<string, { readonly lans: readonly number[]; run(
         await ip(router, `link add private${at} up master private type veth peer name eth1 netns ${netns}`);
         await ip(host, `address add 192.168.7.${at + 1}/24 dev eth1`, 'link set eth1 up');
       }
-      await (await join(pair, '192.168.7.1'))();
+      await (
+        await join(pair, '192.168.7.1')
+      )();
       assert.match(await two.ok(['ip', 'route']), /10\.244\.0\.0\/24 via 192\.168\.7\.1 dev eth1/);
     },
   },
   'host-route': {
     lans: [0, 0],
     async run(pair) {
-      const { one, two, router } = pair, downloads = await join(pair);
+      const { one, two, router } = pair,
+        downloads = await join(pair);
       await downloads();
       await ip(one, `route add ${two.ip}/32 via ${router.ip}`);
       await until('both ends to tunnel', async () => /dev shoalv/.test(await two.ok(['ip', 'route'])), patienceMs);
@@ -79,7 +91,8 @@ const networks: Readonly<Record<string, { readonly lans: readonly number[]; run(
     async run(pair) {
       const { one, two, router } = pair;
       await ip(router, 'link set lan0 mtu 1400', 'link set lan1 mtu 1400');
-      for (const host of [one, two]) await nft(host, 'filter hook prerouting priority -450', 'ip frag-off & 0x3fff != 0 drop');
+      for (const host of [one, two])
+        await nft(host, 'filter hook prerouting priority -450', 'ip frag-off & 0x3fff != 0 drop');
       const hasPing = (await two.run(['ping', '-V'])).code === 0;
       if (hasPing) await says(two, ['doctor', `${one.ip}:7443`], /mtu: "1350"/);
       // The kernel has just learned the path's MTU, which a tunnel's packets would never have taught it.
@@ -92,16 +105,20 @@ const networks: Readonly<Record<string, { readonly lans: readonly number[]; run(
       await says(two, ['doctor'], /no node reports a broken path/);
     },
   },
-  'nat': {
+  nat: {
     lans: [0, 1],
     async run({ one, two, router, token }) {
-      const joining = ['join', `${one.ip}:7443`, '--token', token], doctor = ['doctor', `${one.ip}:7443`];
+      const joining = ['join', `${one.ip}:7443`, '--token', token],
+        doctor = ['doctor', `${one.ip}:7443`];
       await says(two, doctor, /can connect to 10\.88\.1\.2:7443/);
       await says(two, [...joining, '--node-ip', '127.0.1.1'], /is a loopback address/);
       await says(two, [...joining, '--node-ip', one.ip], /is that of the member/);
-      await router.ok(['nft', '-f', '-'], `table ip nat {
+      await router.ok(
+        ['nft', '-f', '-'],
+        `table ip nat {
         chain out { type nat hook postrouting priority 100; oifname lan0 masquerade; }
-        chain in { type filter hook forward priority 0; oifname lan1 ct state new drop; }; }`);
+        chain in { type filter hook forward priority 0; oifname lan1 ct state new drop; }; }`,
+      );
       await says(two, doctor, /sees this machine as 10\.88\.0\.254.* behind NAT/);
       await two.start([...shoalCommand, ...joining, '--node-ip', two.ip]);
       await says(one, ['status'], /The backend auto can't reach pods behind NAT, on host-2/);
@@ -114,12 +131,22 @@ const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(net
 for (const name of chosen) {
   const network = networks[name];
   assert(network !== undefined, `no such network; choose from ${Object.keys(networks).join(', ')}`);
-  const hosts = await startHosts({ lans: network.lans, inMemory: true }), peers = hosts.all.map(peerOn), [one, two] = peers;
+  const hosts = await startHosts({ lans: network.lans, inMemory: true }),
+    peers = hosts.all.map(peerOn),
+    [one, two] = peers;
   try {
     assert(one !== undefined && two !== undefined);
     console.log(name);
-    await Promise.all([one.start([...shoalCommand, 'start', '--pod-network', 'auto']), ...peers.map(({ docker }) => makeBusybox(docker))]);
-    await network.run({ one, two, router: hosts.router, token: (await shoal(one, 'token', 'create')).split('\n')[0] ?? '' });
+    await Promise.all([
+      one.start([...shoalCommand, 'start', '--pod-network', 'auto']),
+      ...peers.map(({ docker }) => makeBusybox(docker)),
+    ]);
+    await network.run({
+      one,
+      two,
+      router: hosts.router,
+      token: (await shoal(one, 'token', 'create')).split('\n')[0] ?? '',
+    });
     console.log('  ok');
   } catch (error) {
     printLogs(peers);

@@ -45,16 +45,26 @@ async function main(): Promise<void> {
 function deploy(cluster: HostCluster): Promise<string> {
   const labels = { app: 'web' };
   const barePods = cluster.peers.map(({ name }) => ({
-    apiVersion: 'v1', kind: 'Pod', metadata: { name, labels: { app: 'bare' } }, spec: { ...spec, nodeName: name },
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, labels: { app: 'bare' } },
+    spec: { ...spec, nodeName: name },
   }));
-  return cluster.peer(1).apply(...barePods, {
-    apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web' },
-    spec: { replicas: 3, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
-  });
+  return cluster
+    .peer(1)
+    .apply(...barePods, {
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: 'web' },
+      spec: { replicas: 3, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    });
 }
 
 async function countSurvivors(
-  cluster: HostCluster, title: string, outage: () => Promise<void>, { replicasMayMove = false } = {},
+  cluster: HostCluster,
+  title: string,
+  outage: () => Promise<void>,
+  { replicasMayMove = false } = {},
 ): Promise<void> {
   const before = new Set((await cluster.readyPods('app', 6)).map(({ metadata }) => metadata.uid));
   await outage();
@@ -75,8 +85,11 @@ async function timeFailover(cluster: HostCluster, victim: HostPeer): Promise<voi
   const elsewhere = ['get', 'pods', '-l', 'app=web', '--field-selector', `spec.nodeName!=${victim.name}`];
   const startMs = performance.now();
   victim.cut();
-  await until('three replicas on the other hosts', async () =>
-    (await cluster.peer(1).kubectl(...elsewhere)).match(/ 1\/1 +Running /g)?.length === 3, patienceMs);
+  await until(
+    'three replicas on the other hosts',
+    async () => (await cluster.peer(1).kubectl(...elsewhere)).match(/ 1\/1 +Running /g)?.length === 3,
+    patienceMs,
+  );
   console.log(`host cut off: all replicas ready elsewhere after ${ms(performance.now() - startMs)} ms`);
 }
 

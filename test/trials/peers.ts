@@ -51,11 +51,15 @@ async function isHealthy(peer: TestPeer, live: number): Promise<boolean> {
 
 async function write(peer: TestPeer, prefix: string): Promise<void> {
   const metadata = { name: `${prefix}-${peer.name}`, labels: { bench: 'peers' } };
-  await until(`a write through ${peer.name}`, async () => {
-    const { status } = await peer.api.send('POST', path, { apiVersion: 'v1', kind: 'ConfigMap', metadata });
-    // 409: an earlier attempt timed out but was applied.
-    return status === 201 || status === 409;
-  }, patienceMs);
+  await until(
+    `a write through ${peer.name}`,
+    async () => {
+      const { status } = await peer.api.send('POST', path, { apiVersion: 'v1', kind: 'ConfigMap', metadata });
+      // 409: an earlier attempt timed out but was applied.
+      return status === 201 || status === 409;
+    },
+    patienceMs,
+  );
 }
 
 async function expectWrites(peer: TestPeer, expected: number): Promise<void> {

@@ -10,7 +10,9 @@ import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts'
 import { mountDisk } from './hosts/disks.ts';
 import { lostWrites, startWrites } from './load/write-load.ts';
 
-const cuts = 3, writesBetweenCuts = 100, recordsBetweenCuts = 20;
+const cuts = 3,
+  writesBetweenCuts = 100,
+  recordsBetweenCuts = 20;
 
 /** Acknowledges each record, once it is synced, in a file that is not on the disk. */
 const recorder = `while read id < /proc/sys/kernel/random/uuid; do
@@ -26,8 +28,10 @@ const cluster = await startHostCluster({
     return first.start();
   },
 });
-const { peers, router } = cluster, acks = [];
-const records = () => readFileSync(join(router.dir, 'acknowledged'), { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
+const { peers, router } = cluster,
+  acks = [];
+const records = () =>
+  readFileSync(join(router.dir, 'acknowledged'), { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
 
 try {
   await cluster.peer(1).apply(statefulSet());
@@ -48,9 +52,15 @@ try {
 async function cutPower() {
   for (const disk of disks) disk.cutPower();
   await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-  await Promise.all(peers.map(async ({ docker }) => {
-    for (const { Id } of await docker.listContainers()) await docker.getContainer(Id).kill().catch(() => {});
-  }));
+  await Promise.all(
+    peers.map(async ({ docker }) => {
+      for (const { Id } of await docker.listContainers())
+        await docker
+          .getContainer(Id)
+          .kill()
+          .catch(() => {});
+    }),
+  );
   for (const disk of disks) disk.powerOn();
 }
 
@@ -62,24 +72,36 @@ async function checkAfter(cut) {
     const lost = await lostWrites(peer, writes);
     assert(lost === 0, `${peer.name} lost ${lost} acknowledged writes`);
   }
-  const text = await until('the pod', () => cluster.peer(1).kubectl('exec', 'recorder-0', '--', 'cat', '/data/records'), patienceMs);
+  const text = await until(
+    'the pod',
+    () => cluster.peer(1).kubectl('exec', 'recorder-0', '--', 'cat', '/data/records'),
+    patienceMs,
+  );
   const missing = recorded.filter((id) => !text.includes(id));
   assert(missing.length === 0, `the claim lost ${missing.length} synced records`);
-  console.log(`power cut ${cut}: all ${writes.length} writes are on every peer, and all ${recorded.length} records in the claim`);
+  console.log(
+    `power cut ${cut}: all ${writes.length} writes are on every peer, and all ${recorded.length} records in the claim`,
+  );
 }
 
 function statefulSet() {
   const labels = { app: 'recorder' };
-  const volumeMounts = [{ name: 'data', mountPath: '/data' }, { name: 'outside', mountPath: '/outside' }];
+  const volumeMounts = [
+    { name: 'data', mountPath: '/data' },
+    { name: 'outside', mountPath: '/outside' },
+  ];
   const pod = {
     containers: [{ name: 'recorder', image: busybox, command: ['sh', '-c', recorder], volumeMounts }],
     volumes: [{ name: 'outside', hostPath: { path: router.dir } }],
   };
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '10Mi' } } };
   return {
-    apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'recorder' },
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: { name: 'recorder' },
     spec: {
-      selector: { matchLabels: labels }, template: { metadata: { labels }, spec: pod },
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: pod },
       volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
     },
   };

@@ -12,7 +12,8 @@ import { mountDisk } from './hosts/disks.ts';
 import { startDatabaseCluster } from './volumes/database.ts';
 import { createFaults } from './volumes/faults.ts';
 
-const [seed = 1, faultCount = 30] = process.argv.slice(2).map(Number), patienceMs = 300_000;
+const [seed = 1, faultCount = 30] = process.argv.slice(2).map(Number),
+  patienceMs = 300_000;
 
 const disks = new Map();
 const cluster = await startDatabaseCluster((peer) => disks.set(peer, mountDisk(peer, '2G')));
@@ -20,15 +21,24 @@ try {
   const database = await cluster.addDatabase('db', 'replicated', '512Mi');
   await database.sql('create extension amcheck; create table rows (id int primary key, filler text)');
   const load = database.commitRows();
-  for (const [index, fault] of createFaults({ cluster, database, load, disks, patienceMs }, seed, faultCount).entries()) {
+  for (const [index, fault] of createFaults(
+    { cluster, database, load, disks, patienceMs },
+    seed,
+    faultCount,
+  ).entries()) {
     await settle(database, load);
-    const startMs = performance.now(), what = await fault();
+    const startMs = performance.now(),
+      what = await fault();
     await settle(database, load);
     const acknowledged = [...load.acknowledged];
-    const stored = new Set((await until('the rows', () => database.sql('select id from rows'), patienceMs)).split('\n').map(Number));
+    const stored = new Set(
+      (await until('the rows', () => database.sql('select id from rows'), patienceMs)).split('\n').map(Number),
+    );
     const lost = acknowledged.filter((id) => !stored.has(id));
     assert(lost.length === 0, `${what}: lost ${lost.length} of ${acknowledged.length} rows`);
-    console.log(`${index + 1}. ${what}: all ${acknowledged.length} rows kept, healthy after ${Math.round((performance.now() - startMs) / 1000)} s`);
+    console.log(
+      `${index + 1}. ${what}: all ${acknowledged.length} rows kept, healthy after ${Math.round((performance.now() - startMs) / 1000)} s`,
+    );
   }
   await load.stop();
   await database.client('pg_amcheck', '--heapallindexed', '--parent-check');
@@ -53,10 +63,15 @@ async function settle(database, load) {
 
 /** Byte by byte, and without Shoal's own comparison. */
 async function expectEqualCopies() {
-  await until('the volume to be detached', async () =>
-    (await cluster.volumes()).every(({ attachedTo, health }) => attachedTo === null && health === 'Healthy'), patienceMs);
+  await until(
+    'the volume to be detached',
+    async () =>
+      (await cluster.volumes()).every(({ attachedTo, health }) => attachedTo === null && health === 'Healthy'),
+    patienceMs,
+  );
   const [first, ...others] = [...disks.values()].flatMap(({ dir }) => globSync(join(dir, 'volumes', '*.img')));
   assert(others.length === 2, `there are ${others.length + 1} copies`);
-  for (const other of others) assert(spawnSync('cmp', [first, other], { stdio: 'inherit' }).status === 0, 'the copies differ');
+  for (const other of others)
+    assert(spawnSync('cmp', [first, other], { stdio: 'inherit' }).status === 0, 'the copies differ');
   assert(spawnSync('e2fsck', ['-f', '-n', first], { stdio: 'inherit' }).status === 0, 'e2fsck finds errors');
 }

@@ -11,21 +11,27 @@ import { patienceMs, printLogs, shoalCommand } from '../e2e/host-cluster.ts';
 import { startDatabaseCluster } from './volumes/database.ts';
 
 const classes = ['local', 'replicated'];
-const dir = mkdtempSync(join(tmpdir(), 'shoal-restore-')), key = join(dir, 'key'), backup = join(dir, 'backup');
+const dir = mkdtempSync(join(tmpdir(), 'shoal-restore-')),
+  key = join(dir, 'key'),
+  backup = join(dir, 'backup');
 /** A test peer's name is its last argument. */
 const renaming = ['sh', '-c', 'case "$*" in *--name*) exec "$@"-new;; *) exec "$@";; esac', 'sh', ...shoalCommand];
 
 try {
   const committed = await withCluster(await startDatabaseCluster(), backUp);
   const founding = ['restore', backup, '--key-file', key];
-  await withCluster(await startDatabaseCluster(undefined, { shoal: renaming, founding, lan: 1 }), (cluster) => check(cluster, committed));
+  await withCluster(await startDatabaseCluster(undefined, { shoal: renaming, founding, lan: 1 }), (cluster) =>
+    check(cluster, committed),
+  );
 } finally {
   rmSync(dir, { recursive: true });
 }
 
 async function withCluster(cluster, work) {
   try {
-    return await work(cluster, (...args) => cluster.peer(1).ok([...shoalCommand, ...args, '--kubeconfig', cluster.peer(1).kubeconfig]));
+    return await work(cluster, (...args) =>
+      cluster.peer(1).ok([...shoalCommand, ...args, '--kubeconfig', cluster.peer(1).kubeconfig]),
+    );
   } catch (error) {
     printLogs(cluster.peers);
     console.log(await cluster.peer(1).kubectl('get', 'events', '-A').catch(String));
@@ -42,7 +48,9 @@ function databasesOf(cluster) {
 /** Returns the rows that each database had committed before the backup began. */
 async function backUp(cluster, shoal) {
   const databases = await databasesOf(cluster);
-  await Promise.all(databases.map(({ sql }) => sql('create extension amcheck; create table rows (id int primary key, filler text)')));
+  await Promise.all(
+    databases.map(({ sql }) => sql('create extension amcheck; create table rows (id int primary key, filler text)')),
+  );
   const loads = databases.map(({ commitRows }) => commitRows());
   try {
     await until('some rows', () => loads.every(({ acknowledged }) => acknowledged.length >= 50), patienceMs);
@@ -59,12 +67,26 @@ async function backUp(cluster, shoal) {
 
 async function check(cluster, committed) {
   for (const [at, { sql, client }] of (await databasesOf(cluster)).entries()) {
-    const stored = new Set((await until('the rows', () => sql('select id from rows'), patienceMs)).split('\n').map(Number));
-    assert(committed[at].every((id) => stored.has(id)), `the ${classes[at]} database has lost rows`);
+    const stored = new Set(
+      (await until('the rows', () => sql('select id from rows'), patienceMs)).split('\n').map(Number),
+    );
+    assert(
+      committed[at].every((id) => stored.has(id)),
+      `the ${classes[at]} database has lost rows`,
+    );
     await client('pg_amcheck', '--heapallindexed');
-    console.log(`${classes[at]}: all ${committed[at].length} rows from before the backup are there, and pg_amcheck is clean`);
+    console.log(
+      `${classes[at]}: all ${committed[at].length} rows from before the backup are there, and pg_amcheck is clean`,
+    );
   }
-  await until('healthy volumes', async () => (await cluster.volumes()).every(({ health }) => health === 'Healthy'), patienceMs);
-  assert((await cluster.volumes()).every(({ copies }) => copies.every(({ node }) => node.endsWith('-new'))), 'the nodes have new names');
+  await until(
+    'healthy volumes',
+    async () => (await cluster.volumes()).every(({ health }) => health === 'Healthy'),
+    patienceMs,
+  );
+  assert(
+    (await cluster.volumes()).every(({ copies }) => copies.every(({ node }) => node.endsWith('-new'))),
+    'the nodes have new names',
+  );
   console.log(await cluster.peer(1).ok([...shoalCommand, 'volume', '--kubeconfig', cluster.peer(1).kubeconfig]));
 }

@@ -6,27 +6,37 @@ import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
 import { measure, rollOut, settled, web } from './load/applications.ts';
 
-const lans = [0, 0, 1], steadyMs = 5_000, cutMs = 8_000;
+const lans = [0, 0, 1],
+  steadyMs = 5_000,
+  cutMs = 8_000;
 const readinessProbe = { tcpSocket: { port: 8080 }, periodSeconds: 1 };
 const graceful = { containers: [{ ...web, readinessProbe, lifecycle: { preStop: { sleep: { seconds: 3 } } } }] };
 
 async function main(): Promise<void> {
   const cluster = await startHostCluster({ lans, inMemory: true, flags: ['--pod-network', 'auto'] });
-  const first = cluster.peer(1), second = cluster.peer(2), third = cluster.peer(3);
-  await measure('Two applications on three hosts, 200 requests a second', cluster, graceful, {
-    'steady': () => sleep(steadyMs),
-    'host 1 (the leader) cut off': () => cutOff(first),
-    'host 1 back': () => heal(cluster, first),
-    'restart of the peer on host 2': () => restart(second, 'SIGTERM'),
-    'kill -9 and restart of that peer': () => restart(second, 'SIGKILL'),
-    'drain of host 3': async () => {
-      await first.kubectl('drain', third.name);
-      await settled(cluster);
-      await first.kubectl('uncordon', third.name);
+  const first = cluster.peer(1),
+    second = cluster.peer(2),
+    third = cluster.peer(3);
+  await measure(
+    'Two applications on three hosts, 200 requests a second',
+    cluster,
+    graceful,
+    {
+      steady: () => sleep(steadyMs),
+      'host 1 (the leader) cut off': () => cutOff(first),
+      'host 1 back': () => heal(cluster, first),
+      'restart of the peer on host 2': () => restart(second, 'SIGTERM'),
+      'kill -9 and restart of that peer': () => restart(second, 'SIGKILL'),
+      'drain of host 3': async () => {
+        await first.kubectl('drain', third.name);
+        await settled(cluster);
+        await first.kubectl('uncordon', third.name);
+      },
+      'rolling update, preStop 3 s': () => rollOut(cluster),
+      'host 3 cut off': () => cutOff(third),
     },
-    'rolling update, preStop 3 s': () => rollOut(cluster),
-    'host 3 cut off': () => cutOff(third),
-  }, ['steady', 'restart of the peer on host 2', 'drain of host 3', 'rolling update, preStop 3 s']);
+    ['steady', 'restart of the peer on host 2', 'drain of host 3', 'rolling update, preStop 3 s'],
+  );
 }
 
 async function restart(peer: HostPeer, signal: NodeJS.Signals): Promise<void> {

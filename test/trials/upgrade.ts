@@ -24,8 +24,11 @@ async function main(): Promise<void> {
   if (checkout === undefined) throw new Error('set SHOAL_PREVIOUS to a checkout of the release to upgrade from');
   const previous = [process.execPath, join(resolve(checkout), 'runtime/cli/shoal.ts')];
   const cluster = await startHostCluster({ lans: [0, 0, 1], shoal: previous, inMemory: true });
-  const first = cluster.peer(1), second = cluster.peer(2), third = cluster.peer(3);
-  const acks: Ack[] = [], rows: string[][] = [];
+  const first = cluster.peer(1),
+    second = cluster.peer(2),
+    third = cluster.peer(3);
+  const acks: Ack[] = [],
+    rows: string[][] = [];
   const stopWrites = startWrites(cluster, acks);
 
   async function shoal(...args: string[]): Promise<void> {
@@ -47,7 +50,8 @@ async function main(): Promise<void> {
     'rollout restart, no preStop': () => rollOut(cluster),
   };
   async function observe(name: string, act: () => Promise<unknown>): Promise<void> {
-    const from = acks.length, before = await podsOf(second);
+    const from = acks.length,
+      before = await podsOf(second);
     await act();
     await sleep(steadyMs);
     await compareLists(cluster);
@@ -61,12 +65,17 @@ async function main(): Promise<void> {
     ...Object.fromEntries(Object.entries(steps).map(([name, act]) => [name, () => observe(name, act)])),
     'checks, and the old release refused': async () => {
       stopWrites();
-      printTable('Writes; all peers listed the same objects after each step',
-        ['step', 'writes', 'longest pause (ms)', 'pods restarted'], rows);
+      printTable(
+        'Writes; all peers listed the same objects after each step',
+        ['step', 'writes', 'longest pause (ms)', 'pods restarted'],
+        rows,
+      );
       const acknowledged = [...acks];
-      assert(await lostWrites(first, acknowledged) === 0, 'acknowledged writes were lost');
+      assert((await lostWrites(first, acknowledged)) === 0, 'acknowledged writes were lost');
       await compareStates(cluster);
-      console.log(`None of ${count(acknowledged.length)} writes was lost, and the three states are equal byte for byte.`);
+      console.log(
+        `None of ${count(acknowledged.length)} writes was lost, and the three states are equal byte for byte.`,
+      );
       await tryPrevious(cluster, previous);
     },
   });
@@ -91,7 +100,9 @@ function restarts(before: readonly Pod[], after: readonly Pod[]): string[] {
     const which = `${pod.metadata.name} on ${pod.spec.nodeName}`;
     const now = after.find(({ metadata }) => metadata.uid === pod.metadata.uid);
     if (now === undefined) {
-      return [`${which} was ${after.some((other) => ownerOf(other) === ownerOf(pod)) ? 'evicted' : 'replaced by a rollout'}`];
+      return [
+        `${which} was ${after.some((other) => ownerOf(other) === ownerOf(pod)) ? 'evicted' : 'replaced by a rollout'}`,
+      ];
     }
     const [was, is] = [pod, now].map(({ status }) => status?.containerStatuses?.[0]);
     return was?.containerID === is?.containerID ? [] : [`${which} restarted: ${JSON.stringify(is?.lastState)}`];
@@ -100,12 +111,18 @@ function restarts(before: readonly Pod[], after: readonly Pod[]): string[] {
 
 /** Works on both releases, and while writes go on. */
 async function compareLists({ peers, peer }: HostCluster): Promise<void> {
-  const list = async (from: HostPeer, path: string): Promise<{ metadata: { resourceVersion: string }; items: unknown }> =>
+  const list = async (
+    from: HostPeer,
+    path: string,
+  ): Promise<{ metadata: { resourceVersion: string }; items: unknown }> =>
     JSON.parse(await from.kubectl('get', '--raw', `/api/v1/${path}`));
   for (const resource of ['pods', 'services', 'resourcequotas']) {
     const { metadata, items } = await list(peer(1), resource);
     for (const other of peers.slice(1)) {
-      const theirs = await list(other, `${resource}?resourceVersionMatch=Exact&resourceVersion=${metadata.resourceVersion}`);
+      const theirs = await list(
+        other,
+        `${resource}?resourceVersionMatch=Exact&resourceVersion=${metadata.resourceVersion}`,
+      );
       assert(canonicalText(theirs.items) === canonicalText(items), `the ${resource} of ${other.name} differ`);
     }
   }
@@ -113,14 +130,20 @@ async function compareLists({ peers, peer }: HostCluster): Promise<void> {
 
 /** Tries again while the last writes settle. */
 async function compareStates({ peers }: HostCluster): Promise<void> {
-  await until('equal states', async () => {
-    const states = await Promise.all(peers.map((peer) => peer.kubectl('get', '--raw', '/shoal/v1/backup')));
-    return new Set(states).size === 1;
-  }, patienceMs / 4);
+  await until(
+    'equal states',
+    async () => {
+      const states = await Promise.all(peers.map((peer) => peer.kubectl('get', '--raw', '/shoal/v1/backup')));
+      return new Set(states).size === 1;
+    },
+    patienceMs / 4,
+  );
 }
 
 async function tryPrevious({ peer }: HostCluster, previous: readonly string[]): Promise<void> {
-  const member = peer(1), host = peer(3), home = dirname(host.kubeconfig);
+  const member = peer(1),
+    host = peer(3),
+    home = dirname(host.kubeconfig);
   async function refused(what: string, ...args: string[]): Promise<void> {
     const { code, stdout, stderr } = await host.run(['timeout', '60', ...previous, ...args]);
     const reason = /.*feature level.*/.exec(stdout + stderr)?.[0];
@@ -133,7 +156,17 @@ async function tryPrevious({ peer }: HostCluster, previous: readonly string[]): 
   cpSync(oldLogOf(host), logOf(host), { recursive: true });
   await refused('connecting with a disk from before', 'start', '--dir', home);
   const token = await member.ok([...shoalCommand, 'token', 'create', '--kubeconfig', member.kubeconfig]);
-  await refused('joining', 'join', `${member.ip}:7443`, '--token', token, '--name', 'late', '--dir', join(host.dir, 'late'));
+  await refused(
+    'joining',
+    'join',
+    `${member.ip}:7443`,
+    '--token',
+    token,
+    '--name',
+    'late',
+    '--dir',
+    join(host.dir, 'late'),
+  );
   await restart(host, shoalCommand);
 }
 

@@ -13,8 +13,13 @@ import { processesOf } from './volumes/power.ts';
 
 const patienceMs = 180_000;
 const cluster = await startDatabaseCluster(undefined, { workers: 3 });
-const members = cluster.peers.slice(0, 3), workers = cluster.peers.slice(3);
-const named = (name: string | null | undefined): HostPeer => present(cluster.peers.find((peer) => peer.name === name), `the host ${name}`);
+const members = cluster.peers.slice(0, 3),
+  workers = cluster.peers.slice(3);
+const named = (name: string | null | undefined): HostPeer =>
+  present(
+    cluster.peers.find((peer) => peer.name === name),
+    `the host ${name}`,
+  );
 const ask = (...args: string[]): Promise<string> => Promise.any(members.map((member) => member.kubectl(...args)));
 const podField = (path: string): Promise<string> => ask('get', 'pod', 'db-0', '-o', `jsonpath={${path}}`);
 
@@ -37,31 +42,48 @@ try {
   async function survive(what: string, fault: (user: HostPeer) => Promise<void>): Promise<void> {
     await until('three good copies', async () => (await database.volume())?.health === 'Healthy', patienceMs);
     await load.more(patienceMs);
-    const user = named(await podField('.spec.nodeName')), startMs = performance.now();
+    const user = named(await podField('.spec.nodeName')),
+      startMs = performance.now();
     assert(workers.includes(user), `the database runs on ${user.name}`);
     await fault(user);
     const acknowledged = [...load.acknowledged];
-    const stored = new Set((await until('the rows', () => database.sql('select id from rows'), patienceMs)).split('\n').map(Number));
-    assert(acknowledged.every((id) => stored.has(id)), `${what}: rows were lost`);
+    const stored = new Set(
+      (await until('the rows', () => database.sql('select id from rows'), patienceMs)).split('\n').map(Number),
+    );
+    assert(
+      acknowledged.every((id) => stored.has(id)),
+      `${what}: rows were lost`,
+    );
     console.log(`${what}: all ${acknowledged.length} rows kept, ${Math.round((performance.now() - startMs) / 1000)} s`);
   }
 
   async function failOver(from: HostPeer): Promise<void> {
-    await until('the database on another worker', () => workers.some((other) => other !== from && runsPostgres(other)), patienceMs);
+    await until(
+      'the database on another worker',
+      () => workers.some((other) => other !== from && runsPostgres(other)),
+      patienceMs,
+    );
     assert(!runsPostgres(from), 'the database runs twice');
     await load.more(patienceMs);
   }
 
   await survive('the serving member is killed', async (user) => {
     const servedBy = async (): Promise<string | null | undefined> =>
-      (JSON.parse(await ask('get', '--raw', '/shoal/v1/status')) as PeerStatus).workers?.find(({ name }) => name === user.name)?.servedBy;
+      (JSON.parse(await ask('get', '--raw', '/shoal/v1/status')) as PeerStatus).workers?.find(
+        ({ name }) => name === user.name,
+      )?.servedBy;
     const identity = (): Promise<string> => podField('.status.containerStatuses[0].containerID');
-    const member = named(await servedBy()), before = await identity();
+    const member = named(await servedBy()),
+      before = await identity();
     await member.stop('SIGKILL');
-    await until('another member to serve it', async () => ![member.name, null].includes(await servedBy() ?? null), patienceMs);
+    await until(
+      'another member to serve it',
+      async () => ![member.name, null].includes((await servedBy()) ?? null),
+      patienceMs,
+    );
     // Longer than the lease.
     for (const endMs = performance.now() + 20_000; performance.now() < endMs;) await load.more(patienceMs);
-    assert(await identity() === before, 'the database was restarted');
+    assert((await identity()) === before, 'the database was restarted');
     await member.start();
   });
   await survive('its worker is cut off', async (user) => {

@@ -8,7 +8,9 @@ export function licenses(bundledFiles: readonly string[]): string {
   const notices = [...packages].map((folder) => {
     const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
     const { name, version, license } = JSON.parse(read('package.json')) as Record<string, string>;
-    const texts = readdirSync(folder).filter((file) => /^(licen[cs]e|notice|copyright)/i.test(file)).map(read);
+    const texts = readdirSync(folder)
+      .filter((file) => /^(licen[cs]e|notice|copyright)/i.test(file))
+      .map(read);
     return [`== ${name} ${version} (${license}) ==`, ...texts].join('\n\n');
   });
   return `${[...new Set(notices)].toSorted().join('\n\n')}\n`;

@@ -9,14 +9,19 @@ export interface ReleasedModule {
   readonly sources: readonly Source[];
 }
 
-export interface Source { readonly path: string; readonly values: readonly string[]; readonly types: readonly string[] }
+export interface Source {
+  readonly path: string;
+  readonly values: readonly string[];
+  readonly types: readonly string[];
+}
 
 export const compatFolder = 'tools/build/compat';
 
 /** Paths are relative to the repository, which must be the working directory. */
 export function releasedModules(): ReleasedModule[] {
   const moved = new Map(lines('moved-modules.txt').map((line) => line.split(' ') as [string, string]));
-  const modules = new Map<string, Source[]>(), aliases: [string, string][] = [];
+  const modules = new Map<string, Source[]>(),
+    aliases: [string, string][] = [];
   for (const line of lines('released-exports.txt')) {
     const [[path = '', ...values] = [], types = []] = line.split(' | ').map((part) => part.split(' '));
     if (values[0] === '=') aliases.push([path, values[1] ?? '']);
@@ -34,7 +39,9 @@ function sourcesOf(current: Source, wrapper: string): Source[] {
     values: current.values.filter((name) => exportsName(text, name) === wrapped),
     types: current.types.filter((name) => exportsName(text, name) === wrapped),
   });
-  return [part(wrapper, true), part(current.path, false)].filter(({ values, types }) => values.length + types.length > 0);
+  return [part(wrapper, true), part(current.path, false)].filter(
+    ({ values, types }) => values.length + types.length > 0,
+  );
 }
 
 /** Reads the source as text. It doesn't follow `export *`. */
@@ -46,5 +53,7 @@ export function exportsName(text: string, name: string): boolean {
 }
 
 function lines(file: string): string[] {
-  return readFileSync(new URL(file, import.meta.url), 'utf8').split(/\r?\n/).filter((line) => line !== '' && !line.startsWith('#'));
+  return readFileSync(new URL(file, import.meta.url), 'utf8')
+    .split(/\r?\n/)
+    .filter((line) => line !== '' && !line.startsWith('#'));
 }

@@ -7,8 +7,15 @@ import { releasedModules } from './released-modules.ts';
 
 /** That release bundled these packages into dist/vendor/. */
 const vendored = [
-  '@chainsafe/libp2p-yamux', '@chainsafe/libp2p-yamux/stream', '@libp2p/crypto/keys', '@libp2p/gossipsub',
-  '@libp2p/peer-id', '@libp2p/tcp', '@libp2p/tls', '@multiformats/multiaddr', 'libp2p',
+  '@chainsafe/libp2p-yamux',
+  '@chainsafe/libp2p-yamux/stream',
+  '@libp2p/crypto/keys',
+  '@libp2p/gossipsub',
+  '@libp2p/peer-id',
+  '@libp2p/tcp',
+  '@libp2p/tls',
+  '@multiformats/multiaddr',
+  'libp2p',
 ];
 const vendoredCommonJs = ['@grpc/grpc-js', 'dockerode', 'protobufjs'];
 
@@ -21,10 +28,17 @@ export function writeReleasedPaths(lib: string, dist: string): void {
     write(`${file}.d.ts`, sources.map((source) => reexport([...source.values, ...source.types], source.path)).join(''));
   }
   for (const name of [...vendored, ...vendoredCommonJs]) {
-    write(join(dist, 'vendor', `${name.replace('@', '').replaceAll('/', '-')}.js`),
-      `export ${vendored.includes(name) ? '*' : '{ default }'} from '${name}';\n`);
+    write(
+      join(dist, 'vendor', `${name.replace('@', '').replaceAll('/', '-')}.js`),
+      `export ${vendored.includes(name) ? '*' : '{ default }'} from '${name}';\n`,
+    );
   }
-  const data = ['cluster/api/kinds/*.json', 'cluster/timezones/data.json', 'sim/page/style.css', 'runtime/dashboard/public/*'];
+  const data = [
+    'cluster/api/kinds/*.json',
+    'cluster/timezones/data.json',
+    'sim/page/style.css',
+    'runtime/dashboard/public/*',
+  ];
   for (const file of globSync(data, { cwd: lib })) cpSync(join(lib, file), join(dist, file));
   cpSync(join(lib, 'runtime/api/descriptions.json'), join(dist, 'runtime/descriptions.json'));
 }

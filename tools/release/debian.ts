@@ -17,7 +17,8 @@ export interface DebianOptions {
 }
 
 export function writeDebianPackage({ tree, arch, version, root, file }: DebianOptions): void {
-  for (const folder of ['DEBIAN', 'usr/bin', 'usr/lib', 'usr/share/doc/shoal']) mkdirSync(join(root, folder), { recursive: true });
+  for (const folder of ['DEBIAN', 'usr/bin', 'usr/lib', 'usr/share/doc/shoal'])
+    mkdirSync(join(root, folder), { recursive: true });
   const copyright = ['LICENSE', licensesFile].map((name) => readFileSync(join(tree, name), 'utf8')).join('\n');
   writeFileSync(join(root, 'usr/share/doc/shoal/copyright'), copyright);
   renameSync(tree, join(root, 'usr/lib/shoal'));

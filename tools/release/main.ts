@@ -16,14 +16,18 @@ import { stageTree } from './tree.ts';
 const flags = new Command('npm run release --')
   .addOption(new Option('--arch <name...>', 'the architectures to build').choices(architectures).default(architectures))
   .option('--out <dir>', 'where the files go', 'release')
-  .parse().opts<{ arch: Architecture[]; out: string }>();
+  .parse()
+  .opts<{ arch: Architecture[]; out: string }>();
 
-const checkout = join(import.meta.dirname, '..', '..'), out = resolve(flags.out);
+const checkout = join(import.meta.dirname, '..', '..'),
+  out = resolve(flags.out);
 const work = mkdtempSync(join(tmpdir(), 'shoal-release-'));
 process.umask(0o022);
 try {
   if (process.versions.node !== nodeVersion) {
-    throw new Error(`a release brings Node ${nodeVersion}, but this checkout runs ${process.versions.node}; see node-binary.ts`);
+    throw new Error(
+      `a release brings Node ${nodeVersion}, but this checkout runs ${process.versions.node}; see node-binary.ts`,
+    );
   }
   const tarball = npmPack(checkout, work);
   mkdirSync(out, { recursive: true });
@@ -40,10 +44,24 @@ try {
 
 function build(tarball: string, arch: Architecture): string[] {
   console.error(`building for ${arch}`);
-  const { version } = thisRelease, parent = join(work, arch), tree = join(parent, 'shoal');
-  const archive = join(out, `shoal-${version}-linux-${arch}.tar.gz`), debian = join(out, `shoal_${version}_${arch}.deb`);
+  const { version } = thisRelease,
+    parent = join(work, arch),
+    tree = join(parent, 'shoal');
+  const archive = join(out, `shoal-${version}-linux-${arch}.tar.gz`),
+    debian = join(out, `shoal_${version}_${arch}.deb`);
   stageTree({ checkout, tarball, arch, tree, work });
-  run('tar', ['-C', parent, '--sort=name', `--mtime=@${sourceDate}`, '--owner=0', '--group=0', '--numeric-owner', '-czf', archive, 'shoal']);
+  run('tar', [
+    '-C',
+    parent,
+    '--sort=name',
+    `--mtime=@${sourceDate}`,
+    '--owner=0',
+    '--group=0',
+    '--numeric-owner',
+    '-czf',
+    archive,
+    'shoal',
+  ]);
   writeDebianPackage({ tree, arch, version, file: debian, root: join(parent, 'debian') });
   return [archive, debian];
 }

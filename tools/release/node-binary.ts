@@ -21,7 +21,8 @@ const integrity: Readonly<Record<Architecture, string>> = {
 
 /** Puts `bin/node` into the tree, and returns Node's license. */
 export function installNode(arch: Architecture, tree: string, work: string): string {
-  const name = `node-linux-${cpus[arch]}@${nodeVersion}`, tarball = npmPack(name, work);
+  const name = `node-linux-${cpus[arch]}@${nodeVersion}`,
+    tarball = npmPack(name, work);
   const found = `sha512-${createHash('sha512').update(readFileSync(tarball)).digest('base64')}`;
   if (found !== integrity[arch]) throw new Error(`${name} has the checksum ${found}; expected ${integrity[arch]}`);
   run('tar', ['-C', tree, '--strip-components=1', '--no-same-owner', '-xzf', tarball, 'package/bin/node']);

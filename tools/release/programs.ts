@@ -4,14 +4,20 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 
 /** The time of every file in a release, in Unix seconds: that of the last commit, so that builds can be repeated. */
-export const sourceDate: string = process.env['SOURCE_DATE_EPOCH']
-  || spawnSync('git', ['log', '-1', '--format=%ct'], { cwd: import.meta.dirname, encoding: 'utf8' }).stdout?.trim()
-  || String(Math.floor(Date.now() / 1000));
+export const sourceDate: string =
+  process.env['SOURCE_DATE_EPOCH'] ||
+  spawnSync('git', ['log', '-1', '--format=%ct'], { cwd: import.meta.dirname, encoding: 'utf8' }).stdout?.trim() ||
+  String(Math.floor(Date.now() / 1000));
 
 /** Returns what the program printed. Throws with its errors if it fails. */
 export function run(program: string, args: readonly string[], cwd?: string): string {
   const env = { ...process.env, SOURCE_DATE_EPOCH: sourceDate };
-  const { error, status, stdout, stderr } = spawnSync(program, args, { cwd, env, encoding: 'utf8', maxBuffer: 2 ** 26 });
+  const { error, status, stdout, stderr } = spawnSync(program, args, {
+    cwd,
+    env,
+    encoding: 'utf8',
+    maxBuffer: 2 ** 26,
+  });
   if (error !== undefined) throw new Error(`cannot run ${program}; is it installed? (${error.message})`);
   if (status !== 0) throw new Error(`${program} ${args.join(' ')} failed:\n${stderr}${stdout}`);
   return stdout;

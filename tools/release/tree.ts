@@ -20,7 +20,12 @@ export interface TreeOptions {
 export const licensesFile = 'THIRD-PARTY-LICENSES';
 
 /** Only compilers and programs that import the library read these. They have the npm package. */
-const unneeded = ['dist', 'package-lock.json', 'node_modules/.package-lock.json', '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}'];
+const unneeded = [
+  'dist',
+  'package-lock.json',
+  'node_modules/.package-lock.json',
+  '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}',
+];
 
 export function stageTree({ checkout, tarball, arch, tree, work }: TreeOptions): void {
   mkdirSync(tree, { recursive: true });

@@ -42,8 +42,13 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
     if (told.size >= dnsLimits.deniedPodsMax) told.clear();
     told.add(denied.metadata.uid);
     recorder ??= createRecorder(services, 'cluster-dns', services.self.name);
-    recorder.event(denied, 'Warning', 'DNSQueryRefused', 'The pod asked for a name outside the cluster, but its '
-      + 'NetworkPolicies allow no egress to DNS. To allow it, add an egress rule for port 53 to the namespace kube-system.');
+    recorder.event(
+      denied,
+      'Warning',
+      'DNSQueryRefused',
+      'The pod asked for a name outside the cluster, but its ' +
+        'NetworkPolicies allow no egress to DNS. To allow it, add an egress rule for port 53 to the namespace kube-system.',
+    );
     return false;
   }
 

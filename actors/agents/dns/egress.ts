@@ -25,14 +25,16 @@ export interface DnsClient {
 /** Null if the client may. Otherwise the pod that asked, or `unknown` for a pod address that no known pod has. */
 export function deniedClient(state: State, { ip, uid }: DnsClient): Pod | 'unknown' | null {
   if (list(state, networkPolicies).length === 0 || !networkAccessOf(state).dnsEgressChecks) return null;
-  const node = nodeOfPodAddress(state, ip), subnet = node && podSubnet(node);
+  const node = nodeOfPodAddress(state, ip),
+    subnet = node && podSubnet(node);
   if (node === null || subnet === null) return null;
   const server = firstAddress(subnet);
   // The node's own addresses, on its bridge and its tunnel.
   if (ip === server || ip === formatAddress(subnet.base)) return null;
-  const pods = podsOnNode(state, node.metadata.name)
-    .filter((pod) => !isEnded(pod) && (uid === undefined ? pod.status?.podIP === ip : pod.metadata.uid === uid));
-  return pods.length === 0 ? 'unknown' : pods.find((pod) => !mayUseDns(state, pod, server)) ?? null;
+  const pods = podsOnNode(state, node.metadata.name).filter(
+    (pod) => !isEnded(pod) && (uid === undefined ? pod.status?.podIP === ip : pod.metadata.uid === uid),
+  );
+  return pods.length === 0 ? 'unknown' : (pods.find((pod) => !mayUseDns(state, pod, server)) ?? null);
 }
 
 function mayUseDns(state: State, pod: Pod, server: string): boolean {
@@ -44,8 +46,10 @@ function mayUseDns(state: State, pod: Pod, server: string): boolean {
     if (ipBlock !== undefined) {
       return [server, usualServerIP].some((ip) => isWithin([ipBlock.cidr], ip) && !isWithin(ipBlock.except ?? [], ip));
     }
-    const inNamespace = namespaceSelector === undefined ? pod.metadata.namespace === 'kube-system'
-      : matchesSelector(namespaceSelector, system);
+    const inNamespace =
+      namespaceSelector === undefined
+        ? pod.metadata.namespace === 'kube-system'
+        : matchesSelector(namespaceSelector, system);
     return inNamespace && matchesSelector(podSelector, { 'k8s-app': 'kube-dns' });
   }
 

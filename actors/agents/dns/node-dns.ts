@@ -17,10 +17,13 @@ export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>)
   const port = services.host?.ports.dns;
   if (port === undefined) return null;
   const nodes = list<Node>(services.state(), resources.nodes);
-  const { name } = services.self, at = lowerBound(nodes, ({ metadata }) => (metadata.name < name ? -1 : 1));
-  const self = nodes[at]?.metadata.name === name ? nodes[at] : undefined, gateway = self && serverOf(self);
+  const { name } = services.self,
+    at = lowerBound(nodes, ({ metadata }) => (metadata.name < name ? -1 : 1));
+  const self = nodes[at]?.metadata.name === name ? nodes[at] : undefined,
+    gateway = self && serverOf(self);
   // The port learns the bridge's address a moment after the peer starts. Running pods must keep it meanwhile.
-  const own = gateway !== undefined && services.host?.ports.podNetwork?.usesBridge?.() === true ? gateway : port.address();
+  const own =
+    gateway !== undefined && services.host?.ports.podNetwork?.usesBridge?.() === true ? gateway : port.address();
   return { ...port.hostFiles(), servers: own === null ? [] : withStandby(own, nodes, own === gateway ? at : -1) };
 }
 
@@ -29,21 +32,27 @@ export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>)
  * `at` is the position of the node that serves at `own`.
  */
 export function withStandby(
-  own: string, nodes: readonly Node[], at: number = nodes.findIndex((node) => serverOf(node) === own),
+  own: string,
+  nodes: readonly Node[],
+  at: number = nodes.findIndex((node) => serverOf(node) === own),
 ): readonly string[] {
   if (at < 0) return [own];
   let unready: string | null = null;
   // A worker knows no other node's pods, so it can't apply their egress policies to their queries.
-  const members = positionsOfMembers(nodes), first = lowerBound(members, (position) => (position <= at ? -1 : 1));
+  const members = positionsOfMembers(nodes),
+    first = lowerBound(members, (position) => (position <= at ? -1 : 1));
   for (let step = 0; step < members.length; step += 1) {
-    const node = nodes[members[(first + step) % members.length] ?? at] as Node, standby = node === nodes[at] ? null : serverOf(node);
+    const node = nodes[members[(first + step) % members.length] ?? at] as Node,
+      standby = node === nodes[at] ? null : serverOf(node);
     if (standby !== null && isReadyNode(node)) return [own, standby];
     unready ??= standby;
   }
   return unready === null ? [own] : [own, unready];
 }
 
-const positionsOfMembers = memoize((nodes: readonly Node[]) => nodes.flatMap((node, at) => ('metadata' in node && isWorkerNode(node) ? [] : at)));
+const positionsOfMembers = memoize((nodes: readonly Node[]) =>
+  nodes.flatMap((node, at) => ('metadata' in node && isWorkerNode(node) ? [] : at)),
+);
 
 /** The address of a node's DNS server on the pod network. */
 export function serverOf(node: Node): string | null {

@@ -14,7 +14,10 @@ interface DnsPod {
 }
 
 /** To be recorded as a Warning event of the pod. */
-export interface DnsWarning { readonly reason: string; readonly message: string }
+export interface DnsWarning {
+  readonly reason: string;
+  readonly message: string;
+}
 
 export interface PodResolvConf {
   /** Null if this node knows no nameserver that the pod can reach: keep the container runtime's own file. */
@@ -31,8 +34,10 @@ export function podHostname(pod: DnsPod): string {
 export function podHostnameError(pod: DnsPod): string | null {
   const name = podHostname(pod);
   if (name.length <= dnsLimits.hostnameLengthMax || pod.spec.hostNetwork === true) return null;
-  return `failed to construct FQDN from pod hostname and cluster domain, FQDN ${name} is too long `
-    + `(${dnsLimits.hostnameLengthMax} characters is the max, ${name.length} characters requested)`;
+  return (
+    `failed to construct FQDN from pod hostname and cluster domain, FQDN ${name} is too long ` +
+    `(${dnsLimits.hostnameLengthMax} characters is the max, ${name.length} characters requested)`
+  );
 }
 
 export function podHostsFile(pod: DnsPod, podIP: string, node: Pick<NodeDns, 'hosts'>): string {
@@ -61,11 +66,14 @@ export function podResolvConf(pod: DnsPod, node: Pick<NodeDns, 'servers' | 'reso
   const servers = node.servers.slice(0, Math.max(1, dnsLimits.nameserversMax - nameservers.length));
   const base = policyConfig(pod, servers, parseResolvConf(node.resolvConf));
   const allOptions = [...base.options, ...options.map(({ name, value }) => (value ? `${name}:${value}` : name))];
-  const config = truncate({
-    nameservers: [...new Set([...base.nameservers, ...nameservers])],
-    searches: [...new Set([...base.searches, ...searches])],
-    options: [...new Map(allOptions.map((option) => [option.split(':')[0], option])).values()],
-  }, warnings);
+  const config = truncate(
+    {
+      nameservers: [...new Set([...base.nameservers, ...nameservers])],
+      searches: [...new Set([...base.searches, ...searches])],
+      options: [...new Map(allOptions.map((option) => [option.split(':')[0], option])).values()],
+    },
+    warnings,
+  );
   const keepRuntimeFile = config.nameservers.length === 0 && searches.length === 0 && options.length === 0;
   return { text: keepRuntimeFile ? null : formatResolvConf(config), warnings };
 }
@@ -113,15 +121,17 @@ function truncate(config: ResolverConfig, warnings: DnsWarning[]): ResolverConfi
   if (nameservers.length < config.nameservers.length) {
     warnings.push({
       reason: 'DNSConfigForming',
-      message: 'Nameserver limits were exceeded, some nameservers have been omitted, '
-        + `the applied nameserver line is: ${nameservers.join(' ')}`,
+      message:
+        'Nameserver limits were exceeded, some nameservers have been omitted, ' +
+        `the applied nameserver line is: ${nameservers.join(' ')}`,
     });
   }
   if (searches.length < config.searches.length) {
     warnings.push({
       reason: 'DNSConfigForming',
-      message: 'Search Line limits were exceeded, some search paths have been omitted, '
-        + `the applied search line is: ${searches.join(' ')}`,
+      message:
+        'Search Line limits were exceeded, some search paths have been omitted, ' +
+        `the applied search line is: ${searches.join(' ')}`,
     });
   }
   return { ...config, nameservers, searches };

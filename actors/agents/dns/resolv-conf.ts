@@ -13,7 +13,10 @@ export function parseResolvConf(text: string): ResolverConfig {
   const options: string[] = [];
   let searches: string[] = [];
   for (const line of text.split('\n')) {
-    const [keyword, ...values] = line.replace(/[#;].*/, '').trim().split(/\s+/);
+    const [keyword, ...values] = line
+      .replace(/[#;].*/, '')
+      .trim()
+      .split(/\s+/);
     if (keyword === 'nameserver') nameservers.push(...values.slice(0, 1));
     if (keyword === 'options') options.push(...values);
     if (keyword === 'search' || keyword === 'domain') {

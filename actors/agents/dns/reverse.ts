@@ -22,7 +22,8 @@ const indexes = new WeakMap<readonly Service[], ReverseIndex>();
 
 /** The name of the Service with this cluster IP, or the names of an endpoint of headless Services. */
 export function namesOf(state: State, address: string): readonly string[] {
-  const services = list<Service>(state, resources.services), slices = list(state, resources.endpointSlices);
+  const services = list<Service>(state, resources.services),
+    slices = list(state, resources.endpointSlices);
   let index = indexes.get(services);
   if (index?.slices !== slices) {
     const all = services.flatMap((service) => namedAddresses(state, service));

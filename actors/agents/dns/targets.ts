@@ -19,13 +19,17 @@ export function serviceDomain({ metadata }: Service): string {
 export function targetsOf(state: State, service: Service): readonly Target[] {
   const domain = serviceDomain(service);
   const slices = [...slicesOfService(state, service), ...slicesOfService(state, service, 'IPv6')];
-  return slices.flatMap(({ endpoints, ports = [] }) => (endpoints ?? [])
-    .filter(({ conditions }) => conditions?.ready !== false)
-    .flatMap(({ addresses, hostname, nodeName }) => addresses.map((address) => ({
-      name: `${hostname || address.replace(/[.:]/g, '-')}.${domain}`,
-      address,
-      // A Service without ports still has SRV records for its endpoints, with port 0.
-      ports: ports.length > 0 ? ports : [{}],
-      node: nodeName,
-    }))));
+  return slices.flatMap(({ endpoints, ports = [] }) =>
+    (endpoints ?? [])
+      .filter(({ conditions }) => conditions?.ready !== false)
+      .flatMap(({ addresses, hostname, nodeName }) =>
+        addresses.map((address) => ({
+          name: `${hostname || address.replace(/[.:]/g, '-')}.${domain}`,
+          address,
+          // A Service without ports still has SRV records for its endpoints, with port 0.
+          ports: ports.length > 0 ? ports : [{}],
+          node: nodeName,
+        })),
+      ),
+  );
 }

@@ -27,7 +27,7 @@ export function lookup(zone: Zone, { name, type }: DnsQuestion): DnsAnswer {
     const [first] = found.records;
     if (first?.type !== 'CNAME' || type === 'CNAME' || type === 'ANY') {
       const records = found.records.filter((record) => record.type === type || type === 'ANY');
-      const additional = type === 'SRV' ? found.additional ?? [] : [];
+      const additional = type === 'SRV' ? (found.additional ?? []) : [];
       return { ...found, records: [...aliases, ...distinct(records)], additional: distinct(additional) };
     }
     aliases.push(first);
@@ -58,7 +58,12 @@ function recordsAt(zone: Zone, name: string): DnsAnswer {
 
 /** The labels between `domain` and `name`, from the right. Null if the name is not below the domain. */
 function labelsBelow(domain: string, name: string): readonly string[] | null {
-  return name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1).split('.').toReversed() : null;
+  return name.endsWith(`.${domain}`)
+    ? name
+        .slice(0, -domain.length - 1)
+        .split('.')
+        .toReversed()
+    : null;
 }
 
 function clusterRecords(zone: Zone, name: string, [kind, namespace, label, ...rest]: readonly string[]): DnsAnswer {
@@ -89,14 +94,20 @@ function serviceRecords(zone: Zone, name: string, service: Service, rest: readon
     return first === undefined && data.split('.').every(isLabel) ? exists([{ name, type: 'CNAME', data }]) : noSuchName;
   }
   if (first !== undefined && !first.startsWith('_')) {
-    return existsIfAny(targetsOf(zone.state, service).filter((target) => target.name === name).map(addressRecord));
+    return existsIfAny(
+      targetsOf(zone.state, service)
+        .filter((target) => target.name === name)
+        .map(addressRecord),
+    );
   }
   const targets = advertisedTargets(zone, service).slice(0, dnsLimits.recordsMax);
   const weight = Math.max(1, Math.floor(100 / targets.length));
-  const locations = targets.flatMap((target) => target.ports
-    .filter(({ protocol = 'TCP' }) => first === undefined || first === `_${protocol.toLowerCase()}`)
-    .filter((port) => second === undefined || (port.name && second === `_${port.name}`))
-    .map(({ port = 0 }): DnsRecord => ({ name, type: 'SRV', data: { target: target.name, port, weight } })));
+  const locations = targets.flatMap((target) =>
+    target.ports
+      .filter(({ protocol = 'TCP' }) => first === undefined || first === `_${protocol.toLowerCase()}`)
+      .filter((port) => second === undefined || (port.name && second === `_${port.name}`))
+      .map(({ port = 0 }): DnsRecord => ({ name, type: 'SRV', data: { target: target.name, port, weight } })),
+  );
   const addresses = first === undefined ? targets.map((target) => addressRecord({ ...target, name })) : [];
   return { ...existsIfAny([...addresses, ...locations]), additional: targets.map(addressRecord) };
 }

@@ -58,8 +58,13 @@ export function createFencingAgent(services: PeerServices, recorder: Recorder): 
       if (mobilityOf(services.state(), pod) !== 'local') {
         return start.done(refusal('the pod has ended, or one of its claims is not bound'));
       }
-      recorder.event(pod, 'Normal', 'NotFenced', 'A local volume ties the pod to this node, so it will not fail over; '
-        + '`shoal volume move` moves a claim to the class replicated');
+      recorder.event(
+        pod,
+        'Normal',
+        'NotFenced',
+        'A local volume ties the pod to this node, so it will not fail over; ' +
+          '`shoal volume move` moves a claim to the class replicated',
+      );
       startNow();
     },
     prepareRestart(done) {

@@ -31,10 +31,13 @@ export interface ContainerStart {
 }
 
 export function createLeaseHolder(
-  services: PeerServices, recorder: Recorder, pod: Pod,
+  services: PeerServices,
+  recorder: Recorder,
+  pod: Pod,
   terms: LeaseTerms = { seconds: leaseSecondsOf(pod) ?? 0, volumes: [] },
 ): LeaseHolder {
-  const { clock, host } = services, podUid = pod.metadata.uid;
+  const { clock, host } = services,
+    podUid = pod.metadata.uid;
   const leaseMs = terms.seconds * 1000;
   const intervalMs = Math.min(leaseMs / fencingLimits.renewalsPerLease, fencingLimits.renewalIntervalMsMax);
   /** At most one per container, because the kubelet waits for each start. */
@@ -61,11 +64,15 @@ export function createLeaseHolder(
     services.runtime({ call: 'list' }, (result) => {
       if (!result.ok) return adopted(result.failure.message);
       const { sandboxes = [], containers = [] } = result.list ?? {};
-      guard({
-        deadlineMs: services.nowMs() + leaseMs, renewed: false,
-        sandboxes: sandboxes.filter((one) => one.pod.uid === podUid && one.running).map(({ id }) => id),
-        containers: containers.filter((one) => one.pod.uid === podUid && one.state !== 'exited').map(({ id }) => id),
-      }, adopted);
+      guard(
+        {
+          deadlineMs: services.nowMs() + leaseMs,
+          renewed: false,
+          sandboxes: sandboxes.filter((one) => one.pod.uid === podUid && one.running).map(({ id }) => id),
+          containers: containers.filter((one) => one.pod.uid === podUid && one.state !== 'exited').map(({ id }) => id),
+        },
+        adopted,
+      );
     });
   }
 
@@ -77,7 +84,8 @@ export function createLeaseHolder(
   }
 
   function sendRenewal(): void {
-    const sentMs = services.nowMs(), seconds = restart?.seconds ?? terms.seconds;
+    const sentMs = services.nowMs(),
+      seconds = restart?.seconds ?? terms.seconds;
     renewalsInFlight += 1;
     services.submit([renewalOp(services, pod, { ...terms, seconds })], null, (outcome) => {
       renewalsInFlight -= 1;
@@ -117,7 +125,8 @@ export function createLeaseHolder(
   function guard(order: Omit<GuardOrder, 'podUid'>, done: (problem: string | null) => void): void {
     if (host?.ports.watchdog === undefined) return done('this node has no watchdog');
     const op = host.expect('watchdog', 2 * fencingLimits.watchdogTimeoutMs, (reply) =>
-      done(reply === null ? 'the watchdog did not answer' : reply.problem));
+      done(reply === null ? 'the watchdog did not answer' : reply.problem),
+    );
     host.ports.watchdog.guard(op, { podUid, volumes: terms.volumes, ...order });
   }
 
@@ -133,7 +142,8 @@ export function createLeaseHolder(
   }
 
   return {
-    renew, start,
+    renew,
+    start,
     prolong(seconds, done) {
       if (seconds <= terms.seconds || terms.volumes.length === 0 || restart !== null) return done();
       restart = { seconds, done };
@@ -150,5 +160,7 @@ export function createLeaseHolder(
 }
 
 /** With this reason the kubelet tries the same container again, and doesn't count it as a crash. */
-export const refusal = (problem: string): RuntimeResult =>
-  ({ ok: false, failure: { reason: 'RuntimeUnavailable', message: `can't fence the pod: ${problem}`, retry: true } });
+export const refusal = (problem: string): RuntimeResult => ({
+  ok: false,
+  failure: { reason: 'RuntimeUnavailable', message: `can't fence the pod: ${problem}`, retry: true },
+});

@@ -15,7 +15,8 @@ import type { PeerServices, SubmitOutcome } from '../../services.ts';
  * replicated volume must, or a late renewal could replace the longer lease of a restart.
  */
 export function renewalOp(services: PeerServices, pod: Pod, terms?: LeaseTerms): Op {
-  const key = fenceLeaseKey(pod.metadata.uid), stored = get<Lease>(services.state(), key);
+  const key = fenceLeaseKey(pod.metadata.uid),
+    stored = get<Lease>(services.state(), key);
   const birth = { uid: stored?.metadata.uid ?? services.newUid(), nowWallMs: services.wallMs() };
   const lease = newFenceLease(pod, birth, terms);
   if (stored === null) return { op: 'create', key, object: lease };

@@ -23,17 +23,29 @@ export interface FloatingIpAgent extends Agent {
   handOver(done: () => void): void;
 }
 
-const withoutPort: FloatingIpAgent = { heartbeat: () => undefined, isStopping: () => false, handOver: (done) => done() };
+const withoutPort: FloatingIpAgent = {
+  heartbeat: () => undefined,
+  isStopping: () => false,
+  handOver: (done) => done(),
+};
 const addressOf = ({ metadata }: FloatingIp): string => metadata.name;
 
-export function createFloatingIpAgent(services: PeerServices, recorder: Recorder, beatNow: () => void): FloatingIpAgent {
-  const { host, self, clock } = services, port = host?.ports.floatingIp;
+export function createFloatingIpAgent(
+  services: PeerServices,
+  recorder: Recorder,
+  beatNow: () => void,
+): FloatingIpAgent {
+  const { host, self, clock } = services,
+    port = host?.ports.floatingIp;
   if (host === undefined || port === undefined) return withoutPort;
-  const holder = createAddressHolder(services, port), support = createSupportReport(services);
+  const holder = createAddressHolder(services, port),
+    support = createSupportReport(services);
   const check = createDuplicateCheck(services, host, port, recorder, review);
   const known = new Map<PeerId, Fitness>();
   let phase: 'new' | 'unused' | 'running' | 'stopping' | 'stopped' = 'new';
-  let incarnation: number | undefined, timer: unknown = null, refreshAtMs = 0;
+  let incarnation: number | undefined,
+    timer: unknown = null,
+    refreshAtMs = 0;
   /** Addresses that no other node could take when this peer began to stop. */
   let orphans: readonly string[] = [];
 
@@ -47,7 +59,8 @@ export function createFloatingIpAgent(services: PeerServices, recorder: Recorder
       inspect();
     }
     if (phase !== 'running') return;
-    const records = floatingIpsOf(services.state()), own = records.filter((record) => electedHolder(services, record) === self.name);
+    const records = floatingIpsOf(services.state()),
+      own = records.filter((record) => electedHolder(services, record) === self.name);
     const active = records.filter((record) => record.phase === 'active');
     holder.update(own.filter((record) => record.phase === 'active').map(addressOf), new Set(active.map(addressOf)));
     check(own.filter((record) => record.phase === 'checking'));
@@ -63,9 +76,11 @@ export function createFloatingIpAgent(services: PeerServices, recorder: Recorder
       review();
       refresh();
     }, floatingIpLimits.inspectMs);
-    port?.inspect(host?.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => {
-      if (reply?.type === 'inspected' && phase === 'running') support.set(reply.support);
-    }) ?? '');
+    port?.inspect(
+      host?.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => {
+        if (reply?.type === 'inspected' && phase === 'running') support.set(reply.support);
+      }) ?? '',
+    );
   }
 
   function refresh(): void {
@@ -76,7 +91,8 @@ export function createFloatingIpAgent(services: PeerServices, recorder: Recorder
 
   function observe(peer: PeerId): void {
     if (phase !== 'running') return;
-    const fit = fitnessOf(services, peer), before = known.get(peer);
+    const fit = fitnessOf(services, peer),
+      before = known.get(peer);
     if (services.liveness(peer).stranger === true) known.delete(peer);
     else known.set(peer, fit);
     const hasRefuted = peer === self.id && hasNewIncarnation();
@@ -98,10 +114,13 @@ export function createFloatingIpAgent(services: PeerServices, recorder: Recorder
     phase = 'stopping';
     disarm();
     beatNow();
-    const held = new Set(holder.addresses()), records = floatingIpsOf(services.state()).filter((record) => held.has(addressOf(record)));
+    const held = new Set(holder.addresses()),
+      records = floatingIpsOf(services.state()).filter((record) => held.has(addressOf(record)));
     const successors = new Set(records.flatMap((record) => electedHolder(services, record) ?? []));
     // Services work without the peer, but the API doesn't.
-    orphans = records.filter((record) => !isVirtualIp(record) && electedHolder(services, record) === null).map(addressOf);
+    orphans = records
+      .filter((record) => !isVirtualIp(record) && electedHolder(services, record) === null)
+      .map(addressOf);
     if (successors.size === 0) return done();
     holder.update(orphans, held);
     for (const name of successors) {

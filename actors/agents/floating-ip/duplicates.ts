@@ -15,18 +15,24 @@ import type { HostServices, PeerServices } from '../../services.ts';
  * was recorded. One that failed is repeated by a later call.
  */
 export function createDuplicateCheck(
-  services: PeerServices, host: HostServices, port: FloatingIpPort, recorder: Recorder, finished: () => void,
+  services: PeerServices,
+  host: HostServices,
+  port: FloatingIpPort,
+  recorder: Recorder,
+  finished: () => void,
 ): (records: readonly FloatingIp[]) => void {
   const running = new Set<string>();
 
   function conclude({ metadata: { name: ip, uid } }: FloatingIp, reply: FloatingIpReply | null): void {
     const record = floatingIpAt(services.state(), ip);
-    const isOwnToCheck = record?.metadata.uid === uid && record.phase === 'checking' && record.holders.includes(services.self.name);
+    const isOwnToCheck =
+      record?.metadata.uid === uid && record.phase === 'checking' && record.holders.includes(services.self.name);
     if (!isOwnToCheck || (reply?.type !== 'free' && reply?.type !== 'in-use')) {
       return void running.delete(ip);
     }
     const { usedBy: before, ...rest } = record;
-    const next: FloatingIp = reply.type === 'free' ? { ...rest, phase: 'active' } : { ...rest, phase: 'refused', usedBy: reply.usedBy };
+    const next: FloatingIp =
+      reply.type === 'free' ? { ...rest, phase: 'active' } : { ...rest, phase: 'refused', usedBy: reply.usedBy };
     services.submit([updateOp(floatingIps, record, next)], null, ({ ok }) => {
       running.delete(ip);
       if (!ok) return;
@@ -36,7 +42,8 @@ export function createDuplicateCheck(
   }
 
   function report(record: FloatingIp): void {
-    const owner = get(services.state(), record.owner), message = inUseMessage(record);
+    const owner = get(services.state(), record.owner),
+      message = inUseMessage(record);
     if (owner !== null) recorder.event(owner, 'Warning', 'AddressInUse', message);
     services.trace('floating-ip', 'refused', { message });
   }
@@ -46,7 +53,10 @@ export function createDuplicateCheck(
       const ip = record.metadata.name;
       if (running.has(ip) || running.size >= floatingIpLimits.probesInFlightMax) continue;
       running.add(ip);
-      port.probe(host.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => conclude(record, reply)), ip);
+      port.probe(
+        host.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => conclude(record, reply)),
+        ip,
+      );
     }
   };
 }

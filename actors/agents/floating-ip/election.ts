@@ -36,7 +36,8 @@ export function fitnessOf(observer: Observer, peer: PeerId): Fitness {
 export function electedHolder(observer: Observer, { holders }: FloatingIp): string | null {
   let best: { readonly name: string | null; readonly fit: Fitness } = { name: null, fit: fitness.absent };
   for (const name of holders) {
-    const peer = peerOfNode(observer.state(), name), fit = peer === null ? fitness.absent : fitnessOf(observer, peer);
+    const peer = peerOfNode(observer.state(), name),
+      fit = peer === null ? fitness.absent : fitnessOf(observer, peer);
     if (fit < best.fit) best = { name, fit };
     if (fit === fitness.ready) break;
   }
@@ -44,6 +45,7 @@ export function electedHolder(observer: Observer, { holders }: FloatingIp): stri
 }
 
 export function peerOfNode(state: State, name: string): PeerId | null {
-  const node = get<Node>(state, objectKey(resources.nodes, '', name)), peer = node && owningPeer(node);
+  const node = get<Node>(state, objectKey(resources.nodes, '', name)),
+    peer = node && owningPeer(node);
   return peer === null ? null : peerId(peer);
 }

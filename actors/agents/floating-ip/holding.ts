@@ -31,10 +31,12 @@ export function createAddressHolder(services: PeerServices, port: FloatingIpPort
   const announcements = (): readonly number[] => announceAfterMs.map((ms) => services.nowMs() + ms);
   /** Null before the first call of the port, which also removes what an earlier run has left. */
   let applied: string | null = null;
-  let renewedAtMs = -Infinity, timer: unknown = null;
+  let renewedAtMs = -Infinity,
+    timer: unknown = null;
 
   function sync(): void {
-    const nowMs = services.nowMs(), announce: string[] = [];
+    const nowMs = services.nowMs(),
+      announce: string[] = [];
     for (const [ip, entry] of held) {
       if (entry.dropAtMs !== null && entry.dropAtMs <= nowMs) drop(ip);
       else if (entry.announceAtMs.some((atMs) => atMs <= nowMs)) announce.push(ip);
@@ -69,7 +71,8 @@ export function createAddressHolder(services: PeerServices, port: FloatingIpPort
       const wanted = new Set(elected);
       for (const [ip, entry] of held) {
         if (wanted.has(ip)) continue;
-        if (yielded.has(ip)) held.set(ip, { announceAtMs: [], dropAtMs: entry.dropAtMs ?? services.nowMs() + overlapMs });
+        if (yielded.has(ip))
+          held.set(ip, { announceAtMs: [], dropAtMs: entry.dropAtMs ?? services.nowMs() + overlapMs });
         else drop(ip);
       }
       for (const ip of elected) {
@@ -81,8 +84,10 @@ export function createAddressHolder(services: PeerServices, port: FloatingIpPort
     announceAgain() {
       for (const entry of held.values()) {
         // Changes come in bursts. One that follows another closely waits for the announcement that is due next.
-        const [nextMs = Infinity] = entry.announceAtMs, isSoon = nextMs - services.nowMs() <= announceAfterMs[1];
-        if (entry.dropAtMs === null) entry.announceAtMs = isSoon ? [nextMs, ...announcements().slice(1)] : announcements();
+        const [nextMs = Infinity] = entry.announceAtMs,
+          isSoon = nextMs - services.nowMs() <= announceAfterMs[1];
+        if (entry.dropAtMs === null)
+          entry.announceAtMs = isSoon ? [nextMs, ...announcements().slice(1)] : announcements();
       }
       sync();
     },

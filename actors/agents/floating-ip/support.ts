@@ -15,24 +15,30 @@ export interface SupportReport {
 }
 
 export function createSupportReport(services: PeerServices): SupportReport {
-  let text: string | null = null, isWriting = false;
+  let text: string | null = null,
+    isWriting = false;
 
   function sync(): void {
     const node = get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
     if (isWriting || text === null || node === null || node.metadata.annotations?.[supportAnnotation] === text) return;
     const annotations = { ...node.metadata.annotations, [supportAnnotation]: text };
     isWriting = true;
-    services.submit([updateOp(resources.nodes, node, { ...node, metadata: { ...node.metadata, annotations } })], null, (outcome) => {
-      isWriting = false;
-      if (!outcome.ok && outcome.refusal.reason === 'Conflict') sync();
-    });
+    services.submit(
+      [updateOp(resources.nodes, node, { ...node, metadata: { ...node.metadata, annotations } })],
+      null,
+      (outcome) => {
+        isWriting = false;
+        if (!outcome.ok && outcome.refusal.reason === 'Conflict') sync();
+      },
+    );
   }
 
   return {
     sync,
     set(support) {
       const next = JSON.stringify(support);
-      if (next !== text && support.problem !== undefined) services.trace('floating-ip', 'unsupported', { problem: support.problem });
+      if (next !== text && support.problem !== undefined)
+        services.trace('floating-ip', 'unsupported', { problem: support.problem });
       text = next;
       sync();
     },

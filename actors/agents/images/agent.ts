@@ -46,7 +46,8 @@ const storeMachine = setup({
 });
 
 export function createImageAgent(services: PeerServices): Agent | null {
-  const { host } = services, port = host?.ports.imageStore;
+  const { host } = services,
+    port = host?.ports.imageStore;
   return host === undefined || port === undefined ? null : imageAgent(services, host, port);
 }
 
@@ -56,7 +57,9 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
   const busy = new Set<string>();
   /** By digest: when a failed copy is tried again. A new push, which changes `touchedAt`, doesn't wait. */
   const backoff = new Map<string, { readonly untilMs: number; readonly touchedAt: string }>();
-  let seen: readonly StoredImage[] | null = null, started = false, stopped = false;
+  let seen: readonly StoredImage[] | null = null,
+    started = false,
+    stopped = false;
   const pauseMs = (): number => (backoff.size > 0 ? retryMs : sweepMs);
   const actor = startRoot(storeMachine, { id: 'image-store', clock: services.clock, input: { sweep, pauseMs } });
 
@@ -67,13 +70,16 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
   function sweep(): void {
     const images = imagesIn(services.state());
     seen = images;
-    port.sweep(host.expect('imageStore', silenceMsMax, (reply) => {
-      if (stopped) return;
-      // A disk that can't be read holds no copy.
-      const present = reply?.type === 'swept' ? reply.present : [];
-      if (reply !== null) act(images, new Set(present));
-      actor.send({ type: images.length === 0 && present.length === 0 ? 'empty' : 'swept' });
-    }), blobsToKeep(images, node));
+    port.sweep(
+      host.expect('imageStore', silenceMsMax, (reply) => {
+        if (stopped) return;
+        // A disk that can't be read holds no copy.
+        const present = reply?.type === 'swept' ? reply.present : [];
+        if (reply !== null) act(images, new Set(present));
+        actor.send({ type: images.length === 0 && present.length === 0 ? 'empty' : 'swept' });
+      }),
+      blobsToKeep(images, node),
+    );
   }
 
   function act(images: readonly StoredImage[], present: ReadonlySet<string>): void {
@@ -81,7 +87,9 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
       if (services.nowMs() >= untilMs || latest(digest)?.touchedAt !== touchedAt) backoff.delete(digest);
     }
     // An image that changed during the sweep gets another round.
-    const current = images.filter((image) => latest(image.digest) === image && !busy.has(image.digest) && !backoff.has(image.digest));
+    const current = images.filter(
+      (image) => latest(image.digest) === image && !busy.has(image.digest) && !backoff.has(image.digest),
+    );
     const duties = dutiesOf(current, node, present);
     for (const image of duties.withdraw.slice(0, Math.max(0, copiesInFlightMax * 2 - busy.size))) {
       busy.add(image.digest);
@@ -92,22 +100,27 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
 
   function copy(image: StoredImage): void {
     busy.add(image.digest);
-    port.copy(host.expect('imageStore', transferMsMax, (reply) => {
-      const failure = failureOf(reply);
-      if (failure !== null) backOff(image);
-      // A later push may have replaced an unverified list of layers, or supplied what was missing.
-      const isSame = (stored: StoredImage): boolean =>
-        (failure === null ? sameContent(stored.builds, image.builds) : stored.touchedAt === image.touchedAt);
-      report(image, (stored) => (isSame(stored) ? withResult(stored, node, failure) : stored));
-    }), image);
+    port.copy(
+      host.expect('imageStore', transferMsMax, (reply) => {
+        const failure = failureOf(reply);
+        if (failure !== null) backOff(image);
+        // A later push may have replaced an unverified list of layers, or supplied what was missing.
+        const isSame = (stored: StoredImage): boolean =>
+          failure === null ? sameContent(stored.builds, image.builds) : stored.touchedAt === image.touchedAt;
+        report(image, (stored) => (isSame(stored) ? withResult(stored, node, failure) : stored));
+      }),
+      image,
+    );
   }
 
   function report(image: StoredImage, change: (stored: StoredImage) => StoredImage, attempt = 1): void {
     if (stopped) return;
-    const stored = latest(image.digest), next = stored && change(stored);
+    const stored = latest(image.digest),
+      next = stored && change(stored);
     if (stored === null || next === null || next === stored) return finish(image);
     services.submit([updateOp(storedImages, stored, next)], null, (outcome) => {
-      if (!outcome.ok && outcome.refusal.reason === 'Conflict' && attempt < reportAttemptsMax) return report(image, change, attempt + 1);
+      if (!outcome.ok && outcome.refusal.reason === 'Conflict' && attempt < reportAttemptsMax)
+        return report(image, change, attempt + 1);
       if (!outcome.ok) backOff(image);
       finish(image);
     });
@@ -118,7 +131,8 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
     wake();
   }
 
-  const backOff = ({ digest, touchedAt }: StoredImage): void => void backoff.set(digest, { untilMs: services.nowMs() + retryMs, touchedAt });
+  const backOff = ({ digest, touchedAt }: StoredImage): void =>
+    void backoff.set(digest, { untilMs: services.nowMs() + retryMs, touchedAt });
   const latest = (digest: string): StoredImage | null => get<StoredImage>(services.state(), imageKey(digest));
 
   function changes(): void {

@@ -23,22 +23,27 @@ export function blobsToKeep(images: readonly StoredImage[], node: string): strin
 export function dutiesOf(images: readonly StoredImage[], node: string, present: ReadonlySet<string>): Duties {
   const isWhole = ({ builds }: StoredImage): boolean => blobsOf(builds).every((blob) => present.has(blobId(blob)));
   // A node that has the only data, after an upload or after its Node was deleted, reports it unasked.
-  const isWanted = (image: StoredImage): boolean => image.assigned.includes(node) || (image.copies.length === 0 && isWhole(image));
+  const isWanted = (image: StoredImage): boolean =>
+    image.assigned.includes(node) || (image.copies.length === 0 && isWhole(image));
   return {
     withdraw: images.filter((image) => image.copies.includes(node) && !isWhole(image)),
-    copy: images.filter((image) => !image.copies.includes(node) && isWanted(image))
+    copy: images
+      .filter((image) => !image.copies.includes(node) && isWanted(image))
       .sort((a, b) => Number(a.touchedAt < b.touchedAt) - Number(a.touchedAt > b.touchedAt)),
   };
 }
 
 /** The record after this node's attempt to copy the image. `failure` is null if that worked. */
 export function withResult(image: StoredImage, node: string, failure: string | null): StoredImage {
-  const others = image.failures.filter((each) => each.node !== node), { copies } = withoutCopy(image, node);
+  const others = image.failures.filter((each) => each.node !== node),
+    { copies } = withoutCopy(image, node);
   if (failure === null) return { ...image, copies: [...copies, node].sort(), failures: others };
   // The first message stays, so that retries cost the log nothing.
   const isNews = image.assigned.includes(node) && others.length === image.failures.length;
   return isNews ? { ...image, failures: [...others, { node, message: failure }] } : image;
 }
 
-export const withoutCopy = (image: StoredImage, node: string): StoredImage =>
-  ({ ...image, copies: image.copies.filter((name) => name !== node) });
+export const withoutCopy = (image: StoredImage, node: string): StoredImage => ({
+  ...image,
+  copies: image.copies.filter((name) => name !== node),
+});

@@ -12,10 +12,19 @@ export interface DeviceManager {
   inventory(): DeviceInventory;
   event(event: DevicesEvent): void;
   /** Calls `next` with the spec and the container's devices, at once if it asks for none. */
-  attach(pod: Pod, spec: ContainerSpec, next: (spec: ContainerSpec) => void, failed: (result: RuntimeResult) => void): void;
+  attach(
+    pod: Pod,
+    spec: ContainerSpec,
+    next: (spec: ContainerSpec) => void,
+    failed: (result: RuntimeResult) => void,
+  ): void;
 }
 
-export function createDeviceManager({ host }: PeerServices, livePods: () => readonly string[], changed: () => void): DeviceManager {
+export function createDeviceManager(
+  { host }: PeerServices,
+  livePods: () => readonly string[],
+  changed: () => void,
+): DeviceManager {
   let inventory: DeviceInventory = {};
   return {
     inventory: () => inventory,
@@ -38,22 +47,28 @@ export function createDeviceManager({ host }: PeerServices, livePods: () => read
         failed({ ok: false, failure: { reason: 'CreateContainerError', message, retry: true } });
       });
       port.allocate(op, {
-        pod: pod.metadata.uid, container: spec.name, counts: Object.fromEntries(counts),
-        successorOf: predecessorsOf(pod, spec.name), livePods: livePods(),
+        pod: pod.metadata.uid,
+        container: spec.name,
+        counts: Object.fromEntries(counts),
+        successorOf: predecessorsOf(pod, spec.name),
+        livePods: livePods(),
       });
     },
   };
 }
 
 function predecessorsOf(pod: Pod, container: string): string[] {
-  const names = initContainersOf(pod).map(({ name }) => name), position = names.indexOf(container);
+  const names = initContainersOf(pod).map(({ name }) => name),
+    position = names.indexOf(container);
   return (position < 0 ? names : names.slice(0, position)).filter((name) => roleOf(pod, name) === 'init');
 }
 
 /** As in Kubernetes, the container's own variables win. */
 function withAccess(spec: ContainerSpec, { env, devices, ...access }: DeviceAccess): ContainerSpec {
   return {
-    ...spec, ...access, devices: [...spec.devices ?? [], ...devices],
+    ...spec,
+    ...access,
+    devices: [...(spec.devices ?? []), ...devices],
     env: [...env.filter(({ name }) => !spec.env.some((own) => own.name === name)), ...spec.env],
   };
 }

@@ -24,7 +24,8 @@ export function readPullSecrets(state: State, pod: Pod, image: string): PullSecr
   // Admission copies the account's secrets into the pod, unless the pod was created first.
   const references = pod.spec.imagePullSecrets ?? get<ServiceAccount>(state, accountKey(pod))?.imagePullSecrets ?? [];
   let credentials: RegistryCredential[] = [];
-  const unusable: string[] = [], problems: string[] = [];
+  const unusable: string[] = [],
+    problems: string[] = [];
   for (const { name } of references) {
     if (!name) continue;
     const auths = authsIn(get<Secret>(state, objectKey(resources.secrets, pod.metadata.namespace ?? '', name)));

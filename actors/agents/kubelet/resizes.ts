@@ -43,8 +43,15 @@ function byRank(a: Pod, b: Pod): number {
 }
 
 function resizeRefusal(desired: Pod, allocated: Pod, others: readonly Pod[], capacity: Capacity): Trouble | null {
-  const asked = sumRequests([desired]), held = sumRequests([allocated]), used = sumRequests(others);
-  const growing = ([['memory', 'memoryBytes'], ['cpu', 'cpuMilli']] as const).filter(([, key]) => asked[key] > held[key]);
+  const asked = sumRequests([desired]),
+    held = sumRequests([allocated]),
+    used = sumRequests(others);
+  const growing = (
+    [
+      ['memory', 'memoryBytes'],
+      ['cpu', 'cpuMilli'],
+    ] as const
+  ).filter(([, key]) => asked[key] > held[key]);
   for (const [name, key] of growing) {
     const message = `Node didn't have enough capacity: ${name}, requested: ${asked[key]}, capacity: ${capacity[key]}`;
     if (asked[key] > capacity[key]) return { reason: 'Infeasible', message };

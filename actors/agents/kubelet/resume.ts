@@ -9,10 +9,15 @@ import type { ContainerFact, SandboxFact } from '../../../cluster/ports.ts';
  * Starting that again is harmless for a replica, but would repeat a Job's work or duplicate a StatefulSet's identity.
  */
 export function mayResume(
-  { metadata, spec }: Pod, sandboxes: readonly SandboxFact[], containers: readonly ContainerFact[],
+  { metadata, spec }: Pod,
+  sandboxes: readonly SandboxFact[],
+  containers: readonly ContainerFact[],
 ): boolean {
   if (containers.some(({ pod }) => pod.uid === metadata.uid)) return true;
   if (!sandboxes.some(({ pod }) => pod.uid === metadata.uid)) return false;
   const hasIdentity = metadata.ownerReferences?.some(({ kind }) => kind === 'StatefulSet') ?? false;
-  return spec.containers.every(({ restartPolicy = spec.restartPolicy ?? 'Always' }) => restartPolicy === 'Always') && !hasIdentity;
+  return (
+    spec.containers.every(({ restartPolicy = spec.restartPolicy ?? 'Always' }) => restartPolicy === 'Always') &&
+    !hasIdentity
+  );
 }

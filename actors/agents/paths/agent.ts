@@ -37,26 +37,37 @@ const withoutProbes: PathAgent = { unreachable: () => [], report: () => null, fa
 
 /** `changed` is called when the result of `unreachable` changes, or the peer's contacts do. */
 export function createPathAgent(services: PeerServices, changed: () => void): PathAgent {
-  const { host, self: { name } } = services, port = host?.ports.paths;
+  const {
+      host,
+      self: { name },
+    } = services,
+    port = host?.ports.paths;
   if (host === undefined || port === undefined) return withoutProbes;
-  const tracker = createPathTracker(services, host, port, review), rerouter = createRerouter(services, host, port);
+  const tracker = createPathTracker(services, host, port, review),
+    rerouter = createRerouter(services, host, port);
   const ownNode = (): Node | null => get<Node>(services.state(), objectKey(resources.nodes, '', name));
   const isLiveOther = ({ node, peer }: Prober): boolean => node !== name && services.liveness(peer).status !== 'dead';
-  let standing: Standing | null = null, skipped: readonly string[] = [];
+  let standing: Standing | null = null,
+    skipped: readonly string[] = [];
   /** Counts of rounds: in all, and in a row for the others. */
   const rounds = { all: 0, closed: 0, unheard: 0, isolated: 0 };
-  let timer: unknown = null, isWriting = false, contacts = host.ports.network?.contacts?.();
+  let timer: unknown = null,
+    isWriting = false,
+    contacts = host.ports.network?.contacts?.();
 
   function runRound(): void {
     const dueMs = services.nowMs() + pathLimits.roundMs;
-    const next = (): void => { timer = services.clock.setTimeout(runRound, Math.max(0, dueMs - services.nowMs())); };
+    const next = (): void => {
+      timer = services.clock.setTimeout(runRound, Math.max(0, dueMs - services.nowMs()));
+    };
     if (levelOf(services.state()) < featureLevels.nodeHealth) return next();
     tracker.probe((heard) => {
       const node = ownNode();
       rounds.all += 1;
       rounds.closed = heard === null ? rounds.closed + 1 : 0;
       rounds.unheard = heard === 0 ? rounds.unheard + 1 : 0;
-      rounds.isolated = standing?.report.isolated && node !== null && reportOf(node)?.isolated ? rounds.isolated + 1 : 0;
+      rounds.isolated =
+        standing?.report.isolated && node !== null && reportOf(node)?.isolated ? rounds.isolated + 1 : 0;
       rerouter.roundEnded(tracker.paths);
       review();
       const before = contacts;
@@ -67,12 +78,15 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   }
 
   function review(): void {
-    const node = ownNode(), stored = node && reportOf(node), broken = tracker.broken();
-    const unheard = rounds.unheard >= pathLimits.unheardRounds, isQuiet = !unheard && tracker.paths.values().every(({ fault }) => fault === null);
+    const node = ownNode(),
+      stored = node && reportOf(node),
+      broken = tracker.broken();
+    const unheard = rounds.unheard >= pathLimits.unheardRounds,
+      isQuiet = !unheard && tracker.paths.values().every(({ fault }) => fault === null);
     const found = isQuiet ? healthy : standingOf(name, { broken, unheard, others: witnesses(broken, unheard), stored });
     const wasAvailable = (standing?.state ?? 'available') === 'available';
-    standing = rounds.closed > 0 ? null
-      : rounds.isolated < pathLimits.isolatedRounds ? { ...found, state: 'available' } : found;
+    standing =
+      rounds.closed > 0 ? null : rounds.isolated < pathLimits.isolatedRounds ? { ...found, state: 'available' } : found;
     const isAvailable = (standing?.state ?? 'available') === 'available';
     if (isAvailable !== wasAvailable) services.trace('paths', isAvailable ? 'reached' : 'isolated', {});
 
@@ -107,7 +121,9 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   function write(node: Node, next: Node): void {
     if (next === node || isWriting) return;
     isWriting = true;
-    services.submit([updateOp(resources.nodes, node, next)], null, () => { isWriting = false; });
+    services.submit([updateOp(resources.nodes, node, next)], null, () => {
+      isWriting = false;
+    });
   }
 
   return {
@@ -115,16 +131,26 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     stop() {
       if (timer !== null) services.clock.clearTimeout(timer);
     },
-    finding: () => (standing?.state === 'failed' ? { check: 'network', detail: 'no other node reaches its pods' } : null),
+    finding: () =>
+      standing?.state === 'failed' ? { check: 'network', detail: 'no other node reaches its pods' } : null,
     unreachable: () => skipped,
     report: () => standing?.report ?? null,
-    families: () => (standing === null ? [] : [
-      {
-        name: 'shoal_pod_network_path_broken', type: 'gauge',
-        help: 'Is 1 for each node to which this node\'s probes over the pod network fail, with the kind of fault.',
-        samples: tracker.broken().map(({ node, fault }) => ({ labels: { to: node, fault }, value: 1 })),
-      },
-      single('shoal_pod_network_skipped_nodes', 'gauge', 'Live nodes whose endpoints this node avoids.', skipped.length),
-    ]),
+    families: () =>
+      standing === null
+        ? []
+        : [
+            {
+              name: 'shoal_pod_network_path_broken',
+              type: 'gauge',
+              help: "Is 1 for each node to which this node's probes over the pod network fail, with the kind of fault.",
+              samples: tracker.broken().map(({ node, fault }) => ({ labels: { to: node, fault }, value: 1 })),
+            },
+            single(
+              'shoal_pod_network_skipped_nodes',
+              'gauge',
+              'Live nodes whose endpoints this node avoids.',
+              skipped.length,
+            ),
+          ],
   };
 }

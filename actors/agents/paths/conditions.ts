@@ -6,14 +6,21 @@ import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
 import type { Standing } from './standing.ts';
 
-const unavailable = 'NetworkUnavailable', reasons = { True: 'Isolated', False: 'ProbesArrive' } as const;
+const unavailable = 'NetworkUnavailable',
+  reasons = { True: 'Isolated', False: 'ProbesArrive' } as const;
 
 /** `standing` is null if the node can't probe. Returns the same object if nothing changes. */
 export function withPathConditions(node: Node, standing: Standing | null, wallMs: number): Node {
-  const stored = node.status?.conditions, wanted: Condition[] = [];
+  const stored = node.status?.conditions,
+    wanted: Condition[] = [];
   if (standing !== null) wanted.push(conditionFor(standing.report));
   else if (conditionOf(stored, pathCondition) !== null) {
-    wanted.push({ type: pathCondition, status: 'Unknown', reason: 'NotProbed', message: 'neither sends nor answers probes' });
+    wanted.push({
+      type: pathCondition,
+      status: 'Unknown',
+      reason: 'NotProbed',
+      message: 'neither sends nor answers probes',
+    });
   }
   // This condition brings the taint that keeps new pods away. Other programs may set it for their own reasons.
   if (standing !== null && standing.state !== 'available') {

@@ -15,8 +15,11 @@ import { natAddressFrom } from './nat.ts';
 
 /** What the host hasn't found out yet stays as it is. Returns the same object if nothing changes. */
 export function withPlace(node: Node, services: PeerServices, detours: readonly Detour[], rounds: number): Node {
-  const state = services.state(), { podNetwork, network } = services.host?.ports ?? {};
-  const backend = backendOf(state), offered = podNetwork?.wireguard?.() ?? null, contacts = network?.contacts?.();
+  const state = services.state(),
+    { podNetwork, network } = services.host?.ports ?? {};
+  const backend = backendOf(state),
+    offered = podNetwork?.wireguard?.() ?? null,
+    contacts = network?.contacts?.();
   let next = withLans(node, podNetwork?.lans?.() ?? null);
   if (contacts !== undefined) {
     const hasSettled = rounds >= wireguardLimits.natWarmUpRounds;

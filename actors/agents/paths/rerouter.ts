@@ -23,17 +23,22 @@ export interface Rerouter {
 }
 
 /** A detour lasts at least until that round. */
-interface Hold { readonly rounds: number; readonly untilRound: number }
+interface Hold {
+  readonly rounds: number;
+  readonly untilRound: number;
+}
 
 export function createRerouter(services: PeerServices, host: HostServices, port: PathsPort): Rerouter {
   const { name } = services.self;
   /** Null until they are taken over from the Node. */
   let detours: readonly Detour[] | null = null;
-  let round = 0, isTrying = false;
+  let round = 0,
+    isTrying = false;
   /** By failing node: the way that fails, and since when. */
   let failures = new Map<string, { readonly way: string; readonly sinceRound: number }>();
   /** Both by the name in a detour. `passes` counts trials in a row. */
-  const holds = new Map<string, Hold>(), passes = new Map<string, number>();
+  const holds = new Map<string, Hold>(),
+    passes = new Map<string, number>();
 
   function leaveFailingPaths(paths: PodPaths, self: PathEnd, failing: ReadonlyMap<string, Path>): void {
     const before = failures;
@@ -41,7 +46,9 @@ export function createRerouter(services: PeerServices, host: HostServices, port:
     for (const [node, path] of [...failing].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const other = paths.ends.get(node);
       if (other === undefined || path.passes > 0) continue;
-      const chosen = paths.between(self, other), way = `${chosen.way} ${chosen.relay} ${chosen.mtu}`, known = before.get(node);
+      const chosen = paths.between(self, other),
+        way = `${chosen.way} ${chosen.relay} ${chosen.mtu}`,
+        known = before.get(node);
       const sinceRound = known?.way === way ? known.sinceRound : round;
       failures.set(node, { way, sinceRound });
       const added = detourFor(node, path, chosen, round - sinceRound, self.wireguard?.mtu ?? Infinity);
@@ -54,7 +61,10 @@ export function createRerouter(services: PeerServices, host: HostServices, port:
     if (sameContent(next, detours)) return;
     detours = next;
     const listed = next.some(({ node }) => node === added.node) ? added.node : everyNode;
-    const rounds = Math.min(wireguardLimits.holdRoundsMax, 2 * (holds.get(listed)?.rounds ?? 0) || wireguardLimits.holdRoundsMin);
+    const rounds = Math.min(
+      wireguardLimits.holdRoundsMax,
+      2 * (holds.get(listed)?.rounds ?? 0) || wireguardLimits.holdRoundsMin,
+    );
     holds.set(listed, { rounds, untilRound: round + rounds });
     passes.delete(listed);
     services.trace('paths', 'detour', { node: added.node, via: added.via ?? null, mtu: added.mtu ?? null });
@@ -62,22 +72,35 @@ export function createRerouter(services: PeerServices, host: HostServices, port:
 
   function runTrials(paths: PodPaths, self: PathEnd): void {
     const isDue = ({ node }: Detour): boolean => round >= (holds.get(node)?.untilRound ?? 0);
-    const trials = batchOf([...paths.ends.values()].flatMap((other) => {
-      const chosen = other === self ? null : paths.between(self, other), ip = trialAddress(podSubnet(other.node));
-      const detour = chosen === null ? undefined : detourOnTrial(detours ?? [], other.name, chosen);
-      const isLive = services.liveness(peerId(owningPeer(other.node) ?? '')).status === 'alive';
-      return chosen && detour && ip && isLive && isDue(detour) ? [{ detour, trial: chosen.trial, target: { node: other.name, ip, onHost: true } }] : [];
-    }), round / wireguardLimits.trialRounds);
+    const trials = batchOf(
+      [...paths.ends.values()].flatMap((other) => {
+        const chosen = other === self ? null : paths.between(self, other),
+          ip = trialAddress(podSubnet(other.node));
+        const detour = chosen === null ? undefined : detourOnTrial(detours ?? [], other.name, chosen);
+        const isLive = services.liveness(peerId(owningPeer(other.node) ?? '')).status === 'alive';
+        return chosen && detour && ip && isLive && isDue(detour)
+          ? [{ detour, trial: chosen.trial, target: { node: other.name, ip, onHost: true } }]
+          : [];
+      }),
+      round / wireguardLimits.trialRounds,
+    );
     if (trials.length === 0 || port.probeTrials === undefined) return;
     isTrying = true;
-    port.probeTrials(host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
-      isTrying = false;
-      if (reply?.type !== 'probed') return;
-      const results = trials.map((each, at) => ({ ...each, passed: reply.results[at]?.passed ?? 'none' }));
-      for (const [detour, all] of Map.groupBy(results, (result) => result.detour)) {
-        tried(detour, all[0]?.trial ?? null, all.every(({ trial, passed }) => (trial === 'mtu' ? passed === 'all' : passed !== 'none')));
-      }
-    }), trials.map(({ target }) => target));
+    port.probeTrials(
+      host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
+        isTrying = false;
+        if (reply?.type !== 'probed') return;
+        const results = trials.map((each, at) => ({ ...each, passed: reply.results[at]?.passed ?? 'none' }));
+        for (const [detour, all] of Map.groupBy(results, (result) => result.detour)) {
+          tried(
+            detour,
+            all[0]?.trial ?? null,
+            all.every(({ trial, passed }) => (trial === 'mtu' ? passed === 'all' : passed !== 'none')),
+          );
+        }
+      }),
+      trials.map(({ target }) => target),
+    );
   }
 
   function tried(detour: Detour, trial: ChosenPath['trial'], hasPassed: boolean): void {
@@ -91,7 +114,8 @@ export function createRerouter(services: PeerServices, host: HostServices, port:
   function forgetGone({ ends }: PodPaths): void {
     const exists = (node: string): boolean => node === everyNode || ends.has(node);
     detours = detours?.filter(({ node }) => exists(node)) ?? null;
-    for (const [node, { untilRound }] of holds) if (!exists(node) || round > untilRound + wireguardLimits.holdRoundsMax) holds.delete(node);
+    for (const [node, { untilRound }] of holds)
+      if (!exists(node) || round > untilRound + wireguardLimits.holdRoundsMax) holds.delete(node);
     for (const node of passes.keys()) if (!exists(node)) passes.delete(node);
   }
 
@@ -99,7 +123,8 @@ export function createRerouter(services: PeerServices, host: HostServices, port:
     roundEnded(failing) {
       round += 1;
       if (detours?.length === 0 && failing.size === 0 && failures.size === 0) return;
-      const paths = podPathsIn(services.state()), self = paths?.ends.get(name);
+      const paths = podPathsIn(services.state()),
+        self = paths?.ends.get(name);
       if (paths === null || self === undefined) {
         detours = null;
         return;

@@ -27,8 +27,10 @@ export interface Standing {
 export function standingOf(self: string, { broken, unheard, others, stored }: Evidence): Standing {
   const reported = others.flatMap(({ report }) => report.paths);
   const against = reported.filter(({ node, fault }) => node === self && isCut(fault));
-  const isolated = unheard && broken.every(({ fault }) => fault !== 'ProbesDropped')
-    && (against.length >= 2 || broken.filter(({ fault }) => isCut(fault)).length >= 2);
+  const isolated =
+    unheard &&
+    broken.every(({ fault }) => fault !== 'ProbesDropped') &&
+    (against.length >= 2 || broken.filter(({ fault }) => isCut(fault)).length >= 2);
   const report = { isolated, paths: worthReporting(broken, reported, stored) };
   const isolatedCount = others.filter((other) => other.report.isolated).length + 1;
   // If half of the nodes are affected, the cause is the network, and pods have nowhere better to go.
@@ -38,13 +40,17 @@ export function standingOf(self: string, { broken, unheard, others, stored }: Ev
 
 /** One broken node must not make every other node write to the log. */
 function worthReporting(
-  broken: readonly BrokenPath[], reported: readonly BrokenPath[], stored: PathReport | null,
+  broken: readonly BrokenPath[],
+  reported: readonly BrokenPath[],
+  stored: PathReport | null,
 ): readonly BrokenPath[] {
   const key = ({ node, fault }: BrokenPath): string => `${node} ${fault}`;
-  const reports = Map.groupBy(reported, key), own = new Set(stored?.paths.map(key));
+  const reports = Map.groupBy(reported, key),
+    own = new Set(stored?.paths.map(key));
   const kept = broken.filter((path) => own.has(key(path)));
-  const added = broken.filter((path) =>
-    !own.has(key(path)) && (reports.get(key(path))?.length ?? 0) < pathLimits.reportsPerNodeMax);
+  const added = broken.filter(
+    (path) => !own.has(key(path)) && (reports.get(key(path))?.length ?? 0) < pathLimits.reportsPerNodeMax,
+  );
   return [...Map.groupBy([...kept, ...added], ({ fault }) => fault).values()]
     .flatMap((paths) => paths.slice(0, pathLimits.namesPerFaultMax))
     .sort((a, b) => (a.node < b.node ? -1 : 1));

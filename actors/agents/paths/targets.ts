@@ -4,7 +4,13 @@ import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { memoize } from '../../../cluster/memoize.ts';
-import { internalAddress, owningPeer, podSubnet, probeAddress, runsProcesses } from '../../../cluster/objects/node-network.ts';
+import {
+  internalAddress,
+  owningPeer,
+  podSubnet,
+  probeAddress,
+  runsProcesses,
+} from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/path-report.ts';
 import type { PathReport } from '../../../cluster/objects/path-report.ts';
@@ -34,18 +40,21 @@ export interface Probers {
 }
 
 export function probersIn(state: State): Probers {
-  const nodes = list<Node>(state, resources.nodes), known = cache.get(nodes);
+  const nodes = list<Node>(state, resources.nodes),
+    known = cache.get(nodes);
   if (known !== undefined) return known;
   const all = nodes.map(proberOf).filter((prober) => prober !== null);
   const reporters = new Map<string, readonly Prober[]>();
-  for (const prober of all) for (const { node } of prober.report.paths) reporters.set(node, [...reporters.get(node) ?? [], prober]);
+  for (const prober of all)
+    for (const { node } of prober.report.paths) reporters.set(node, [...(reporters.get(node) ?? []), prober]);
   const probers = { all, reporters, positions: new Map(all.map(({ node }, at) => [node, at])) };
   cache.set(nodes, probers);
   return probers;
 }
 
 const proberOf = memoize((node: Node): Prober | null => {
-  const report = reportOf(node), peer = owningPeer(node);
+  const report = reportOf(node),
+    peer = owningPeer(node);
   const onHost = runsProcesses(node);
   const ip = onHost ? internalAddress(node) : probeAddress(podSubnet(node));
   if (report === null || peer === null || ip === null) return null;
@@ -66,7 +75,7 @@ export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarge
   const pods = podsOnNode(state, node).filter((pod) => onHost || pod.spec.hostNetwork !== true);
   const byNamespace = Map.groupBy(pods, ({ metadata }) => metadata.namespace ?? '');
   // Where pods share the host's network, its API is as good a witness as any of them.
-  const namespaces = new Set([...byNamespace.keys(), ...onHost ? ['default'] : []]);
+  const namespaces = new Set([...byNamespace.keys(), ...(onHost ? ['default'] : [])]);
   const found = new Map<string, ConnectGroup['pods'][number]>();
   for (const namespace of [...namespaces].sort()) {
     const podAt = new Map<string | undefined, Pod>(byNamespace.get(namespace)?.map((pod) => [pod.status?.podIP, pod]));
@@ -77,7 +86,10 @@ export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarge
     for (const { endpoints = [], ports = [] } of list<EndpointSlice>(state, resources.endpointSlices, namespace)) {
       const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;
       if (port === undefined) continue;
-      for (const { addresses: [ip = ''], conditions } of endpoints) {
+      for (const {
+        addresses: [ip = ''],
+        conditions,
+      } of endpoints) {
         if (conditions?.ready !== false && isOpen(ip)) found.set(`${ip}:${port}`, { ip, port });
         if (found.size === pathLimits.podsToTryMax) return [...found.values()];
       }
@@ -89,11 +101,18 @@ export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarge
 /** The same for a worker, which knows other nodes' pods only as endpoints. It leaves out namespaces that have policies. */
 export function endpointsToTry(state: State, target: PathTarget): ConnectGroup['pods'] {
   if (target.onHost) return podsToTry(state, target);
-  const node = get<Node>(state, objectKey(resources.nodes, '', target.node)), subnet = node && podSubnet(node);
-  return list<EndpointSlice>(state, resources.endpointSlices).values().flatMap(({ metadata, endpoints = [], ports = [] }) => {
-    const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;
-    if (subnet === null || port === undefined || list(state, networkPolicies, metadata.namespace).length > 0) return [];
-    return endpoints.flatMap(({ addresses: [ip = ''], conditions, nodeName }) =>
-      (nodeName === target.node && conditions?.ready !== false && contains(subnet, ip) ? { ip, port } : []));
-  }).take(pathLimits.podsToTryMax).toArray();
+  const node = get<Node>(state, objectKey(resources.nodes, '', target.node)),
+    subnet = node && podSubnet(node);
+  return list<EndpointSlice>(state, resources.endpointSlices)
+    .values()
+    .flatMap(({ metadata, endpoints = [], ports = [] }) => {
+      const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;
+      if (subnet === null || port === undefined || list(state, networkPolicies, metadata.namespace).length > 0)
+        return [];
+      return endpoints.flatMap(({ addresses: [ip = ''], conditions, nodeName }) =>
+        nodeName === target.node && conditions?.ready !== false && contains(subnet, ip) ? { ip, port } : [],
+      );
+    })
+    .take(pathLimits.podsToTryMax)
+    .toArray();
 }

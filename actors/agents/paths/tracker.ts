@@ -22,20 +22,29 @@ export interface PathTracker {
 
 /** `tested` is called when a connection test may have changed a verdict. */
 export function createPathTracker(
-  services: PeerServices, host: HostServices, port: PathsPort, tested: () => void,
+  services: PeerServices,
+  host: HostServices,
+  port: PathsPort,
+  tested: () => void,
 ): PathTracker {
   const paths = new Map<string, Path>();
-  let round = 0, isTesting = false;
+  let round = 0,
+    isTesting = false;
   const statusOf = ({ peer }: Prober): string => services.liveness(peer).status;
   const targetOf = ({ node, ip, onHost }: Prober): PathTarget => ({ node, ip, onHost });
 
   function record(node: string, path: Path | null): void {
-    const before = paths.get(node)?.fault ?? null, fault = path?.fault ?? null;
+    const before = paths.get(node)?.fault ?? null,
+      fault = path?.fault ?? null;
     if (path === null) paths.delete(node);
     else paths.set(node, path);
     if (fault === before) return;
     if (path === null || fault === null) return services.trace('paths', 'restored', { node });
-    services.trace('paths', 'broken', { node, fault, what: describePaths(fault, [{ node, fault, bytes: path.bytes }]) });
+    services.trace('paths', 'broken', {
+      node,
+      fault,
+      what: describePaths(fault, [{ node, fault, bytes: path.bytes }]),
+    });
   }
 
   /** The nodes whose last probe failed. Dead nodes are forgotten: gossip already keeps traffic from them. */
@@ -57,54 +66,75 @@ export function createPathTracker(
     };
     const due = batchOf(failing().filter(isDue), round);
     if (due.length === 0) return;
-    const groups = due.map((prober) => ({ target: targetOf(prober), pods: (services.self.isWorker ? endpointsToTry : podsToTry)(services.state(), prober) }));
+    const groups = due.map((prober) => ({
+      target: targetOf(prober),
+      pods: (services.self.isWorker ? endpointsToTry : podsToTry)(services.state(), prober),
+    }));
     isTesting = true;
-    port.connect(host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
-      isTesting = false;
-      if (reply?.type !== 'connected') return;
-      for (const [at, prober] of due.entries()) {
-        const path = paths.get(prober.node), outcome = reply.results[at];
-        if (path === undefined || outcome === undefined || statusOf(prober) !== 'alive') continue;
-        const { beat } = services.liveness(prober.peer);
-        const isStarting = beat?.ready === false && checksIn(beat.reason).length === 0;
-        record(prober.node, afterTest(path, { outcome, triedPods: (groups[at]?.pods.length ?? 0) > 0, isStarting }));
-      }
-      tested();
-    }), groups);
+    port.connect(
+      host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
+        isTesting = false;
+        if (reply?.type !== 'connected') return;
+        for (const [at, prober] of due.entries()) {
+          const path = paths.get(prober.node),
+            outcome = reply.results[at];
+          if (path === undefined || outcome === undefined || statusOf(prober) !== 'alive') continue;
+          const { beat } = services.liveness(prober.peer);
+          const isStarting = beat?.ready === false && checksIn(beat.reason).length === 0;
+          record(prober.node, afterTest(path, { outcome, triedPods: (groups[at]?.pods.length ?? 0) > 0, isStarting }));
+        }
+        tested();
+      }),
+      groups,
+    );
   }
 
   function nextTargets(): readonly Prober[] {
-    const { all, positions, reporters } = probersIn(services.state()), { name } = services.self;
-    const again = failing(), undecided = again.filter(({ node }) => paths.get(node)?.fault === null);
+    const { all, positions, reporters } = probersIn(services.state()),
+      { name } = services.self;
+    const again = failing(),
+      undecided = again.filter(({ node }) => paths.get(node)?.fault === null);
     // Paths without a verdict go first, so that many broken ones don't delay the next verdict. A node that
     // reports this one needn't wait for its turn, which is far off in a large cluster.
-    const repeated = [...new Set([...undecided, ...batchOf(again, round), ...batchOf(reporters.get(name) ?? [], round)])]
-      .slice(0, pathLimits.nodesPerRound);
+    const repeated = [
+      ...new Set([...undecided, ...batchOf(again, round), ...batchOf(reporters.get(name) ?? [], round)]),
+    ].slice(0, pathLimits.nodesPerRound);
     const inTurn = batchOf(all, round, (positions.get(name) ?? 0) + 1);
-    return [...new Set([...repeated, ...inTurn])].filter((prober) => prober.node !== name && statusOf(prober) !== 'dead');
+    return [...new Set([...repeated, ...inTurn])].filter(
+      (prober) => prober.node !== name && statusOf(prober) !== 'dead',
+    );
   }
 
   return {
     paths,
-    broken: () => [...paths].sort(([a], [b]) => (a < b ? -1 : 1)).flatMap(([node, { fault, age, bytes }]) =>
-      (fault === null || age < pathLimits.reportAfterRounds ? [] : [{ node, fault, bytes: fault === 'LargePacketsLost' ? bytes : 0 }])),
+    broken: () =>
+      [...paths]
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+        .flatMap(([node, { fault, age, bytes }]) =>
+          fault === null || age < pathLimits.reportAfterRounds
+            ? []
+            : [{ node, fault, bytes: fault === 'LargePacketsLost' ? bytes : 0 }],
+        ),
     probe(done) {
       const targets = nextTargets();
       round += 1;
-      port.probe(host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
-        if (reply?.type !== 'probed') {
-          paths.clear();
-          return done(null);
-        }
-        for (const [at, prober] of targets.entries()) {
-          const outcome = reply.results[at];
-          // The silence of a suspected peer says nothing about the path.
-          if (outcome === undefined || (outcome.passed !== 'all' && statusOf(prober) !== 'alive')) continue;
-          record(prober.node, afterProbe(paths.get(prober.node), outcome));
-        }
-        test();
-        done(reply.heard);
-      }), targets.map(targetOf));
+      port.probe(
+        host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
+          if (reply?.type !== 'probed') {
+            paths.clear();
+            return done(null);
+          }
+          for (const [at, prober] of targets.entries()) {
+            const outcome = reply.results[at];
+            // The silence of a suspected peer says nothing about the path.
+            if (outcome === undefined || (outcome.passed !== 'all' && statusOf(prober) !== 'alive')) continue;
+            record(prober.node, afterProbe(paths.get(prober.node), outcome));
+          }
+          test();
+          done(reply.heard);
+        }),
+        targets.map(targetOf),
+      );
     },
   };
 }

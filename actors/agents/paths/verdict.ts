@@ -22,22 +22,35 @@ export interface Path {
 }
 
 const healthy: Path = {
-  fault: null, age: 0, misses: 0, largeMisses: 0, passes: 0, bytes: 0, testAtMisses: pathLimits.missesToConfirm,
+  fault: null,
+  age: 0,
+  misses: 0,
+  largeMisses: 0,
+  passes: 0,
+  bytes: 0,
+  testAtMisses: pathLimits.missesToConfirm,
 };
 
 /** Null if the path is healthy. */
 export function afterProbe(known: Path | undefined, outcome: ProbeOutcome): Path | null {
-  const path = known ?? healthy, { fault } = path, age = fault === null ? 0 : path.age + 1;
+  const path = known ?? healthy,
+    { fault } = path,
+    age = fault === null ? 0 : path.age + 1;
   if (outcome.passed === 'none') return { ...path, age, misses: path.misses + 1, passes: 0 };
   if (outcome.passed === 'small') {
     const largeMisses = path.largeMisses + 1;
     return {
-      ...healthy, age, largeMisses, bytes: Math.max(path.bytes, outcome.bytes),
+      ...healthy,
+      age,
+      largeMisses,
+      bytes: Math.max(path.bytes, outcome.bytes),
       fault: largeMisses >= pathLimits.missesToConfirm ? 'LargePacketsLost' : fault,
     };
   }
   const passes = path.passes + 1;
-  return fault === null || passes >= pathLimits.passesToRecover ? null : { ...healthy, fault, age, passes, bytes: path.bytes };
+  return fault === null || passes >= pathLimits.passesToRecover
+    ? null
+    : { ...healthy, fault, age, passes, bytes: path.bytes };
 }
 
 export const needsTest = ({ misses, testAtMisses }: Path): boolean => misses >= testAtMisses;
@@ -60,7 +73,7 @@ export function afterTest(path: Path, test: Test): Path {
 
 function faultAfterTest({ fault, misses }: Path, { outcome, triedPods, isStarting }: Test): PathFault | null {
   const once = (needed: number, next: PathFault): PathFault | null =>
-    (fault !== null || (misses >= needed && !isStarting) ? next : null);
+    fault !== null || (misses >= needed && !isStarting) ? next : null;
   if (outcome === 'pod') return once(pathLimits.missesToReportDropped, 'ProbesDropped');
   if (outcome === 'host') return 'NotForwarded';
   // The verdict outlasts the pods that confirmed it, which move away because of it.
@@ -74,5 +87,8 @@ function faultAfterTest({ fault, misses }: Path, { outcome, triedPods, isStartin
 export function nodesToSkip(paths: ReadonlyMap<string, Path>, nodeCount: number): readonly string[] {
   const failing = [...paths].filter(([, { fault }]) => fault !== null && fault !== 'ProbesDropped');
   const mostFail = failing.length * 2 > nodeCount;
-  return failing.filter(([, { fault }]) => !mostFail || fault === 'Unreachable').map(([node]) => node).sort();
+  return failing
+    .filter(([, { fault }]) => !mostFail || fault === 'Unreachable')
+    .map(([node]) => node)
+    .sort();
 }

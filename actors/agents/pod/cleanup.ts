@@ -18,7 +18,8 @@ export interface Cleaner {
 
 export function createCleaner(deps: PodDependencies): Cleaner {
   const inFlight = new Set<string>();
-  let failures = 0, backOff: unknown = null;
+  let failures = 0,
+    backOff: unknown = null;
 
   function resume(): void {
     if (backOff !== null) deps.clock.clearTimeout(backOff);
@@ -42,19 +43,27 @@ export function createCleaner(deps: PodDependencies): Cleaner {
 /** While the pod runs: old sandboxes, and all runs of a container but the two that `kubectl logs` can show. */
 export function garbage(facts: PodContext): CleanupCall[] {
   const oldSandboxes = facts.sandboxes.filter((sandbox) => sandbox !== currentSandbox(facts));
-  const oldRuns = facts.containers.filter(({ fact, gone }) =>
-    !gone && fact.state !== 'running' && fact.attempt < (newest(facts, fact.name)?.fact.attempt ?? 0) - 1);
+  const oldRuns = facts.containers.filter(
+    ({ fact, gone }) =>
+      !gone && fact.state !== 'running' && fact.attempt < (newest(facts, fact.name)?.fact.attempt ?? 0) - 1,
+  );
   return [...callsFor('remove-sandbox', oldSandboxes), ...callsFor('remove-container', oldRuns), ...strays(facts)];
 }
 
 /** Containers that were created and not started. A start call from before a peer restart may be pending. */
 export function unstarted(facts: PodContext): CleanupCall[] {
-  return callsFor('remove-container', facts.containers.filter(({ fact, gone }) => !gone && fact.state === 'created'));
+  return callsFor(
+    'remove-container',
+    facts.containers.filter(({ fact, gone }) => !gone && fact.state === 'created'),
+  );
 }
 
 /** A completed pod gives back its address and ports. Its containers stay for their logs. */
 export function liveSandboxes(facts: PodContext): CleanupCall[] {
-  return callsFor('stop-sandbox', facts.sandboxes.filter(({ fact }) => fact.running));
+  return callsFor(
+    'stop-sandbox',
+    facts.sandboxes.filter(({ fact }) => fact.running),
+  );
 }
 
 /** Removing a sandbox removes its containers too. */
@@ -66,9 +75,11 @@ export function everything(facts: PodContext): CleanupCall[] {
 function strays({ pod, sandboxes, containers }: PodContext): CleanupCall[] {
   return containers
     .filter(({ fact, gone }) => !gone && !sandboxes.some((sandbox) => sandbox.fact.id === fact.sandbox))
-    .map(({ fact: { id, state }, stopped }) => state === 'running' && !stopped
-      ? { call: 'stop-container', id, graceMs: graceMs(pod) }
-      : { call: 'remove-container', id });
+    .map(({ fact: { id, state }, stopped }) =>
+      state === 'running' && !stopped
+        ? { call: 'stop-container', id, graceMs: graceMs(pod) }
+        : { call: 'remove-container', id },
+    );
 }
 
 function callsFor(

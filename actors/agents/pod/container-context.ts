@@ -51,7 +51,14 @@ export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness
 export function initialContext(input: ContainerInput): ContainerContext {
   const backOffStep = storedStatus(input.deps.facts.pod, input.name)?.restartCount ?? 0;
   return {
-    ...input, wanted: false, stop: null, id: '', started: false, stopCause: null, backOffStep, failures: 0,
+    ...input,
+    wanted: false,
+    stop: null,
+    id: '',
+    started: false,
+    stopCause: null,
+    backOffStep,
+    failures: 0,
     launchedWith: specOf(input).resources,
   };
 }
@@ -79,8 +86,12 @@ export function runEnded(context: ContainerContext): boolean {
 
 /** Init containers run again in each new sandbox. An ephemeral one never does, even if the runtime lost it. */
 export function hasRun(context: ContainerContext): boolean {
-  const { deps: { facts }, name } = context;
-  const role = roleOf(facts.pod, name), last = latest(context);
+  const {
+    deps: { facts },
+    name,
+  } = context;
+  const role = roleOf(facts.pod, name),
+    last = latest(context);
   if (role === 'ephemeral') return nextAttempt(facts, name) > 0;
   return last !== null && (role === 'app' || last.fact.sandbox === currentSandbox(facts)?.fact.id);
 }
@@ -89,8 +100,10 @@ export function hasRun(context: ContainerContext): boolean {
 export function restarts(context: ContainerContext): boolean {
   const last = latest(context);
   if (last === null) return false;
-  return isSuperseded(context.deps.facts, last)
-    || mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id);
+  return (
+    isSuperseded(context.deps.facts, last) ||
+    mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id)
+  );
 }
 
 /** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
@@ -124,7 +137,12 @@ export function stopBecause(context: ContainerContext, stopCause: StopCause): Pa
   return { stopCause, stop: { killAtMs, waitsForTurn: false, message } };
 }
 
-function mayRestartAtAll({ deps: { facts: { pod } }, name }: ContainerInput): boolean {
+function mayRestartAtAll({
+  deps: {
+    facts: { pod },
+  },
+  name,
+}: ContainerInput): boolean {
   return restartPolicyOf(pod, name) !== 'Never';
 }
 

@@ -25,9 +25,13 @@ export type ContainerEvent =
   | { readonly type: 'start' }
   | ({ readonly type: 'stop' } & StopOrder)
   | { readonly type: 'facts.changed' | 'runtime.up' | 'grace.expired' }
-  | CallEvent | HandlerEvent | ProbeEvent;
+  | CallEvent
+  | HandlerEvent
+  | ProbeEvent;
 
-interface Args { readonly context: ContainerContext }
+interface Args {
+  readonly context: ContainerContext;
+}
 
 const probe = (kind: ProbeKind) => ({
   src: 'probeMachine' as const,
@@ -89,7 +93,7 @@ export const containerMachine = setup({
     clearBackOff: assign({ backOffStep: 0 }),
     noteResources: assign({ launchedWith: ({ context }) => container.specOf(context).resources }),
     forgiveLongRun: assign({
-      backOffStep: ({ context }) => clearsBackoff(container.ranMs(context)) ? 0 : context.backOffStep,
+      backOffStep: ({ context }) => (clearsBackoff(container.ranMs(context)) ? 0 : context.backOffStep),
     }),
     startGraceTimer: raise({ type: 'grace.expired' }, { id: 'grace', delay: 'graceLeft' }),
     cancelGraceTimer: cancel('grace'),
@@ -125,7 +129,9 @@ export const containerMachine = setup({
     launching: {
       entry: ['clearStop', 'noteResources'],
       invoke: {
-        id: 'launch', src: 'launchMachine', input: ({ context: { deps, name } }) => ({ deps, name }),
+        id: 'launch',
+        src: 'launchMachine',
+        input: ({ context: { deps, name } }) => ({ deps, name }),
         onDone: 'deciding',
       },
       on: {
@@ -203,7 +209,8 @@ export const containerMachine = setup({
                       on: {
                         'handler.success': 'awaitingTurn',
                         'handler.*': {
-                          target: 'awaitingTurn', actions: { type: 'reportHookFailure', params: 'PreStop' },
+                          target: 'awaitingTurn',
+                          actions: { type: 'reportHookFailure', params: 'PreStop' },
                         },
                       },
                     },

@@ -30,7 +30,15 @@ export function firstInitIndex(group: Group): number {
 }
 
 /** Starts the init container at `index`, if there is one, and keeps the sidecars before it running. */
-export function startInit({ deps: { facts: { pod } }, containers }: Group, index: number): void {
+export function startInit(
+  {
+    deps: {
+      facts: { pod },
+    },
+    containers,
+  }: Group,
+  index: number,
+): void {
   for (const [at, container] of initContainersOf(pod).entries()) {
     if (at === index || (at < index && isSidecar(pod, container))) containers.send(container.name, { type: 'start' });
   }
@@ -70,9 +78,15 @@ export function hasFinished({ deps: { facts }, containers }: Group): boolean {
 export function wouldRepeatInit(group: Group): boolean {
   const { facts } = group.deps;
   const hasHadItsRun = ({ name }: Container): boolean =>
-    restartPolicyOf(facts.pod, name) === 'Never' && newest(facts, name)?.fact.state === 'exited' && group.containers.view(name).finished;
+    restartPolicyOf(facts.pod, name) === 'Never' &&
+    newest(facts, name)?.fact.state === 'exited' &&
+    group.containers.view(name).finished;
   // A pod that is meant to run for ever has to outlast a reboot, whatever its init containers say.
-  return (facts.pod.spec.restartPolicy ?? 'Always') !== 'Always' && initContainersOf(facts.pod).some(hasHadItsRun) && !hasFinished(group);
+  return (
+    (facts.pod.spec.restartPolicy ?? 'Always') !== 'Always' &&
+    initContainersOf(facts.pod).some(hasHadItsRun) &&
+    !hasFinished(group)
+  );
 }
 
 /** The containers that haven't stopped yet, in the order of the spec. */
@@ -85,7 +99,15 @@ export function onlySidecarsLeft(group: Group): boolean {
 }
 
 /** With `waitsForTurn`, sidecars only run their preStop hooks. The other containers never wait. */
-export function stopAll({ deps: { facts: { pod } }, containers }: Group, order: StopOrder): void {
+export function stopAll(
+  {
+    deps: {
+      facts: { pod },
+    },
+    containers,
+  }: Group,
+  order: StopOrder,
+): void {
   for (const container of containersOf(pod)) {
     const waitsForTurn = order.waitsForTurn && isSidecar(pod, container);
     containers.send(container.name, { type: 'stop', ...order, waitsForTurn });

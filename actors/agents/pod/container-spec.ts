@@ -13,10 +13,14 @@ import { profilesOf } from './profiles.ts';
 import { resourcesInPod } from './resize.ts';
 import { hasPodCgroup } from './sandbox-spec.ts';
 
-interface ConfigError { readonly error: string }
+interface ConfigError {
+  readonly error: string;
+}
 
 export function containerSpec(
-  { facts, node, lookup, settings = {} }: PodDependencies, container: EphemeralContainer, attempt: number,
+  { facts, node, lookup, settings = {} }: PodDependencies,
+  container: EphemeralContainer,
+  attempt: number,
 ): ContainerSpec | ConfigError {
   const { pod } = facts;
   const { id: sandbox = '', ip: podIP = '' } = currentSandbox(facts)?.fact ?? {};
@@ -30,24 +34,33 @@ export function containerSpec(
   if ('error' in profiles) return profiles;
   const security = { ...securityOf(pod, container), ...profiles };
   return {
-    pod: identityOf(pod), sandbox, name, attempt, image, ...env.environment, workingDir: container.workingDir ?? '',
+    pod: identityOf(pod),
+    sandbox,
+    name,
+    attempt,
+    image,
+    ...env.environment,
+    workingDir: container.workingDir ?? '',
     ...resourcesInPod(container, pod),
-    ...hasPodCgroup(pod, settings) ? { inPodCgroup: true } : {},
-    ...settings.containerMaxPids ? { pidsLimit: settings.containerMaxPids } : {},
-    ...pod.spec.runtimeClassName ? { usesSandboxHandler: true } : {},
+    ...(hasPodCgroup(pod, settings) ? { inPodCgroup: true } : {}),
+    ...(settings.containerMaxPids ? { pidsLimit: settings.containerMaxPids } : {}),
+    ...(pod.spec.runtimeClassName ? { usesSandboxHandler: true } : {}),
     oomScoreAdj: oomScoreAdj(pod, container, allocatable.memoryBytes),
-    stdin: container.stdin === true, tty: container.tty === true,
+    stdin: container.stdin === true,
+    tty: container.tty === true,
     ...processes,
-    ...pod.spec.hostIPC === true ? { hostIPC: true } : {},
-    ...container.stdinOnce === true ? { stdinOnce: true } : {},
-    ...Object.keys(security).length === 0 ? {} : { security },
-    ...terminationMessagePath === undefined ? {} : { terminationMessagePath },
-    ...terminationMessagePolicy === 'FallbackToLogsOnError' ? { terminationMessagePolicy } : {},
+    ...(pod.spec.hostIPC === true ? { hostIPC: true } : {}),
+    ...(container.stdinOnce === true ? { stdinOnce: true } : {}),
+    ...(Object.keys(security).length === 0 ? {} : { security }),
+    ...(terminationMessagePath === undefined ? {} : { terminationMessagePath }),
+    ...(terminationMessagePolicy === 'FallbackToLogsOnError' ? { terminationMessagePolicy } : {}),
   };
 }
 
 function processNamespace(
-  facts: PodContext, { targetContainerName: target }: EphemeralContainer, sandbox: string,
+  facts: PodContext,
+  { targetContainerName: target }: EphemeralContainer,
+  sandbox: string,
 ): Pick<ContainerSpec, 'hostPID' | 'processesOf'> | ConfigError {
   if (facts.pod.spec.hostPID === true) return { hostPID: true };
   if (facts.pod.spec.shareProcessNamespace === true) return { processesOf: sandbox };

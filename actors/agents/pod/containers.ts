@@ -61,7 +61,8 @@ export function createContainerActors(deps: PodDependencies): ContainerActors {
 
 function viewOf(snapshot: Snapshot): ContainerView {
   const { context, value } = snapshot;
-  const running = typeof value === 'object', launching = value === 'launching';
+  const running = typeof value === 'object',
+    launching = value === 'launching';
   return {
     stopped: value === 'stopped',
     finished: !launching && latest(context)?.fact.state === 'exited' && !restarts(context),

@@ -14,14 +14,17 @@ type Termination = NonNullable<ContainerState['terminated']>;
 /** Call this once `facts` has all that the runtime has listed. */
 export function finishedRuns(facts: PodContext, time: Time): KnownContainer[] {
   return containersOf(facts.pod).flatMap(({ name }) => {
-    const status = storedStatus(facts.pod, name), listed = newest(facts, name);
+    const status = storedStatus(facts.pod, name),
+      listed = newest(facts, name);
     if (status?.containerID === undefined || isEphemeral(facts.pod, name)) return [];
     if (listed !== null && knowsBetter(listed, status)) return [];
     const end = terminationOf(status, listed !== null);
     if (end === null) return [];
     const run = runOf(facts, status, end, time);
     if (mayRestart(facts.pod, run)) return [];
-    return listed?.fact.id === run.fact.id ? { ...run, gone: false, fact: { ...run.fact, sandbox: listed.fact.sandbox } } : run;
+    return listed?.fact.id === run.fact.id
+      ? { ...run, gone: false, fact: { ...run.fact, sandbox: listed.fact.sandbox } }
+      : run;
   });
 }
 
@@ -32,7 +35,10 @@ function knowsBetter({ fact }: KnownContainer, { restartCount, state }: Containe
   return fact.exitCode === (state?.terminated?.exitCode ?? fact.exitCode);
 }
 
-function terminationOf({ state = {}, lastState = {}, containerID }: ContainerStatus, isListed: boolean): Termination | null {
+function terminationOf(
+  { state = {}, lastState = {}, containerID }: ContainerStatus,
+  isListed: boolean,
+): Termination | null {
   if (state.terminated !== undefined) return state.terminated;
   // Earlier releases reported a finished container as waiting while a new sandbox was initialized.
   if (state.waiting?.reason === 'PodInitializing' && lastState.terminated?.containerID === containerID) {
@@ -45,15 +51,32 @@ function terminationOf({ state = {}, lastState = {}, containerID }: ContainerSta
 }
 
 function runOf(facts: PodContext, status: ContainerStatus, end: Termination, time: Time): KnownContainer {
-  const { name, image, imageID, containerID = '', restartCount } = status, { exitCode, reason, message = '' } = end;
-  const startedAtMs = parseTime(end.startedAt) ?? 0, finishedAtMs = parseTime(end.finishedAt) ?? time.wallMs;
+  const { name, image, imageID, containerID = '', restartCount } = status,
+    { exitCode, reason, message = '' } = end;
+  const startedAtMs = parseTime(end.startedAt) ?? 0,
+    finishedAtMs = parseTime(end.finishedAt) ?? time.wallMs;
   return {
     fact: {
-      id: containerID.replace(/^[^:]*:\/\//, ''), pod: identityOf(facts.pod), sandbox: sandboxOf(facts, startedAtMs, restartCount),
-      name, attempt: restartCount, image, imageId: '', imageRef: imageID, state: 'exited',
-      exitCode, oomKilled: reason === 'OOMKilled', startedAtMs, finishedAtMs, message,
+      id: containerID.replace(/^[^:]*:\/\//, ''),
+      pod: identityOf(facts.pod),
+      sandbox: sandboxOf(facts, startedAtMs, restartCount),
+      name,
+      attempt: restartCount,
+      image,
+      imageId: '',
+      imageRef: imageID,
+      state: 'exited',
+      exitCode,
+      oomKilled: reason === 'OOMKilled',
+      startedAtMs,
+      finishedAtMs,
+      message,
     },
-    seenMs: time.nowMs, exitedMs: time.nowMs, gone: true, stopped: false, restored: true,
+    seenMs: time.nowMs,
+    exitedMs: time.nowMs,
+    gone: true,
+    stopped: false,
+    restored: true,
     cause: reason === 'ContainerCannotRun' || reason === 'ContainerStatusUnknown' ? reason : null,
   };
 }

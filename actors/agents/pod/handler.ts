@@ -40,14 +40,23 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
   const podIP = sandbox?.running === true ? sandbox.ip : '';
   const action = actionOf(handler, containerNamed(deps.facts.pod, name), podIP, timeoutMs === null);
   if ('error' in action) return replyAfter(0, { outcome: 'unknown', message: action.error });
-  return deps.probe({
-    container: newest(deps.facts, name)?.fact.id ?? '', sandbox: sandbox?.id ?? '', podIP, action,
-    timeoutMs: Math.min(timeoutMs ?? Infinity, probeLimits.timeoutMsMax),
-  }, reply);
+  return deps.probe(
+    {
+      container: newest(deps.facts, name)?.fact.id ?? '',
+      sandbox: sandbox?.id ?? '',
+      podIP,
+      action,
+      timeoutMs: Math.min(timeoutMs ?? Infinity, probeLimits.timeoutMsMax),
+    },
+    reply,
+  );
 });
 
 function actionOf(
-  { exec, httpGet, tcpSocket, grpc }: Handler, container: Container, podIP: string, isHook: boolean,
+  { exec, httpGet, tcpSocket, grpc }: Handler,
+  container: Container,
+  podIP: string,
+  isHook: boolean,
 ): ProbeAction | { readonly error: string } {
   if (exec !== undefined) {
     // Release 0.1.0 stored empty hooks.
@@ -56,15 +65,21 @@ function actionOf(
   }
   if (isHook && httpGet === undefined) return { error: 'a hook must use exec, httpGet or sleep' };
   const wanted = (httpGet ?? tcpSocket ?? grpc)?.port;
-  const port = typeof wanted === 'number' ? wanted : container.ports?.find(({ name }) => name === wanted)?.containerPort;
+  const port =
+    typeof wanted === 'number' ? wanted : container.ports?.find(({ name }) => name === wanted)?.containerPort;
   if (port === undefined) return { error: `container ${container.name} has no port named "${wanted}"` };
   const host = (httpGet ?? tcpSocket)?.host || podIP;
   if (host === '') return { error: 'the pod has no IP address' };
   if (grpc !== undefined) return { type: 'grpc', host, port, service: grpc.service ?? '' };
   if (httpGet === undefined) return { type: 'tcp', host, port };
   return {
-    type: 'http', scheme: httpGet.scheme === 'HTTPS' ? 'https' : 'http', host, port,
-    path: httpGet.path ?? '/', headers: httpGet.httpHeaders ?? [], anyStatus: isHook,
+    type: 'http',
+    scheme: httpGet.scheme === 'HTTPS' ? 'https' : 'http',
+    host,
+    port,
+    path: httpGet.path ?? '/',
+    headers: httpGet.httpHeaders ?? [],
+    anyStatus: isHook,
   };
 }
 

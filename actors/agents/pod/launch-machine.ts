@@ -57,7 +57,8 @@ export const launchMachine = setup({
     imageIsPresent: ({ event }) => event.type === 'call.done' && event.value !== '',
     pullsAlways: ({ context }) => pullPolicy(specOf(context)) === 'Always',
     // A pushed image counts as present on every node.
-    pullsNever: ({ context }) => pullPolicy(specOf(context)) === 'Never' && context.deps.lookup.isPushed?.(context.image) !== true,
+    pullsNever: ({ context }) =>
+      pullPolicy(specOf(context)) === 'Never' && context.deps.lookup.isPushed?.(context.image) !== true,
     isConfigured: ({ context }) => context.spec !== null && context.deps.facts.volumes === 'mounted',
     imageIsGone: ({ event }) =>
       event.type === 'call.failed' && /no such image|image.* not (found|known)/i.test(event.failure.message),
@@ -82,11 +83,16 @@ export const launchMachine = setup({
       assertEvent(event, 'call.failed');
       return failedWith(context, event.failure.reason, event.failure.message);
     }),
-    noteInvalidImage: assign(({ context }) => failedWith(context, 'InvalidImageName', words.invalidImage(context.image))),
-    noteAbsentImage: assign(({ context }) => failedWith(context, 'ErrImageNeverPull', words.neverPulled(context.image))),
+    noteInvalidImage: assign(({ context }) =>
+      failedWith(context, 'InvalidImageName', words.invalidImage(context.image)),
+    ),
+    noteAbsentImage: assign(({ context }) =>
+      failedWith(context, 'ErrImageNeverPull', words.neverPulled(context.image)),
+    ),
     notePullBackOff: assign(({ context: { image, trouble } }) => ({
       trouble: {
-        reason: 'ImagePullBackOff', message: `${words.pullBackOff(image)}: ${trouble?.reason}: ${trouble?.message}`,
+        reason: 'ImagePullBackOff',
+        message: `${words.pullBackOff(image)}: ${trouble?.reason}: ${trouble?.message}`,
       },
     })),
     reportFailure: ({ context }) => warn(context, 'Failed', words.failed(context.trouble?.message ?? '')),
@@ -108,8 +114,13 @@ export const launchMachine = setup({
 }).createMachine({
   id: 'launch',
   context: ({ input }) => ({
-    ...input, attempt: nextAttempt(input.deps.facts, input.name), image: specOf(input).image,
-    spec: null, trouble: null, failures: 0, cancelled: false,
+    ...input,
+    attempt: nextAttempt(input.deps.facts, input.name),
+    image: specOf(input).image,
+    spec: null,
+    trouble: null,
+    failures: 0,
+    cancelled: false,
   }),
   initial: 'resuming',
   on: { stop: { actions: 'cancel' } },
@@ -137,7 +148,8 @@ export const launchMachine = setup({
             'call.done': [
               { guard: 'imageIsPresent', target: 'configuring', actions: ['clearTrouble', 'reportPresent'] },
               {
-                guard: 'pullsNever', target: 'imageBackOff',
+                guard: 'pullsNever',
+                target: 'imageBackOff',
                 actions: ['noteAbsentImage', 'reportAbsentImage', 'reportReason'],
               },
               { target: 'pulling' },

@@ -14,7 +14,9 @@ import { runHandler } from './handler.ts';
 import type { HandlerEvent } from './handler.ts';
 
 export type ProbeKind = 'startup' | 'readiness' | 'liveness';
-export interface ProbeEvent { readonly type: `${ProbeKind}.${'passed' | 'failed'}` }
+export interface ProbeEvent {
+  readonly type: `${ProbeKind}.${'passed' | 'failed'}`;
+}
 
 export interface ProbeInput {
   readonly deps: PodDependencies;
@@ -34,7 +36,11 @@ export interface ProbeContext extends ProbeInput {
 }
 
 const titles = { startup: 'Startup', readiness: 'Readiness', liveness: 'Liveness' } as const;
-const outcomes = { 'handler.success': 'successful', 'handler.failure': 'failed', 'handler.unknown': 'unknown' } as const;
+const outcomes = {
+  'handler.success': 'successful',
+  'handler.failure': 'failed',
+  'handler.unknown': 'unknown',
+} as const;
 
 export const probeMachine = setup({
   types: { context: {} as ProbeContext, input: {} as ProbeInput, events: {} as HandlerEvent },
@@ -53,9 +59,13 @@ export const probeMachine = setup({
     countFailure: assign(({ context }) => ({ successes: 0, failures: context.failures + 1 })),
     reportPassed: sendParent(({ context }) => ({ type: `${context.kind}.passed` })),
     reportFailed: sendParent(({ context }) => ({ type: `${context.kind}.failed` })),
-    record: ({ context: { deps, kind, name, probedAtMs }, event }) => deps.probed?.({
-      container: name, type: titles[kind], outcome: outcomes[event.type], tookMs: deps.time().nowMs - probedAtMs,
-    }),
+    record: ({ context: { deps, kind, name, probedAtMs }, event }) =>
+      deps.probed?.({
+        container: name,
+        type: titles[kind],
+        outcome: outcomes[event.type],
+        tookMs: deps.time().nowMs - probedAtMs,
+      }),
     warn: ({ context: { deps, kind, name }, event }) => {
       const verb = event.type === 'handler.failure' ? 'failed' : 'errored';
       deps.event('Warning', 'Unhealthy', `${titles[kind]} probe ${verb}: ${event.message}`, name);
@@ -71,8 +81,12 @@ export const probeMachine = setup({
       entry: 'noteTime',
       invoke: {
         src: 'runHandler',
-        input: ({ context: { deps, name, probe } }) =>
-          ({ deps, name, handler: probe, timeoutMs: (probe.timeoutSeconds || 1) * 1000 }),
+        input: ({ context: { deps, name, probe } }) => ({
+          deps,
+          name,
+          handler: probe,
+          timeoutMs: (probe.timeoutSeconds || 1) * 1000,
+        }),
       },
       on: {
         'handler.success': { target: 'judging', actions: ['record', 'countSuccess'] },

@@ -10,12 +10,15 @@ import type { Verdict } from './context.ts';
 const noAppArmor = 'Cannot enforce AppArmor: AppArmor is not enabled on the host';
 
 export function profilesOf(
-  pod: Pod, container: Container, { seccompRoot = '/var/lib/kubelet/seccomp', appArmor: enabled }: KubeletSettings,
+  pod: Pod,
+  container: Container,
+  { seccompRoot = '/var/lib/kubelet/seccomp', appArmor: enabled }: KubeletSettings,
 ): ContainerSecurity | { readonly error: string } {
   // The other containers were checked when the pod was admitted.
   if (!enabled && isEphemeral(pod, container.name) && needsAppArmor(pod, container)) return { error: noAppArmor };
-  const appArmor = enabled ? appArmorOf(pod, container) : undefined, file = seccompFile(pod, container);
-  return { ...appArmor && { appArmor }, ...file === undefined ? {} : { seccompProfile: `${seccompRoot}/${file}` } };
+  const appArmor = enabled ? appArmorOf(pod, container) : undefined,
+    file = seccompFile(pod, container);
+  return { ...(appArmor && { appArmor }), ...(file === undefined ? {} : { seccompProfile: `${seccompRoot}/${file}` }) };
 }
 
 export function appArmorRejection(pod: Pod, enabled: boolean): Verdict | null {

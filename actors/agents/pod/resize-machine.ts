@@ -31,8 +31,12 @@ const checkMemory: Step = (deps, { id, name, allocated: { memoryLimitBytes: limi
   deps.call({ call: 'usage' }, (result) => {
     const used = result.ok ? result.usage?.containers.find((each) => each.id === id)?.memoryBytes : undefined;
     if (used === undefined) return done(`cannot decrease memory limits: missing container "${name}" memory usage`);
-    done(used < limit ? null : `cannot decrease memory limits: attempting to set container "${name}" `
-      + `memory limit (${limit}) below current usage (${used})`);
+    done(
+      used < limit
+        ? null
+        : `cannot decrease memory limits: attempting to set container "${name}" ` +
+            `memory limit (${limit}) below current usage (${used})`,
+    );
   });
 
 const update: Step = (deps, { id, name, allocated }, done) =>
@@ -42,10 +46,11 @@ const update: Step = (deps, { id, name, allocated }, done) =>
     done(ignored === '' ? null : `the container runtime did not change the ${ignored} of container "${name}"`);
   });
 
-const stepActor = (step: Step) => fromCallback<EventObject, Context>(({ input: { deps, current }, sendBack }) => {
-  assert(current !== null, 'a container is chosen before it is resized');
-  step(deps, current, (error) => sendBack(error === null ? { type: 'step.done' } : { type: 'step.failed', error }));
-});
+const stepActor = (step: Step) =>
+  fromCallback<EventObject, Context>(({ input: { deps, current }, sendBack }) => {
+    assert(current !== null, 'a container is chosen before it is resized');
+    step(deps, current, (error) => sendBack(error === null ? { type: 'step.done' } : { type: 'step.failed', error }));
+  });
 
 /** Each failure moves on to the next container, so that one that is stuck doesn't hold up the others. */
 function nextUpdate({ deps, failures }: Context): Difference | null {

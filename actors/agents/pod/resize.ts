@@ -24,7 +24,8 @@ export interface Difference {
 }
 
 export const runtimeResources = ({ resources }: Pick<Container, 'resources'>): ContainerResources => ({
-  cpuRequestMilli: cpuMilli(resources?.requests), cpuLimitMilli: cpuMilli(resources?.limits),
+  cpuRequestMilli: cpuMilli(resources?.requests),
+  cpuLimitMilli: cpuMilli(resources?.limits),
   memoryLimitBytes: memoryBytes(resources?.limits),
 });
 
@@ -46,8 +47,9 @@ export function unclaimedShare(pod: Pod, amountOf: (list: ResourceList | undefin
 export function restoredAllocation(pod: Pod): Pod {
   if (!mayBeResized(pod)) return pod;
   const spec = withResources(pod.spec, ({ name, resources }) => {
-    const status = containerStatusOf(pod, name), requests = status?.allocatedResources;
-    return status?.resources === undefined ? resources : { ...status.resources, ...requests && { requests } };
+    const status = containerStatusOf(pod, name),
+      requests = status?.allocatedResources;
+    return status?.resources === undefined ? resources : { ...status.resources, ...(requests && { requests }) };
   });
   return { ...pod, spec };
 }
@@ -57,15 +59,20 @@ export function recordDesired(facts: PodContext, desired: Pod): void {
   const allocated = facts.pod;
   const differs = (container: Container): boolean => {
     const next = containerNamed(desired, container.name);
-    return !sameContent(runtimeResources(container), runtimeResources(next))
-      || memoryBytes(container.resources?.requests) !== memoryBytes(next.resources?.requests);
+    return (
+      !sameContent(runtimeResources(container), runtimeResources(next)) ||
+      memoryBytes(container.resources?.requests) !== memoryBytes(next.resources?.requests)
+    );
   };
   if (!mayBeResized(desired) || !containersOf(allocated).some(differs)) {
     facts.pod = desired;
     facts.resize = undefined;
     return;
   }
-  facts.pod = { ...desired, spec: withResources(desired.spec, ({ name }) => containerNamed(allocated, name).resources) };
+  facts.pod = {
+    ...desired,
+    spec: withResources(desired.spec, ({ name }) => containerNamed(allocated, name).resources),
+  };
   facts.resize = { desired, refusal: facts.resize?.refusal ?? null };
 }
 
@@ -78,23 +85,27 @@ export function differences(facts: PodContext): Difference[] {
 export const dueDifferences = (facts: PodContext): Difference[] => (facts.unreviewed ? [] : differences(facts));
 
 function differenceOf(facts: PodContext, container: Container): Difference | null {
-  const { name, resizePolicy = [] } = container, fact = newest(facts, name)?.fact;
+  const { name, resizePolicy = [] } = container,
+    fact = newest(facts, name)?.fact;
   if (fact?.state !== 'running') return null;
   const applied = facts.applied?.get(name);
   const actual = applied?.id === fact.id ? applied.resources : fact.resources;
   if (actual === undefined) return null;
-  const allocated = resourcesInPod(container, facts.pod), unenforced: readonly string[] = fact.unenforced ?? [];
+  const allocated = resourcesInPod(container, facts.pod),
+    unenforced: readonly string[] = fact.unenforced ?? [];
   const changed = changedResources(actual, allocated).filter((resource) => !unenforced.includes(resource));
-  const needsRestart = resizePolicy.some(({ resourceName, restartPolicy }) =>
-    restartPolicy === 'RestartContainer' && changed.includes(resourceName));
+  const needsRestart = resizePolicy.some(
+    ({ resourceName, restartPolicy }) => restartPolicy === 'RestartContainer' && changed.includes(resourceName),
+  );
   return changed.length === 0 ? null : { id: fact.id, name, actual, allocated, needsRestart };
 }
 
 /** Compares cgroup values, in which tiny amounts of CPU are all the same. */
 export function changedResources(a: ContainerResources, b: ContainerResources): string[] {
-  const sameCpu = cpuShares(a.cpuRequestMilli) === cpuShares(b.cpuRequestMilli)
-    && cpuQuotaUs(a.cpuLimitMilli) === cpuQuotaUs(b.cpuLimitMilli);
-  return [...sameCpu ? [] : ['cpu'], ...a.memoryLimitBytes === b.memoryLimitBytes ? [] : ['memory']];
+  const sameCpu =
+    cpuShares(a.cpuRequestMilli) === cpuShares(b.cpuRequestMilli) &&
+    cpuQuotaUs(a.cpuLimitMilli) === cpuQuotaUs(b.cpuLimitMilli);
+  return [...(sameCpu ? [] : ['cpu']), ...(a.memoryLimitBytes === b.memoryLimitBytes ? [] : ['memory'])];
 }
 
 /** For the container's status. */

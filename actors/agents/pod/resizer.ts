@@ -39,7 +39,8 @@ export function createResizer(facts: PodContext, deps: PodDependencies): Resizer
       if (resize === undefined) return;
       if (refusal !== null) {
         const { reason, message } = refusal;
-        if (reason !== resize.refusal?.reason) deps.event('Warning', `Resize${reason}`, `Pod resize ${reason}: ${message}`);
+        if (reason !== resize.refusal?.reason)
+          deps.event('Warning', `Resize${reason}`, `Pod resize ${reason}: ${message}`);
         facts.resize = { ...resize, refusal };
         return;
       }

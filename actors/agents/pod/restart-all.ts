@@ -8,19 +8,25 @@ import { ruleAction } from './restart-policy.ts';
 const beganAtMs = ({ fact }: KnownContainer): number => fact.startedAtMs || fact.finishedAtMs || Infinity;
 
 export const hasRestartAllRule = ({ pod }: PodContext): boolean =>
-  containersOf(pod).some(({ restartPolicyRules: rules }) => rules?.some(({ action }) => action === 'RestartAllContainers'));
+  containersOf(pod).some(({ restartPolicyRules: rules }) =>
+    rules?.some(({ action }) => action === 'RestartAllContainers'),
+  );
 
 /** When a container last asked for it, on the wall clock, or 0. The exits of the runs that it ends ask for nothing. */
 export function restartAllAtMs(facts: PodContext): number {
   if (!hasRestartAllRule(facts)) return 0;
-  return facts.containers.filter(({ fact }) => fact.state === 'exited' && ruleAction(facts.pod, fact) === 'RestartAllContainers')
+  return facts.containers
+    .filter(({ fact }) => fact.state === 'exited' && ruleAction(facts.pod, fact) === 'RestartAllContainers')
     .sort((a, b) => a.fact.finishedAtMs - b.fact.finishedAtMs)
-    .reduce((atMs, run) => beganAtMs(run) > atMs ? run.fact.finishedAtMs : atMs, 0);
+    .reduce((atMs, run) => (beganAtMs(run) > atMs ? run.fact.finishedAtMs : atMs), 0);
 }
 
 /** The run belongs to the time before the last restart of all containers, so its result doesn't count. */
 export function isSuperseded(facts: PodContext, run: KnownContainer): boolean {
-  return (beganAtMs(run) <= restartAllAtMs(facts) || facts.superseded?.has(run.fact.id) === true) && !isEphemeral(facts.pod, run.fact.name);
+  return (
+    (beganAtMs(run) <= restartAllAtMs(facts) || facts.superseded?.has(run.fact.id) === true) &&
+    !isEphemeral(facts.pod, run.fact.name)
+  );
 }
 
 /** For an adopted pod: the time of a restart of all containers that an earlier peer has carried out, or 0. */

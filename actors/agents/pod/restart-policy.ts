@@ -12,9 +12,12 @@ export function mayRestart(pod: Pod, { fact, cause }: KnownContainer, killed = f
   if (role === 'ephemeral') return false;
   if (role === 'sidecar' || ruleAction(pod, fact) !== undefined) return true;
   switch (restartPolicyOf(pod, fact.name)) {
-    case 'Always': return role === 'app' || failed;
-    case 'OnFailure': return failed;
-    default: return false;
+    case 'Always':
+      return role === 'app' || failed;
+    case 'OnFailure':
+      return failed;
+    default:
+      return false;
   }
 }
 
@@ -23,6 +26,9 @@ export const restartPolicyOf = (pod: Pod, container: string): string =>
 
 /** The action of the first restart rule that matches an exit. */
 export function ruleAction(pod: Pod, { name, exitCode }: ContainerFact): string | undefined {
-  return containersOf(pod).find((container) => container.name === name)?.restartPolicyRules
-    ?.find(({ exitCodes }) => (exitCodes?.values ?? []).includes(exitCode) === (exitCodes?.operator === 'In'))?.action;
+  return containersOf(pod)
+    .find((container) => container.name === name)
+    ?.restartPolicyRules?.find(
+      ({ exitCodes }) => (exitCodes?.values ?? []).includes(exitCode) === (exitCodes?.operator === 'In'),
+    )?.action;
 }

@@ -21,13 +21,16 @@ export function recordResult(facts: PodContext, call: RuntimeCall, result: Runti
       facts.applied?.set(name, { id: call.id, resources });
       return;
     }
-    case 'stop-container': return containerStopped(facts, call.id);
-    case 'remove-container': return containerGone(facts, call.id, time);
+    case 'stop-container':
+      return containerStopped(facts, call.id);
+    case 'remove-container':
+      return containerGone(facts, call.id, time);
     case 'remove-sandbox': {
       for (const { fact } of facts.containers) if (fact.sandbox === call.id) containerGone(facts, fact.id, time);
       return sandboxGone(facts, call.id);
     }
-    default: return;
+    default:
+      return;
   }
 }
 
@@ -42,7 +45,18 @@ function recordFailure(facts: PodContext, call: RuntimeCall, { reason, message }
 
 function createdFact({ pod, sandbox, name, attempt, image }: ContainerSpec, id: string): ContainerFact {
   return {
-    id, pod, sandbox, name, attempt, image, imageId: '', state: 'created',
-    exitCode: 0, oomKilled: false, startedAtMs: 0, finishedAtMs: 0, message: '',
+    id,
+    pod,
+    sandbox,
+    name,
+    attempt,
+    image,
+    imageId: '',
+    state: 'created',
+    exitCode: 0,
+    oomKilled: false,
+    startedAtMs: 0,
+    finishedAtMs: 0,
+    message: '',
   };
 }

@@ -26,9 +26,11 @@ const allowsHostAccess = (namespaceLabels: Labels): boolean =>
 
 /** Why the runtime is unfit for the pod, as a clause that follows "which". Null if it is fit. */
 export function runtimeMismatch(
-  runtime: string | undefined, pod: Pick<Pod, 'spec'>, namespaceLabels: Labels,
+  runtime: string | undefined,
+  pod: Pick<Pod, 'spec'>,
+  namespaceLabels: Labels,
 ): string | null {
-  const containers = [...pod.spec.initContainers ?? [], ...pod.spec.containers];
+  const containers = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
   const capabilities = capabilitiesOf(runtime);
   if (!capabilities.hostPrograms && containers.some(({ image }) => hostImage.test(image))) {
     return "can't run programs of the host (shoal.dev/host)";
@@ -40,8 +42,9 @@ export function runtimeMismatch(
   if (!capabilities.runtimeHandlers && pod.spec.runtimeClassName) return 'has no handlers for a RuntimeClass';
   if (capabilities.isolation) return null;
   if (containers.some(({ volumeDevices }) => volumeDevices?.length)) return "can't attach raw block volumes";
-  const isConfined = containers.some((container) =>
-    needsProfile(pod, container) || Object.keys(securityOf(pod, container)).length > 0);
+  const isConfined = containers.some(
+    (container) => needsProfile(pod, container) || Object.keys(securityOf(pod, container)).length > 0,
+  );
   return isConfined || pod.spec.securityContext?.sysctls?.length ? "can't apply a security context" : null;
 }
 
@@ -51,24 +54,26 @@ export function runtimeRejection(runtime: string | undefined, pod: Pod, namespac
   if (!isolation && !allowsHostAccess(namespaceLabels)) {
     return {
       reason: 'PodSecurity',
-      message: 'This node runs pods as processes with access to the host, which the PodSecurity level of namespace '
-        + `"${pod.metadata.namespace}" forbids. Use a node with Docker.`,
+      message:
+        'This node runs pods as processes with access to the host, which the PodSecurity level of namespace ' +
+        `"${pod.metadata.namespace}" forbids. Use a node with Docker.`,
     };
   }
-  const sysctl = pod.spec.securityContext?.sysctls
-    ?.find(({ name }) => !isolation || sysctlNamespace(name) === null);
+  const sysctl = pod.spec.securityContext?.sysctls?.find(({ name }) => !isolation || sysctlNamespace(name) === null);
   if (sysctl === undefined) return null;
   return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${sysctl.name}" would affect the whole node` };
 }
 
 const featureWords = {
-  PodLevelResources: "can't limit a pod's containers together (needs Docker or containerd, and a peer that runs as root)",
+  PodLevelResources:
+    "can't limit a pod's containers together (needs Docker or containerd, and a peer that runs as root)",
   RecursiveReadOnlyMounts: "can't make mounts recursively read-only (needs Docker 25 or containerd 2, and Linux 5.12)",
   UserNamespaces: "can't give a pod a user namespace (needs containerd 2 and Linux 6.3)",
 } as const satisfies Partial<Record<EngineFeature, string>>;
 
 export function neededFeatures({ spec }: Pick<Pod, 'spec'>): (keyof typeof featureWords)[] {
-  const containers = [...spec.initContainers ?? [], ...spec.containers], needed: (keyof typeof featureWords)[] = [];
+  const containers = [...(spec.initContainers ?? []), ...spec.containers],
+    needed: (keyof typeof featureWords)[] = [];
   // A single container gets the pod's limits as its own.
   if (containers.length > 1 && Object.keys(spec.resources?.limits ?? {}).length > 0) needed.push('PodLevelResources');
   if (containers.some(({ volumeMounts }) => volumeMounts?.some((mount) => mount.recursiveReadOnly === 'Enabled'))) {
@@ -79,7 +84,8 @@ export function neededFeatures({ spec }: Pick<Pod, 'spec'>): (keyof typeof featu
 }
 
 /** Undefined for a node that doesn't say, which is offered every pod. */
-export const featuresOfNode = ({ metadata }: Node): readonly string[] | undefined => metadata.annotations?.[engineFeaturesAnnotation]?.split(',');
+export const featuresOfNode = ({ metadata }: Node): readonly string[] | undefined =>
+  metadata.annotations?.[engineFeaturesAnnotation]?.split(',');
 
 /** Like `runtimeMismatch`, for what a node has found out about its engine. */
 export function featureMismatch(features: readonly string[] | undefined, pod: Pick<Pod, 'spec'>): string | null {
@@ -89,5 +95,7 @@ export function featureMismatch(features: readonly string[] | undefined, pod: Pi
 
 export function featureRejection(features: readonly string[] | undefined, pod: Pod): Verdict | null {
   const mismatch = featureMismatch(features, pod);
-  return mismatch === null ? null : { reason: 'PodFeatureUnsupported', message: `This node's container runtime ${mismatch}.` };
+  return mismatch === null
+    ? null
+    : { reason: 'PodFeatureUnsupported', message: `This node's container runtime ${mismatch}.` };
 }

@@ -13,20 +13,33 @@ import { hasFeature } from '../../core/kubelet-settings.ts';
 import type { KubeletSettings } from '../../core/kubelet-settings.ts';
 import { runtimeResources } from './resize.ts';
 
-export function sandboxSpec({ pod, sandboxAttempts }: PodContext, lookup?: Lookup, settings?: KubeletSettings): SandboxSpec {
-  const { spec } = pod, runtimeHandler = handlerOf(pod, lookup);
+export function sandboxSpec(
+  { pod, sandboxAttempts }: PodContext,
+  lookup?: Lookup,
+  settings?: KubeletSettings,
+): SandboxSpec {
+  const { spec } = pod,
+    runtimeHandler = handlerOf(pod, lookup);
   const sysctls = (spec.securityContext?.sysctls ?? []).map(({ name, value }) => [dottedSysctl(name), value]);
   const ports = [...sidecarsOf(pod), ...spec.containers].flatMap((container) => container.ports ?? []);
   return {
-    pod: identityOf(pod), attempt: sandboxAttempts, hostname: podHostname(pod), hostNetwork: spec.hostNetwork === true,
-    ports: ports.map(({ containerPort, hostPort = 0, protocol = 'TCP', hostIP = '' }) =>
-      ({ containerPort, hostPort, protocol, hostIP })),
-    ...runtimeHandler === undefined ? {} : { runtimeHandler },
-    ...spec.hostPID === true ? { hostPID: true } : {}, ...spec.hostIPC === true ? { hostIPC: true } : {},
-    ...spec.hostPID === true || spec.shareProcessNamespace === true ? {} : { hidden: true },
-    ...hasPodCgroup(pod, settings) ? { resources: podResources(pod) } : {},
-    ...spec.hostUsers === false ? { userNamespace: true } : {},
-    ...sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) },
+    pod: identityOf(pod),
+    attempt: sandboxAttempts,
+    hostname: podHostname(pod),
+    hostNetwork: spec.hostNetwork === true,
+    ports: ports.map(({ containerPort, hostPort = 0, protocol = 'TCP', hostIP = '' }) => ({
+      containerPort,
+      hostPort,
+      protocol,
+      hostIP,
+    })),
+    ...(runtimeHandler === undefined ? {} : { runtimeHandler }),
+    ...(spec.hostPID === true ? { hostPID: true } : {}),
+    ...(spec.hostIPC === true ? { hostIPC: true } : {}),
+    ...(spec.hostPID === true || spec.shareProcessNamespace === true ? {} : { hidden: true }),
+    ...(hasPodCgroup(pod, settings) ? { resources: podResources(pod) } : {}),
+    ...(spec.hostUsers === false ? { userNamespace: true } : {}),
+    ...(sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) }),
   };
 }
 
@@ -35,9 +48,12 @@ export const hasPodCgroup = ({ spec }: Pod, settings: KubeletSettings | undefine
 
 /** A RuntimeClass's overhead comes on top. */
 function podResources(pod: Pod): ContainerResources {
-  const { cpuLimitMilli: cpu, memoryLimitBytes: memory } = runtimeResources(pod.spec), { overhead } = pod.spec;
+  const { cpuLimitMilli: cpu, memoryLimitBytes: memory } = runtimeResources(pod.spec),
+    { overhead } = pod.spec;
   return {
-    cpuRequestMilli: requestOf(pod).cpuMilli, cpuLimitMilli: cpu && cpu + cpuMilli(overhead), memoryLimitBytes: memory && memory + memoryBytes(overhead),
+    cpuRequestMilli: requestOf(pod).cpuMilli,
+    cpuLimitMilli: cpu && cpu + cpuMilli(overhead),
+    memoryLimitBytes: memory && memory + memoryBytes(overhead),
   };
 }
 

@@ -27,7 +27,7 @@ const podNetworkMachine = setup({
   states: {
     // A state that is still being replayed would remove routes that running pods depend on.
     waiting: { on: { start: 'configured' } },
-    configured: { entry: 'configure', on: { 'changed': 'batching', 'pod-added': 'urgent' } },
+    configured: { entry: 'configure', on: { changed: 'batching', 'pod-added': 'urgent' } },
     batching: { after: { [limits.routesSettleMs]: 'configured' }, on: { 'pod-added': 'urgent' } },
     // A new pod gets no sandbox until it is in the plan.
     urgent: { after: { 0: 'configured' } },
@@ -43,10 +43,21 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
 
   const configure = (): void => {
     tests = [];
-    const plan = networkPlan(services.state(), name, tests, routing(services.state(), services.host?.ports.network?.contacts?.()));
+    const plan = networkPlan(
+      services.state(),
+      name,
+      tests,
+      routing(services.state(), services.host?.ports.network?.contacts?.()),
+    );
     const unreachable = new Set(paths?.unreachable());
-    port.configure(unreachable.size === 0 ? plan
-      : { ...plan, nodes: plan.nodes.map((node) => (unreachable.has(node.name) ? { ...node, unreachable: true } : node)) });
+    port.configure(
+      unreachable.size === 0
+        ? plan
+        : {
+            ...plan,
+            nodes: plan.nodes.map((node) => (unreachable.has(node.name) ? { ...node, unreachable: true } : node)),
+          },
+    );
   };
   const machine = podNetworkMachine.provide({ actions: { configure } });
   const actor = startRoot(machine, { id: 'pod-network', clock: services.clock });
@@ -62,8 +73,11 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
 
   function affectsPlan({ pods, networkPolicies, floatingIps }: Concerns, changes: readonly Change[]): boolean {
     if (pods.has(name) || networkPolicies === true || floatingIps === true) return true;
-    return changesSharedPart(changes)
-      || (tests.length > 0 && changes.some((change) => splitKey(change.key).resource === resources.pods && changesRules(tests, change)));
+    return (
+      changesSharedPart(changes) ||
+      (tests.length > 0 &&
+        changes.some((change) => splitKey(change.key).resource === resources.pods && changesRules(tests, change)))
+    );
   }
 
   return {
@@ -73,9 +87,12 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
     },
     changes(concerns, changes) {
       if (concerns.pods.size > 0) refreshPodLabels(services.state());
-      const hasNewPod = concerns.pods.get(name)?.some(({ previous }) => (previous as Pod | null)?.spec.nodeName !== name);
+      const hasNewPod = concerns.pods
+        .get(name)
+        ?.some(({ previous }) => (previous as Pod | null)?.spec.nodeName !== name);
       if (hasNewPod) actor.send({ type: 'pod-added' });
-      else if (actor.snapshot().value === 'configured' && affectsPlan(concerns, changes)) actor.send({ type: 'changed' });
+      else if (actor.snapshot().value === 'configured' && affectsPlan(concerns, changes))
+        actor.send({ type: 'changed' });
     },
     reachability: () => actor.send({ type: 'changed' }),
     stop() {

@@ -30,9 +30,9 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
   const allowed = createPolicyCompiler(state, tests);
   return {
     ...accessRules(state),
-    ...floatingIpSettingsOf(state).ranges.length > 0 && { balancerIPs: balancerIPs(state) },
+    ...(floatingIpSettingsOf(state).ranges.length > 0 && { balancerIPs: balancerIPs(state) }),
     config: parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)),
-    ...routing && { routing },
+    ...(routing && { routing }),
     self: self === null ? null : networkNode(self),
     nodes: networkNodes(list<Node>(state, resources.nodes)),
     pods: pods.map((pod) => ({
@@ -45,26 +45,40 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
 }
 
 /** Whether the part of the plan that is the same on all nodes is out of date. Simulated peers share the answer. */
-export const changesSharedPart = memoizeLong((changes: readonly Change[]): boolean => changes.some((change) =>
-  (splitKey(change.key).resource === resources.nodes ? changesNode(change) : change.key === networkConfigKey)));
+export const changesSharedPart = memoizeLong((changes: readonly Change[]): boolean =>
+  changes.some((change) =>
+    splitKey(change.key).resource === resources.nodes ? changesNode(change) : change.key === networkConfigKey,
+  ),
+);
 
 /** Most changes of a Node, such as of its conditions, don't concern the plan. */
 function changesNode({ type, object, previous }: Change): boolean {
   if (type === 'DELETED' || previous === null) return true;
-  const part = (node: Node): unknown => [networkNode(node), node.spec?.podCIDR, [...portsOfNode(node, defaultNetworkAccess)], pathInputs(node)];
+  const part = (node: Node): unknown => [
+    networkNode(node),
+    node.spec?.podCIDR,
+    [...portsOfNode(node, defaultNetworkAccess)],
+    pathInputs(node),
+  ];
   return !sameContent(part(previous as Node), part(object as Node));
 }
 
 function balancerIPs(state: State): readonly string[] {
-  return floatingIpsOf(state).filter((record) => record.phase === 'active' && !isVirtualIp(record)).map(({ metadata }) => metadata.name);
+  return floatingIpsOf(state)
+    .filter((record) => record.phase === 'active' && !isVirtualIp(record))
+    .map(({ metadata }) => metadata.name);
 }
 
 type AccessRules = Pick<NetworkPlan, 'access' | 'internalRanges' | 'portsInUse'>;
 
-const accessCache = new WeakMap<readonly Node[], { readonly settings: ConfigMap | null; readonly rules: AccessRules }>();
+const accessCache = new WeakMap<
+  readonly Node[],
+  { readonly settings: ConfigMap | null; readonly rules: AccessRules }
+>();
 
 function accessRules(state: State): AccessRules {
-  const nodes = list<Node>(state, resources.nodes), settings = get<ConfigMap>(state, networkConfigKey);
+  const nodes = list<Node>(state, resources.nodes),
+    settings = get<ConfigMap>(state, networkConfigKey);
   const known = accessCache.get(nodes);
   if (known !== undefined && sameContent(known.settings?.data, settings?.data)) return known.rules;
   const access = networkAccessOf(state);
@@ -72,7 +86,9 @@ function accessRules(state: State): AccessRules {
   let byAddress: ReadonlyMap<string | null, Node> | undefined;
   const portsInUse = {
     get(address: string) {
-      byAddress ??= new Map(nodes.filter((node) => owningPeer(node) !== null).map((node) => [internalAddress(node), node]));
+      byAddress ??= new Map(
+        nodes.filter((node) => owningPeer(node) !== null).map((node) => [internalAddress(node), node]),
+      );
       const node = byAddress.get(address);
       return node && portsOfNode(node, access);
     },
@@ -85,16 +101,19 @@ function accessRules(state: State): AccessRules {
 const networkNode = memoize(describeNode);
 
 /** The state returns the same list until a node changes, and simulated peers share it. */
-const networkNodes = memoize((nodes: readonly Node[]): readonly NetworkNode[] => nodes.map(networkNode).filter((node) => node !== null));
+const networkNodes = memoize((nodes: readonly Node[]): readonly NetworkNode[] =>
+  nodes.map(networkNode).filter((node) => node !== null),
+);
 
 function describeNode(node: Node): NetworkNode | null {
   const address = internalAddress(node);
   if (address === null || owningPeer(node) === null) return null;
   const lans = lansOf(node);
-  return { name: node.metadata.name, address, ...lans && { lans }, subnet: podSubnet(node) };
+  return { name: node.metadata.name, address, ...(lans && { lans }), subnet: podSubnet(node) };
 }
 
 function hostPortsOf(pod: Pod): readonly HostPort[] {
   return servedPorts(pod).flatMap(({ protocol = 'TCP', hostIP = '', hostPort = 0, containerPort }) =>
-    hostPort === 0 ? [] : [{ protocol, hostIP: hostIP === '0.0.0.0' ? '' : hostIP, hostPort, containerPort }]);
+    hostPort === 0 ? [] : [{ protocol, hostIP: hostIP === '0.0.0.0' ? '' : hostIP, hostPort, containerPort }],
+  );
 }

@@ -5,7 +5,11 @@ import { contains, parseSubnet, subnetAround } from '../../../cluster/objects/ip
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { networkPolicies } from '../../../cluster/objects/network-policy.ts';
 import type {
-  NetworkPolicy, PolicyPeer, PolicyPort, PolicyRule, PolicyType,
+  NetworkPolicy,
+  PolicyPeer,
+  PolicyPort,
+  PolicyRule,
+  PolicyType,
 } from '../../../cluster/objects/network-policy.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
@@ -56,8 +60,10 @@ export function createPolicyCompiler(state: State, tests: PodTest[] = []): Polic
 
 /** The policies that isolate the pod in this direction. */
 export function policiesFor(state: State, { metadata }: Pod, type: PolicyType): readonly NetworkPolicy[] {
-  return list<NetworkPolicy>(state, networkPolicies, metadata.namespace).filter(({ spec }) =>
-    (spec?.policyTypes ?? ['Ingress']).includes(type) && matchesSelector(spec?.podSelector ?? {}, metadata.labels));
+  return list<NetworkPolicy>(state, networkPolicies, metadata.namespace).filter(
+    ({ spec }) =>
+      (spec?.policyTypes ?? ['Ingress']).includes(type) && matchesSelector(spec?.podSelector ?? {}, metadata.labels),
+  );
 }
 
 function peerGroups(state: State, namespace: string, rule: PolicyRule, tests: PodTest[]): readonly PeerGroup[] {
@@ -82,10 +88,18 @@ function rangeGroup(state: State, peers: readonly Subnet[], except: readonly Sub
   return { peers, except, pods };
 }
 
-function selectedPods(state: State, own: string, { namespaceSelector, podSelector = {} }: PolicyPeer, tests: PodTest[]): readonly Pod[] {
-  const namespaces = namespaceSelector === undefined ? [own] : list(state, resources.namespaces)
-    .filter(({ metadata }) => matchesSelector(namespaceSelector, metadata.labels))
-    .map(({ metadata }) => metadata.name);
+function selectedPods(
+  state: State,
+  own: string,
+  { namespaceSelector, podSelector = {} }: PolicyPeer,
+  tests: PodTest[],
+): readonly Pod[] {
+  const namespaces =
+    namespaceSelector === undefined
+      ? [own]
+      : list(state, resources.namespaces)
+          .filter(({ metadata }) => matchesSelector(namespaceSelector, metadata.labels))
+          .map(({ metadata }) => metadata.name);
   const names = new Set(namespaces);
   tests.push(({ metadata }) => names.has(metadata.namespace ?? '') && matchesSelector(podSelector, metadata.labels));
   return namespaces.flatMap((namespace) => podsMatching(state, namespace, podSelector)).filter(ownsAddress);
@@ -93,10 +107,16 @@ function selectedPods(state: State, own: string, { namespaceSelector, podSelecto
 
 /** Whether rules that were compiled with these tests are out of date after a change of a pod on another node. */
 export function changesRules(tests: readonly PodTest[], { type, object, previous }: Change): boolean {
-  const before = (type === 'DELETED' ? previous ?? object : previous) as Pod | null, after = type === 'DELETED' ? null : object as Pod;
-  const addressOf = (pod: Pod | null): string | undefined => (pod !== null && ownsAddress(pod) ? pod.status?.podIP : undefined);
-  if (addressOf(before) === addressOf(after) && before?.metadata.uid === after?.metadata.uid
-    && sameContent(before?.metadata.labels, after?.metadata.labels)) return false;
+  const before = (type === 'DELETED' ? (previous ?? object) : previous) as Pod | null,
+    after = type === 'DELETED' ? null : (object as Pod);
+  const addressOf = (pod: Pod | null): string | undefined =>
+    pod !== null && ownsAddress(pod) ? pod.status?.podIP : undefined;
+  if (
+    addressOf(before) === addressOf(after) &&
+    before?.metadata.uid === after?.metadata.uid &&
+    sameContent(before?.metadata.labels, after?.metadata.labels)
+  )
+    return false;
   return [before, after].some((pod) => pod !== null && addressOf(pod) !== undefined && tests.some((test) => test(pod)));
 }
 
@@ -114,7 +134,8 @@ function withPorts(group: PeerGroup, ports: readonly PolicyPort[], receiver: Pod
     }
     const byNumber = Map.groupBy(group.pods(), (pod) => namedPort(pod, port, protocol));
     return [...byNumber].flatMap(([number, pods]) =>
-      number === null ? [] : [{ peers: addressesOf(pods), except: [], ports: range(number) }]);
+      number === null ? [] : [{ peers: addressesOf(pods), except: [], ports: range(number) }],
+    );
   });
 }
 

@@ -13,13 +13,19 @@ import type { PeerServices } from '../../services.ts';
 export function createPortReport(services: PeerServices): (ports: readonly string[]) => void {
   let isWriting = false;
   return (ports) => {
-    const state = services.state(), text = ports.join(',');
+    const state = services.state(),
+      text = ports.join(',');
     const node = get<Node>(state, objectKey(resources.nodes, '', services.self.name));
     if (isWriting || node === null || levelOf(state) < featureLevels.nodeHealth) return;
     if (node.metadata.annotations?.[listeningPortsAnnotation] === text) return;
     const annotations = { ...node.metadata.annotations, [listeningPortsAnnotation]: text };
     isWriting = true;
-    services.submit([updateOp(resources.nodes, node, { ...node, metadata: { ...node.metadata, annotations } })], null,
-      () => { isWriting = false; });
+    services.submit(
+      [updateOp(resources.nodes, node, { ...node, metadata: { ...node.metadata, annotations } })],
+      null,
+      () => {
+        isWriting = false;
+      },
+    );
   };
 }

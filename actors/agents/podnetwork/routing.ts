@@ -27,24 +27,42 @@ export function trackRouting(nodeName: string): (state: State, contacts?: Contac
 }
 
 /** `virtualIP` may be the address that this node joined through. It moves, so it can't be a tunnel's endpoint. */
-export function routingOf(paths: PodPaths, nodeName: string, contacts: Contacts, virtualIP: string | null = null): Routing {
-  const { backend, ends } = paths, self = ends.get(nodeName);
+export function routingOf(
+  paths: PodPaths,
+  nodeName: string,
+  contacts: Contacts,
+  virtualIP: string | null = null,
+): Routing {
+  const { backend, ends } = paths,
+    self = ends.get(nodeName);
   if (self === undefined) return { backend, behindNat: false, paths: [] };
   const holders = Map.groupBy(ends.values(), ({ address }) => address);
-  const all = [...ends.values()].filter((other) => other !== self).flatMap((other): PodPath[] => {
-    const { way, relay, mtu, trial } = paths.between(self, other);
-    if (way === 'direct' && mtu === null) return [];
-    const contact = contacts.get(peerId(owningPeer(other.node) ?? ''));
-    const isTunneled = way === 'wireguard' || way === 'relay';
-    const dialled = contact?.dialled === true && contact.host !== virtualIP && isIpv4(contact.host) ? contact.host : null;
-    return [{
-      node: other.name, way, relay, mtu, trial,
-      publicKey: isTunneled ? other.publicKey : null,
-      endpoint: isTunneled ? endpointOf(self, other, dialled) : null,
-      // With encryption everywhere, a missing tunnel stops this traffic too.
-      nodeTraffic: (isTunneled || backend === 'wireguard') && holders.get(other.address)?.length === 1 ? nodeTrafficTo(self, other, contact) : 'none',
-    }];
-  });
+  const all = [...ends.values()]
+    .filter((other) => other !== self)
+    .flatMap((other): PodPath[] => {
+      const { way, relay, mtu, trial } = paths.between(self, other);
+      if (way === 'direct' && mtu === null) return [];
+      const contact = contacts.get(peerId(owningPeer(other.node) ?? ''));
+      const isTunneled = way === 'wireguard' || way === 'relay';
+      const dialled =
+        contact?.dialled === true && contact.host !== virtualIP && isIpv4(contact.host) ? contact.host : null;
+      return [
+        {
+          node: other.name,
+          way,
+          relay,
+          mtu,
+          trial,
+          publicKey: isTunneled ? other.publicKey : null,
+          endpoint: isTunneled ? endpointOf(self, other, dialled) : null,
+          // With encryption everywhere, a missing tunnel stops this traffic too.
+          nodeTraffic:
+            (isTunneled || backend === 'wireguard') && holders.get(other.address)?.length === 1
+              ? nodeTrafficTo(self, other, contact)
+              : 'none',
+        },
+      ];
+    });
   return { backend, behindNat: self.nat !== null, paths: all };
 }
 

@@ -19,8 +19,16 @@ export interface Shortage {
 const signals: readonly (readonly [Signal, Pick<Shortage, 'pressure' | 'resource' | 'disk'>])[] = [
   ['memory.available', { pressure: 'MemoryPressure', resource: 'memory' }],
   ['pid.available', { pressure: 'PIDPressure', resource: 'pids' }],
-  ...([['available', 'ephemeral-storage'], ['inodesFree', 'inodes']] as const).flatMap(([figure, resource]) =>
-    (['nodefs', 'imagefs', 'containerfs'] as const).map((disk) => [`${disk}.${figure}`, { pressure: 'DiskPressure', resource, disk }] as const)),
+  ...(
+    [
+      ['available', 'ephemeral-storage'],
+      ['inodesFree', 'inodes'],
+    ] as const
+  ).flatMap(([figure, resource]) =>
+    (['nodefs', 'imagefs', 'containerfs'] as const).map(
+      (disk) => [`${disk}.${figure}`, { pressure: 'DiskPressure', resource, disk }] as const,
+    ),
+  ),
 ];
 
 export function shortagesIn(reading: PressureReading): Shortage[] {
@@ -32,8 +40,11 @@ export function shortagesIn(reading: PressureReading): Shortage[] {
 
 /** False for a reading without disks, such as one that timed out. */
 export function areDisksClear(reading: PressureReading): boolean {
-  const supplies = signals.flatMap(([signal, { disk }]) => disk === undefined ? [] : reading.signals[signal] ?? []);
-  return supplies.length > 0 && supplies.every(({ available, threshold }) => available >= threshold * (1 + pressureLimits.diskClearShare));
+  const supplies = signals.flatMap(([signal, { disk }]) => (disk === undefined ? [] : (reading.signals[signal] ?? [])));
+  return (
+    supplies.length > 0 &&
+    supplies.every(({ available, threshold }) => available >= threshold * (1 + pressureLimits.diskClearShare))
+  );
 }
 
 const wording = {

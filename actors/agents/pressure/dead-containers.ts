@@ -15,10 +15,19 @@ export interface StoppedPod {
 }
 
 export function removeDeadContainers(
-  services: PeerServices, pods: readonly StoppedPod[], warn: (reason: string, message: string) => void, done: () => void,
+  services: PeerServices,
+  pods: readonly StoppedPod[],
+  warn: (reason: string, message: string) => void,
+  done: () => void,
 ): void {
-  const dead = pods.filter((pod) => pod.context().finished).flatMap((pod) =>
-    pod.context().containers.filter(({ fact, gone }) => !gone && fact.state === 'exited').map(({ fact }) => ({ pod, id: fact.id })));
+  const dead = pods
+    .filter((pod) => pod.context().finished)
+    .flatMap((pod) =>
+      pod
+        .context()
+        .containers.filter(({ fact, gone }) => !gone && fact.state === 'exited')
+        .map(({ fact }) => ({ pod, id: fact.id })),
+    );
   if (dead.length === 0) return done();
 
   function remove([first, ...rest]: typeof dead): void {
@@ -30,7 +39,11 @@ export function removeDeadContainers(
     });
   }
 
-  readPressure(services, dead.map(({ id }) => id), (reading) => remove(dead.filter(({ id }) => holdsShortDisk(id, reading))));
+  readPressure(
+    services,
+    dead.map(({ id }) => id),
+    (reading) => remove(dead.filter(({ id }) => holdsShortDisk(id, reading))),
+  );
 }
 
 /** A container also keeps its image from being removed. */
@@ -38,6 +51,8 @@ function holdsShortDisk(id: string, reading: PressureReading): boolean {
   return shortagesIn(reading).some(({ disk }) => {
     if (disk === undefined) return false;
     const contents = reading.disks?.[disk];
-    return contents === undefined || contents.holdsImages || (contents.bytes[id] ?? 0) > 0 || (contents.inodes[id] ?? 0) > 0;
+    return (
+      contents === undefined || contents.holdsImages || (contents.bytes[id] ?? 0) > 0 || (contents.inodes[id] ?? 0) > 0
+    );
   });
 }

@@ -52,8 +52,12 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   const port = services.host?.ports.pressure;
   const lastSeenMs = new Map<Pressure, number>();
   const loops: RootActor<typeof evictionMachine>[] = [];
-  let active: readonly Pressure[] = [], diskIsShort = false, imagesCanHelp = false, storageCheckedMs = -Infinity;
-  let disksClearMs = Infinity, figuresMissingMs = Infinity;
+  let active: readonly Pressure[] = [],
+    diskIsShort = false,
+    imagesCanHelp = false,
+    storageCheckedMs = -Infinity;
+  let disksClearMs = Infinity,
+    figuresMissingMs = Infinity;
   /** The shortages that have been reported as beyond the help of an eviction. */
   const reported = new Set<Pressure>();
 
@@ -77,7 +81,8 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   }
 
   function observe(seen: readonly Pressure[]): void {
-    const nowMs = services.nowMs(), before = active;
+    const nowMs = services.nowMs(),
+      before = active;
     for (const pressure of seen) lastSeenMs.set(pressure, nowMs);
     if (nowMs - disksClearMs >= pressureLimits.diskTransitionMs) lastSeenMs.delete('DiskPressure');
     active = pressures.filter((each) => nowMs - (lastSeenMs.get(each) ?? -Infinity) < pressureLimits.transitionMs);
@@ -104,15 +109,21 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
 
   // Without figures, the choice of a victim would be arbitrary.
   function chooseByUsage(shortage: Shortage, done: Done<Victim[]>): void {
-    services.runtime({ call: 'usage', ...shortage.resource === 'pids' && { detailed: true } }, (result) => {
+    services.runtime({ call: 'usage', ...(shortage.resource === 'pids' && { detailed: true }) }, (result) => {
       if (!result.ok || result.usage === undefined) return done([]);
-      const { measured, isIncomplete } = runtimeShares(shortage, candidates(), result.usage, (uid) => parts.volumes.memoryBytes?.(uid) ?? 0);
+      const { measured, isIncomplete } = runtimeShares(
+        shortage,
+        candidates(),
+        result.usage,
+        (uid) => parts.volumes.memoryBytes?.(uid) ?? 0,
+      );
       figuresMissingMs = isIncomplete ? Math.min(figuresMissingMs, services.nowMs()) : Infinity;
       if (isIncomplete && services.nowMs() - figuresMissingMs < pressureLimits.figuresWaitMs) return done([]);
       // A pod whose containers are all waiting needs no figures, but it isn't the cause either.
       const running = measured.filter(({ containers }) => Object.values(containers).some((amount) => amount > 0));
       const victim = victimOf(shortage, isIncomplete ? running : measured);
-      if (victim === null && isIncomplete) reportNoVictim(shortage, "the container runtime doesn't report what pods use; see `shoal doctor`");
+      if (victim === null && isIncomplete)
+        reportNoVictim(shortage, "the container runtime doesn't report what pods use; see `shoal doctor`");
       done(victim === null ? [] : [victim]);
     });
   }
@@ -121,26 +132,42 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     if (services.nowMs() - storageCheckedMs < pressureLimits.storageIntervalMs) return done([]);
     if (!diskIsShort) return measurePods(false, done);
     storageCheckedMs = services.nowMs();
-    removeDeadContainers(services, [...parts.pods.values()].filter((actor) => !actor.holdsResources()), warn, () => {
-      if (imagesCanHelp) images.removeAll(() => measurePods(true, done));
-      else measurePods(true, done);
-    });
+    removeDeadContainers(
+      services,
+      [...parts.pods.values()].filter((actor) => !actor.holdsResources()),
+      warn,
+      () => {
+        if (imagesCanHelp) images.removeAll(() => measurePods(true, done));
+        else measurePods(true, done);
+      },
+    );
   }
 
   function measurePods(measuresAll: boolean, done: Done<Victim[]>): void {
     const pods = candidates().filter(({ pod }) => measuresAll || hasStorageLimit(pod));
     if (pods.length === 0) return done([]);
     storageCheckedMs = services.nowMs();
-    measureDisks(services, parts, pods, (uses, reading) => {
-      const over = overStorageLimits(uses);
-      if (over.length > 0 || !measuresAll) return done(over);
-      const shortages = shortagesIn(reading).filter(({ pressure }) => pressure === 'DiskPressure');
-      const [victim] = shortages.flatMap((shortage) => victimOf(shortage, diskShares(shortage, pods, uses, reading)) ?? []);
-      if (victim === undefined && shortages[0] !== undefined) {
-        reportNoVictim(shortages[0], "that would free too little. Claims, host paths or the host's own files take the space; see `shoal status`");
-      }
-      done(victim === undefined ? [] : [victim]);
-    }, measuresAll);
+    measureDisks(
+      services,
+      parts,
+      pods,
+      (uses, reading) => {
+        const over = overStorageLimits(uses);
+        if (over.length > 0 || !measuresAll) return done(over);
+        const shortages = shortagesIn(reading).filter(({ pressure }) => pressure === 'DiskPressure');
+        const [victim] = shortages.flatMap(
+          (shortage) => victimOf(shortage, diskShares(shortage, pods, uses, reading)) ?? [],
+        );
+        if (victim === undefined && shortages[0] !== undefined) {
+          reportNoVictim(
+            shortages[0],
+            "that would free too little. Claims, host paths or the host's own files take the space; see `shoal status`",
+          );
+        }
+        done(victim === undefined ? [] : [victim]);
+      },
+      measuresAll,
+    );
   }
 
   function evict({ pod, verdict }: Victim): void {
@@ -170,7 +197,7 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
       startLoop('eviction/storage', checkStorage);
     },
     active: () => active,
-    conditions: () => port === undefined ? [] : pressureConditions(active),
+    conditions: () => (port === undefined ? [] : pressureConditions(active)),
     stop: () => loops.forEach((loop) => loop.stop()),
   };
 }

@@ -19,30 +19,40 @@ export interface ImageCollector {
 }
 
 export function createImageCollector(
-  services: PeerServices, pods: () => readonly PodContext[], warn: (reason: string, message: string) => void,
+  services: PeerServices,
+  pods: () => readonly PodContext[],
+  warn: (reason: string, message: string) => void,
 ): ImageCollector {
   const { high, low } = services.self.kubelet?.imageGc ?? imageLimits.thresholds;
   const enabled = high < 100;
   let collectedMs = -Infinity;
 
   function isNeeded({ id, names, usedAtMs }: ImageFact): boolean {
-    return services.wallMs() - usedAtMs < imageLimits.ageMsMin
-      || pods().some(({ containers }) => containers.some(({ fact, gone }) => !gone && fact.imageId === id))
-      || podsOnNode(services.state(), services.self.name)
-        .some((pod) => !isEnded(pod) && imagesOf(pod).some((image) => names.includes(image)));
+    return (
+      services.wallMs() - usedAtMs < imageLimits.ageMsMin ||
+      pods().some(({ containers }) => containers.some(({ fact, gone }) => !gone && fact.imageId === id)) ||
+      podsOnNode(services.state(), services.self.name).some(
+        (pod) => !isEnded(pod) && imagesOf(pod).some((image) => names.includes(image)),
+      )
+    );
   }
 
   function collect(bytes: number, done: () => void): void {
     services.runtime({ call: 'list-images' }, (result) => {
       if (!result.ok) warn('ImageGCFailed', `Failed to list images: ${result.failure.message}`);
-      const images = result.ok ? result.images ?? [] : [];
-      remove(images.toSorted((a, b) => a.usedAtMs - b.usedAtMs || (a.id < b.id ? -1 : 1)), bytes, done);
+      const images = result.ok ? (result.images ?? []) : [];
+      remove(
+        images.toSorted((a, b) => a.usedAtMs - b.usedAtMs || (a.id < b.id ? -1 : 1)),
+        bytes,
+        done,
+      );
     });
   }
 
   // Each image is checked just before its removal, because pods arrive meanwhile.
   function remove(images: readonly ImageFact[], bytes: number, done: () => void): void {
-    const at = images.findIndex((each) => !isNeeded(each)), image = images[at];
+    const at = images.findIndex((each) => !isNeeded(each)),
+      image = images[at];
     if (image === undefined || bytes <= 0) return done();
     services.runtime({ call: 'remove-image', id: image.id }, (result) => {
       if (!result.ok) warn('ImageGCFailed', `Failed to remove image ${image.names[0]}: ${result.failure.message}`);
@@ -54,9 +64,11 @@ export function createImageCollector(
     observe(disk) {
       if (!enabled || disk?.capacity === undefined || services.nowMs() - collectedMs < imageLimits.intervalMs) return;
       const used = disk.capacity - disk.available;
-      if (used < disk.capacity * high / 100) return;
+      if (used < (disk.capacity * high) / 100) return;
       collectedMs = Infinity;
-      collect(used - disk.capacity * low / 100, () => { collectedMs = services.nowMs(); });
+      collect(used - (disk.capacity * low) / 100, () => {
+        collectedMs = services.nowMs();
+      });
     },
     removeAll: (done) => (enabled ? collect(Infinity, done) : done()),
   };

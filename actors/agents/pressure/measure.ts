@@ -18,7 +18,9 @@ export interface DiskMeterParts {
 const noReading: PressureReading = { signals: {}, diskBytes: {} };
 
 export function readPressure(
-  { host }: PeerServices, containers: readonly string[], done: (reading: PressureReading) => void,
+  { host }: PeerServices,
+  containers: readonly string[],
+  done: (reading: PressureReading) => void,
 ): void {
   if (host?.ports.pressure === undefined) return done(noReading);
   const op = host.expect('pressure', pressureLimits.measureTimeoutMs, (reading) => done(reading ?? noReading));
@@ -26,15 +28,20 @@ export function readPressure(
 }
 
 export function measureDisks(
-  services: PeerServices, { volumes, recorder }: DiskMeterParts, pods: readonly PodContext[],
-  done: (uses: readonly PodUse[], reading: PressureReading) => void, isThorough: boolean = false,
+  services: PeerServices,
+  { volumes, recorder }: DiskMeterParts,
+  pods: readonly PodContext[],
+  done: (uses: readonly PodUse[], reading: PressureReading) => void,
+  isThorough: boolean = false,
 ): void {
   if (pods.length === 0) return done([], noReading);
   const ids = pods.flatMap(({ containers }) => containers.filter(({ gone }) => !gone).map(({ fact }) => fact.id));
   readPressure(services, ids, (reading) => {
     const uses: PodUse[] = [];
     for (const facts of pods) {
-      for (const { fact: { id, name, state } } of facts.containers) {
+      for (const {
+        fact: { id, name, state },
+      } of facts.containers) {
         const error = state === 'running' ? reading.diskErrors?.[id] : undefined;
         if (error === undefined) continue;
         recorder.event(facts.pod, 'Warning', 'FailedDiskUsage', `Unable to measure container "${name}": ${error}`);

@@ -10,7 +10,10 @@ import type { PodUse } from './victims.ts';
 
 /** `uses` are those of all disks together. A reading that doesn't tell the disks apart means that there is only one. */
 export function diskShares(
-  { disk = 'nodefs', resource }: Shortage, pods: readonly PodContext[], uses: readonly PodUse[], reading: PressureReading,
+  { disk = 'nodefs', resource }: Shortage,
+  pods: readonly PodContext[],
+  uses: readonly PodUse[],
+  reading: PressureReading,
 ): PodUse[] {
   const { bytes = reading.diskBytes, inodes = {}, holdsPods = true } = reading.disks?.[disk] ?? {};
   return uses.flatMap((use) => {
@@ -30,15 +33,23 @@ export interface RuntimeShares {
 
 /** For memory and process IDs. `fileBytes` gives the size of a pod's Secrets and tokens. */
 export function runtimeShares(
-  { resource }: Shortage, pods: readonly PodContext[], usage: RuntimeUsage, fileBytes: (uid: string) => number,
+  { resource }: Shortage,
+  pods: readonly PodContext[],
+  usage: RuntimeUsage,
+  fileBytes: (uid: string) => number,
 ): RuntimeShares {
   // Where a runtime counts no threads, memory is the best sign of many processes.
   const byThreads = resource === 'pids' && usage.containers.some(({ details }) => details?.threads !== undefined);
-  const byId = Object.fromEntries(usage.containers.map(({ id, memoryBytes, details }) =>
-    [id, (byThreads ? details?.threads : memoryBytes) ?? 0]));
+  const byId = Object.fromEntries(
+    usage.containers.map(({ id, memoryBytes, details }) => [id, (byThreads ? details?.threads : memoryBytes) ?? 0]),
+  );
   const isMeasured = ({ containers }: PodContext): boolean =>
     containers.every(({ fact, gone }) => gone || fact.state !== 'running' || (byId[fact.id] ?? 0) > 0);
-  const measured = pods.filter(isMeasured).map((facts) =>
-    ({ ...useOf(facts, byId, {}), other: resource === 'memory' ? fileBytes(facts.pod.metadata.uid) : 0 }));
+  const measured = pods
+    .filter(isMeasured)
+    .map((facts) => ({
+      ...useOf(facts, byId, {}),
+      other: resource === 'memory' ? fileBytes(facts.pod.metadata.uid) : 0,
+    }));
   return { measured, isIncomplete: measured.length < pods.length };
 }

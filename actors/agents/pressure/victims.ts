@@ -26,11 +26,12 @@ export interface Victim {
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-const totalOf = ({ containers, volumes, other = 0 }: PodUse): number => sum([...Object.values(containers), ...Object.values(volumes), other]);
+const totalOf = ({ containers, volumes, other = 0 }: PodUse): number =>
+  sum([...Object.values(containers), ...Object.values(volumes), other]);
 
 /** An emptyDir in memory takes no disk. */
 export const emptyDirBytes = ({ pod, volumes }: PodUse): number =>
-  sum((pod.spec.volumes ?? []).map(({ name, emptyDir }) => emptyDir?.medium === 'Memory' ? 0 : volumes[name] ?? 0));
+  sum((pod.spec.volumes ?? []).map(({ name, emptyDir }) => (emptyDir?.medium === 'Memory' ? 0 : (volumes[name] ?? 0))));
 
 /** What counts against the pod's ephemeral-storage limit. */
 export const ephemeralBytes = (use: PodUse): number =>
@@ -42,25 +43,37 @@ const kibibytes = (bytes: number): string => `${Math.floor(bytes / 1024)}Ki`;
  * `uses` are in what the node is short of. Kubernetes' order: pods that use more than they request, then lower
  * priority, then the larger excess.
  */
-export function victimOf({ pressure, resource, available, threshold }: Shortage, uses: readonly PodUse[]): Victim | null {
-  const usedMin = { 'ephemeral-storage': pressureLimits.reclaimableBytesMin, inodes: pressureLimits.reclaimableInodesMin, memory: 1, pids: 1 };
+export function victimOf(
+  { pressure, resource, available, threshold }: Shortage,
+  uses: readonly PodUse[],
+): Victim | null {
+  const usedMin = {
+    'ephemeral-storage': pressureLimits.reclaimableBytesMin,
+    inodes: pressureLimits.reclaimableInodesMin,
+    memory: 1,
+    pids: 1,
+  };
   const ranked = uses
     .filter((use) => !isCritical(use.pod))
     .filter((use) => totalOf(use) >= usedMin[resource])
     .map((use) => ({ pod: use.pod, used: totalOf(use), excess: totalOf(use) - requested(use.pod, resource) }))
-    .sort((a, b) => Number(b.excess > 0) - Number(a.excess > 0)
-      || (a.pod.spec.priority ?? 0) - (b.pod.spec.priority ?? 0)
-      || b.excess - a.excess
-      || (a.pod.metadata.uid < b.pod.metadata.uid ? -1 : 1));
+    .sort(
+      (a, b) =>
+        Number(b.excess > 0) - Number(a.excess > 0) ||
+        (a.pod.spec.priority ?? 0) - (b.pod.spec.priority ?? 0) ||
+        b.excess - a.excess ||
+        (a.pod.metadata.uid < b.pod.metadata.uid ? -1 : 1),
+    );
   // A node without memory or process IDs stops working, so there any relief is worth a pod.
   const [first] = pressure === 'DiskPressure' ? needed(ranked, threshold - available) : ranked;
   if (first === undefined) return null;
   const { pod, used, excess } = first;
   const inBytes = resource === 'memory' || resource === 'ephemeral-storage';
   const show = inBytes ? kibibytes : String;
-  const message = `The node was low on resource: ${resource}. `
-    + `Threshold quantity: ${show(threshold)}, available: ${show(available)}.`
-    + (inBytes ? ` The pod was using ${show(used)}, request is ${show(used - excess)}.` : '');
+  const message =
+    `The node was low on resource: ${resource}. ` +
+    `Threshold quantity: ${show(threshold)}, available: ${show(available)}.` +
+    (inBytes ? ` The pod was using ${show(used)}, request is ${show(used - excess)}.` : '');
   return { pod, verdict: { reason: 'Evicted', message, disruption: true } };
 }
 
@@ -74,11 +87,14 @@ function needed<Ranked extends { readonly used: number }>(ranked: readonly Ranke
     surplus += each.used;
   }
   if (surplus < 0) return [];
-  return chosen.toReversed().filter(({ used }) => {
-    if (used > surplus) return true;
-    surplus -= used;
-    return false;
-  }).reverse();
+  return chosen
+    .toReversed()
+    .filter(({ used }) => {
+      if (used > surplus) return true;
+      surplus -= used;
+      return false;
+    })
+    .reverse();
 }
 
 function requested(pod: Pod, resource: Shortage['resource']): number {
@@ -91,8 +107,10 @@ const limitOf = ({ resources }: Container): string | undefined => resources?.lim
 const exceeds = (bytes: number | undefined, limit: number): boolean => limit > 0 && (bytes ?? 0) > limit;
 
 export function hasStorageLimit(pod: Pod): boolean {
-  return containersOf(pod).some((container) => limitOf(container) !== undefined)
-    || (pod.spec.volumes ?? []).some(({ emptyDir }) => emptyDir?.sizeLimit !== undefined);
+  return (
+    containersOf(pod).some((container) => limitOf(container) !== undefined) ||
+    (pod.spec.volumes ?? []).some(({ emptyDir }) => emptyDir?.sizeLimit !== undefined)
+  );
 }
 
 export function overStorageLimits(uses: readonly PodUse[]): Victim[] {
@@ -104,7 +122,9 @@ export function overStorageLimits(uses: readonly PodUse[]): Victim[] {
 
 function brokenLimit(use: PodUse): string | null {
   const { pod } = use;
-  const volume = pod.spec.volumes?.find(({ name, emptyDir }) => exceeds(use.volumes[name], bytesOf(emptyDir?.sizeLimit)));
+  const volume = pod.spec.volumes?.find(({ name, emptyDir }) =>
+    exceeds(use.volumes[name], bytesOf(emptyDir?.sizeLimit)),
+  );
   if (volume !== undefined) {
     return `Usage of EmptyDir volume "${volume.name}" exceeds the limit "${volume.emptyDir?.sizeLimit}".`;
   }

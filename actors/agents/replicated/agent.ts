@@ -24,10 +24,13 @@ import type { VolumeWorker } from './volume.ts';
 
 const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, storageNodes, volumeRecords]);
 /** Simulated peers share the changes, and so this pass over them. */
-const storageChanges = memoizeLong((changes: readonly Change[]) => changes.filter(({ key }) => followed.has(splitKey(key).resource)));
+const storageChanges = memoizeLong((changes: readonly Change[]) =>
+  changes.filter(({ key }) => followed.has(splitKey(key).resource)),
+);
 
 export function createReplicatedVolumeAgent(services: PeerServices): Agent {
-  const { name: node } = services.self, hasEngine = services.host?.ports.replicatedStorage !== undefined;
+  const { name: node } = services.self,
+    hasEngine = services.host?.ports.replicatedStorage !== undefined;
   const workers = new Map<string, VolumeWorker>();
   let capacity: CapacityReporter | null = null;
   let started = false;
@@ -48,8 +51,12 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
 
   function wake(volume: string, memory: Memory = emptyMemory): void {
     if (!hasEngine) return;
-    const worker = workers.get(volume)
-      ?? startVolumeWorker(services, volume, memory, { finished: () => workers.delete(volume), spaceChanged: () => capacity?.measure() });
+    const worker =
+      workers.get(volume) ??
+      startVolumeWorker(services, volume, memory, {
+        finished: () => workers.delete(volume),
+        spaceChanged: () => capacity?.measure(),
+      });
     workers.set(volume, worker);
     worker.wake();
   }
@@ -58,7 +65,9 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     const state = services.state();
     if (capacity !== null || levelOf(state) < featureLevels.nodeHealth) return;
     // A worker sees no other node's claims, but it sees that the others report their space.
-    const isInUse = state.objects.count(volumeRecords) > 0 || (services.self.isWorker === true && state.objects.count(storageNodes) > 0);
+    const isInUse =
+      state.objects.count(volumeRecords) > 0 ||
+      (services.self.isWorker === true && state.objects.count(storageNodes) > 0);
     if (!isInUse && !claims.some((claim) => isReplicatedClaim(state, claim))) return;
     capacity = createCapacityReporter(services);
     capacity.measure();

@@ -9,14 +9,19 @@ import { attachmentHere, emptyMemory, targetOf } from './view.ts';
 import type { DeviceMemory, Memory, Task, View } from './view.ts';
 
 export function attachmentTasks(view: View): readonly Task[] {
-  const { record, memory: { device }, status: { front, writer } } = view, attachment = attachmentHere(view);
+  const {
+      record,
+      memory: { device },
+      status: { front, writer },
+    } = view,
+    attachment = attachmentHere(view);
   const stopWriter: readonly Task[] = writer === null ? [] : [{ key: 'writer', command: { call: 'stop-writer' } }];
   // A front of another attachment would send its old writes to the next writer.
   const isStale = front !== null && front.attachment !== attachment?.id;
   if (record === null || attachment === null || isStale || device.state === 'failed' || device.state === 'released') {
     const abort: readonly Task[] = front === null ? [] : [{ key: 'abort', command: { call: 'detach', force: true } }];
     const mayRun = device.state !== 'released' && !device.isCleared && device.pods.length > 0;
-    return [...abort, ...stopWriter, ...mayRun ? vacate(device, true, 'isCleared') : []];
+    return [...abort, ...stopWriter, ...(mayRun ? vacate(device, true, 'isCleared') : [])];
   }
   if (writer !== null && writer.epoch !== record.epoch) return stopWriter;
   return [...writerTasks(view, record, attachment), ...deviceTasks(view, record, attachment)];
@@ -24,56 +29,103 @@ export function attachmentTasks(view: View): readonly Task[] {
 
 /** Notes what the engine shows, before the tasks that follow from it remove the evidence. */
 export function withObservations(view: View): Memory {
-  const { record, memory, status: { front, writer } } = view, attachment = attachmentHere(view);
+  const {
+      record,
+      memory,
+      status: { front, writer },
+    } = view,
+    attachment = attachmentHere(view);
   if (record === null || attachment === null) return memory;
-  let device: DeviceMemory = memory.device.attachment === attachment.id ? memory.device : { ...emptyMemory.device, attachment: attachment.id };
+  let device: DeviceMemory =
+    memory.device.attachment === attachment.id ? memory.device : { ...emptyMemory.device, attachment: attachment.id };
   device = { ...device, pods: attachment.pods.length > 0 ? attachment.pods : device.pods };
   const own = front?.attachment === attachment.id ? front : null;
   if (device.state !== 'failed' && device.state !== 'released') {
     if (own?.failure) device = { ...device, state: 'failed', message: own.failure };
     else if (front === null && attachment.pods.length === 0) device = { ...device, state: 'released', message: '' };
-    else if (own === null && device.state === 'mounted') device = { ...device, state: 'failed', message: 'its device is gone' };
+    else if (own === null && device.state === 'mounted')
+      device = { ...device, state: 'failed', message: 'its device is gone' };
     else if (own?.path) device = { ...device, state: 'mounted', message: '', isCleared: false };
   }
   let known = memory.writer.epoch === record.epoch ? memory.writer : { ...emptyMemory.writer, epoch: record.epoch };
-  for (const node of writer?.epoch === record.epoch ? writer.failedNodes : []) known = withWriterFault(known, node, 'it answered with an I/O error');
+  for (const node of writer?.epoch === record.epoch ? writer.failedNodes : [])
+    known = withWriterFault(known, node, 'it answered with an I/O error');
   return { ...memory, device, writer: known };
 }
 
 const withWriterFault = (known: Memory['writer'], node: string, message: string): Memory['writer'] =>
-  known.faults.some((fault) => fault.node === node) ? known : { ...known, faults: [...known.faults, { node, message }] };
+  known.faults.some((fault) => fault.node === node)
+    ? known
+    : { ...known, faults: [...known.faults, { node, message }] };
 
-function writerTasks({ node, memory, status: { front, writer } }: View, record: VolumeRecord, attachment: Attachment): readonly Task[] {
-  const { epoch, key, mark } = record, members = writeSet(record);
+function writerTasks(
+  { node, memory, status: { front, writer } }: View,
+  record: VolumeRecord,
+  attachment: Attachment,
+): readonly Task[] {
+  const { epoch, key, mark } = record,
+    members = writeSet(record);
   if (!isOpen(record) || (front === null && attachment.pods.length === 0)) return [];
   const reader = members.some((copy) => copy.node === node) ? node : record.primary;
-  const stores = members.flatMap((copy) => targetOf(copy) ?? []).sort((a, b) => Number(b.node === reader) - Number(a.node === reader));
+  const stores = members
+    .flatMap((copy) => targetOf(copy) ?? [])
+    .sort((a, b) => Number(b.node === reader) - Number(a.node === reader));
   if (writer === null) {
     // A member whose store has just stopped has no address. The leader is about to start another epoch.
     if (memory.writerEpoch >= epoch || stores.length < members.length) return [];
-    return [{ key: 'writer', command: { call: 'start-writer', epoch, key, stores }, done: (now) => ({ ...now, writerEpoch: Math.max(now.writerEpoch, epoch) }) }];
+    return [
+      {
+        key: 'writer',
+        command: { call: 'start-writer', epoch, key, stores },
+        done: (now) => ({ ...now, writerEpoch: Math.max(now.writerEpoch, epoch) }),
+      },
+    ];
   }
   const inEpoch = (now: Memory, change: (known: Memory['writer']) => Memory['writer']): Memory =>
     now.writer.epoch === epoch ? { ...now, writer: change(now.writer) } : now;
   const probe = (target: StoreTarget): Task => ({
-    key: `probe ${target.node} ${epoch}`, command: { call: 'probe', target, key, timeoutMs: replicatedLimits.stallMs },
-    done: (now, reply) => reply.ok ? now : inEpoch(now, (known) => withWriterFault(known, target.node, `node ${node} gets no answer from it: ${reply.message}`)),
+    key: `probe ${target.node} ${epoch}`,
+    command: { call: 'probe', target, key, timeoutMs: replicatedLimits.stallMs },
+    done: (now, reply) =>
+      reply.ok
+        ? now
+        : inEpoch(now, (known) =>
+            withWriterFault(known, target.node, `node ${node} gets no answer from it: ${reply.message}`),
+          ),
   });
   const flush: Task = {
-    key: `flush ${epoch}`, command: { call: 'flush', epoch },
-    done: (now, { ok }) => inEpoch(now, (known) => ok ? { ...known, flushed: mark, failedFlushes: 0 } : { ...known, failedFlushes: known.failedFlushes + 1 }),
+    key: `flush ${epoch}`,
+    command: { call: 'flush', epoch },
+    done: (now, { ok }) =>
+      inEpoch(now, (known) =>
+        ok ? { ...known, flushed: mark, failedFlushes: 0 } : { ...known, failedFlushes: known.failedFlushes + 1 },
+      ),
   };
-  const isFlushDue = record.phase === 'checkpointing' && memory.writer.flushed < mark && members.every((copy) => hasMark(copy, mark));
-  return [...isFlushDue ? [flush] : [], ...writer.stalledMs >= replicatedLimits.stallMs ? stores.map(probe) : []];
+  const isFlushDue =
+    record.phase === 'checkpointing' && memory.writer.flushed < mark && members.every((copy) => hasMark(copy, mark));
+  return [...(isFlushDue ? [flush] : []), ...(writer.stalledMs >= replicatedLimits.stallMs ? stores.map(probe) : [])];
 }
 
-function deviceTasks({ memory: { device }, status: { front, writer } }: View, record: VolumeRecord, attachment: Attachment): readonly Task[] {
-  const step = (command: DeviceCall, learned: Partial<DeviceMemory> = {}): readonly Task[] => [{
-    key: `device ${attachment.id}`, command,
-    done: (now, reply) => now.device.attachment !== attachment.id || now.device.state === 'failed' ? now
-      : { ...now, device: { ...now.device, ...reply.ok ? { message: '', ...learned } : { message: reply.message } } },
-  }];
-  if (attachment.pods.length === 0) return device.isVacated ? step({ call: 'detach', force: false }) : vacate(device, false, 'isVacated');
+function deviceTasks(
+  { memory: { device }, status: { front, writer } }: View,
+  record: VolumeRecord,
+  attachment: Attachment,
+): readonly Task[] {
+  const step = (command: DeviceCall, learned: Partial<DeviceMemory> = {}): readonly Task[] => [
+    {
+      key: `device ${attachment.id}`,
+      command,
+      done: (now, reply) =>
+        now.device.attachment !== attachment.id || now.device.state === 'failed'
+          ? now
+          : {
+              ...now,
+              device: { ...now.device, ...(reply.ok ? { message: '', ...learned } : { message: reply.message }) },
+            },
+    },
+  ];
+  if (attachment.pods.length === 0)
+    return device.isVacated ? step({ call: 'detach', force: false }) : vacate(device, false, 'isVacated');
   if (front === null && !device.isCleared) return vacate(device, true, 'isCleared');
   if (writer === null || front?.path) return [];
   if (front === null) return step({ call: 'start-front', attachment: attachment.id });
@@ -83,8 +135,12 @@ function deviceTasks({ memory: { device }, status: { front, writer } }: View, re
 }
 
 function vacate({ attachment, pods }: DeviceMemory, kill: boolean, flag: 'isCleared' | 'isVacated'): readonly Task[] {
-  return [{
-    key: 'vacate', command: { call: 'vacate', pods, kill },
-    done: (now, { ok }) => ok && now.device.attachment === attachment ? { ...now, device: { ...now.device, [flag]: true } } : now,
-  }];
+  return [
+    {
+      key: 'vacate',
+      command: { call: 'vacate', pods, kill },
+      done: (now, { ok }) =>
+        ok && now.device.attachment === attachment ? { ...now, device: { ...now.device, [flag]: true } } : now,
+    },
+  ];
 }

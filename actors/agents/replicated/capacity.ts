@@ -22,17 +22,35 @@ export interface CapacityReporter {
 
 export function createCapacityReporter(services: PeerServices): CapacityReporter {
   const { name } = services.self;
-  const sync = (): void => callEngine(services, { call: 'capacity' }, (reply) => report(reply, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })));
-  const actor = startRoot(capacityMachine, { id: 'replicated-volumes/capacity', clock: services.clock, input: { sync } });
+  const sync = (): void =>
+    callEngine(services, { call: 'capacity' }, (reply) =>
+      report(reply, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })),
+    );
+  const actor = startRoot(capacityMachine, {
+    id: 'replicated-volumes/capacity',
+    clock: services.clock,
+    input: { sync },
+  });
 
   function report(reply: StorageReply, done: (ok: boolean) => void): void {
-    const found = reply.ok ? { problem: null, freeBytes: reply.freeBytes ?? 0 } : { problem: reply.message, freeBytes: 0 };
-    const state = services.state(), known = get<StorageNode>(state, storageNodeKey(name));
+    const found = reply.ok
+      ? { problem: null, freeBytes: reply.freeBytes ?? 0 }
+      : { problem: reply.message, freeBytes: 0 };
+    const state = services.state(),
+      known = get<StorageNode>(state, storageNodeKey(name));
     // The leader deletes the report of a node that it doesn't know.
     if (get(state, objectKey(resources.nodes, '', name)) === null) return done(false);
     if (known !== null && isCloseTo(known, found)) return done(true);
-    const op = known !== null ? updateOp(storageNodes, known, { ...known, ...found }) : createOp(storageNodes,
-      newborn({ apiVersion: 'shoal.dev/v1', kind: 'StorageNode', metadata: { name }, ...found }, { uid: services.newUid(), nowWallMs: services.wallMs() }));
+    const op =
+      known !== null
+        ? updateOp(storageNodes, known, { ...known, ...found })
+        : createOp(
+            storageNodes,
+            newborn(
+              { apiVersion: 'shoal.dev/v1', kind: 'StorageNode', metadata: { name }, ...found },
+              { uid: services.newUid(), nowWallMs: services.wallMs() },
+            ),
+          );
     services.submit([op], null, ({ ok }) => done(ok));
   }
 
@@ -41,5 +59,8 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
 
 function isCloseTo(known: StorageNode, { problem, freeBytes }: Pick<StorageNode, 'problem' | 'freeBytes'>): boolean {
   const { sizeBytesMin, capacityChangePercent } = replicatedLimits;
-  return known.problem === problem && Math.abs(known.freeBytes - freeBytes) < Math.max(sizeBytesMin, freeBytes * capacityChangePercent / 100);
+  return (
+    known.problem === problem &&
+    Math.abs(known.freeBytes - freeBytes) < Math.max(sizeBytesMin, (freeBytes * capacityChangePercent) / 100)
+  );
 }

@@ -8,10 +8,13 @@ import { attachmentHere } from './view.ts';
 import type { Memory, View } from './view.ts';
 
 export function withOwnReports(view: View, record: VolumeRecord): VolumeRecord {
-  const { node, memory } = view, attachment = attachmentHere(view);
+  const { node, memory } = view,
+    attachment = attachmentHere(view);
   return {
     ...record,
-    copies: record.copies.map((copy) => copy.node === node ? { ...copy, report: copyReport(view, record, copy) } : copy),
+    copies: record.copies.map((copy) =>
+      copy.node === node ? { ...copy, report: copyReport(view, record, copy) } : copy,
+    ),
     attachment: attachment === null ? record.attachment : { ...attachment, report: attachmentReport(view, record) },
     retired: record.retired.filter((copy) => copy.node !== node || copy.id !== memory.deleted),
   };
@@ -28,33 +31,58 @@ export function withoutOutdated(memory: Memory, record: VolumeRecord | null): Me
 }
 
 function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | null {
-  const { memory: { problem, hashed, transfers, compared }, status } = view;
+  const {
+    memory: { problem, hashed, transfers, compared },
+    status,
+  } = view;
   const store = status.store?.copy === copy.id ? status.store : null;
   const isCurrent = problem !== null && problem.export === (store === null ? null : copy.session?.export);
   // The first attempt to start it is still under way.
   if (store === null && !isCurrent) return copy.report;
-  const held = Object.keys(store?.marks ?? {}).filter((mark) => mark.startsWith('c')).map((mark) => Number(mark.slice(1))).sort((a, b) => a - b);
+  const held = Object.keys(store?.marks ?? {})
+    .filter((mark) => mark.startsWith('c'))
+    .map((mark) => Number(mark.slice(1)))
+    .sort((a, b) => a - b);
   // That a mark is gone which nobody needs is not worth a write.
-  const known = copy.report?.store?.run === store?.run ? copy.report?.marks ?? [] : [], needed = neededMarks(record);
-  const isSame = held.every((mark) => known.includes(mark)) && known.every((mark) => held.includes(mark) || !needed.includes(checkpointMark(mark)));
-  const isOutgrown = record.primary === copy.node && isOpen(record)
-    && (store?.marks[checkpointMark(record.checkpoint)] ?? 0) >= replicatedLimits.checkpointBytes;
+  const known = copy.report?.store?.run === store?.run ? (copy.report?.marks ?? []) : [],
+    needed = neededMarks(record);
+  const isSame =
+    held.every((mark) => known.includes(mark)) &&
+    known.every((mark) => held.includes(mark) || !needed.includes(checkpointMark(mark)));
+  const isOutgrown =
+    record.primary === copy.node &&
+    isOpen(record) &&
+    (store?.marks[checkpointMark(record.checkpoint)] ?? 0) >= replicatedLimits.checkpointBytes;
   return {
     store: store && { run: store.run, address: store.address, lastMark: store.lastSerial },
     problem: isCurrent ? { missing: problem.missing, message: problem.message } : null,
-    serving: isPrepared(view, copy) ? store?.export ?? null : copy.report?.serving ?? null,
-    marks: isSame ? known : held, hashed, outgrown: isOutgrown ? record.checkpoint : copy.report?.outgrown ?? null,
-    transfers: transfers.length > 0 ? transfers : copy.report?.transfers ?? [], compared,
+    serving: isPrepared(view, copy) ? (store?.export ?? null) : (copy.report?.serving ?? null),
+    marks: isSame ? known : held,
+    hashed,
+    outgrown: isOutgrown ? record.checkpoint : (copy.report?.outgrown ?? null),
+    transfers: transfers.length > 0 ? transfers : (copy.report?.transfers ?? []),
+    compared,
   };
 }
 
-function attachmentReport({ memory: { device, writer, writerEpoch }, status }: View, record: VolumeRecord): AttachmentReport {
-  const { state, message } = device, { epoch, faults, flushed } = writer;
-  const hasLostWriter = isOpen(record) && writerEpoch >= epoch && status.writer?.epoch !== epoch && state !== 'released' && state !== 'failed';
-  const isStuck = writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax
-    || (status.writer?.epoch === epoch && status.writer.stalledMs >= replicatedLimits.writerStallMsMax);
+function attachmentReport(
+  { memory: { device, writer, writerEpoch }, status }: View,
+  record: VolumeRecord,
+): AttachmentReport {
+  const { state, message } = device,
+    { epoch, faults, flushed } = writer;
+  const hasLostWriter =
+    isOpen(record) &&
+    writerEpoch >= epoch &&
+    status.writer?.epoch !== epoch &&
+    state !== 'released' &&
+    state !== 'failed';
+  const isStuck =
+    writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax ||
+    (status.writer?.epoch === epoch && status.writer.stalledMs >= replicatedLimits.writerStallMsMax);
   const report = { state, message, epoch, faults, flushed, needsEpoch: hasLostWriter || isStuck };
   // A new epoch alone is not worth a write, which would only delay those that the epoch waits for.
-  const known = record.attachment?.report, hasNews = report.needsEpoch || faults.length > 0 || flushed > 0;
+  const known = record.attachment?.report,
+    hasNews = report.needsEpoch || faults.length > 0 || flushed > 0;
   return known && known.epoch !== epoch && !hasNews ? { ...known, state, message } : report;
 }

@@ -7,22 +7,48 @@ import { copyHere } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 
 export function storeTasks(view: View): readonly Task[] {
-  const { node, record, memory, status: { store } } = view, copy = copyHere(view);
+  const {
+      node,
+      record,
+      memory,
+      status: { store },
+    } = view,
+    copy = copyHere(view);
   const retired = record?.retired.find((each) => each.node === node && each.id !== memory.deleted);
   if (retired !== undefined) {
-    return [{ key: 'store', command: { call: 'delete-copy', copy: retired.id }, done: (now, { ok }) => ok ? { ...now, deleted: retired.id } : now }];
+    return [
+      {
+        key: 'store',
+        command: { call: 'delete-copy', copy: retired.id },
+        done: (now, { ok }) => (ok ? { ...now, deleted: retired.id } : now),
+      },
+    ];
   }
   if (store !== null && store.copy !== copy?.id) return [{ key: 'store', command: { call: 'close-store' } }];
   if (record === null || copy === undefined) return [];
   if (store === null) {
     // The leader learns of a copy's first run before anything is written to it.
-    return [reported('store', null, { call: 'open-store', copy: copy.id, sizeBytes: record.sizeBytes, create: copy.run === null })];
+    return [
+      reported('store', null, {
+        call: 'open-store',
+        copy: copy.id,
+        sizeBytes: record.sizeBytes,
+        create: copy.run === null,
+      }),
+    ];
   }
   // A restarted store may have lost writes, so it must not answer in a session of its previous run.
   if (store.run !== copy.run) return [];
   const { session } = copy;
   if (session !== null && store.export !== session.export) {
-    return [reported('store', session.export, { call: 'serve', export: session.export, key: record.key, sizeBytes: record.sizeBytes })];
+    return [
+      reported('store', session.export, {
+        call: 'serve',
+        export: session.export,
+        key: record.key,
+        sizeBytes: record.sizeBytes,
+      }),
+    ];
   }
   return [...markTasks(view, record, copy), ...publishTasks(view, record, copy)];
 }
@@ -34,40 +60,59 @@ export function isPrepared({ status: { store }, memory }: View, { run, session }
 }
 
 /** A task whose failure is reported as a problem of the copy. */
-function reported(key: string, session: string | null, command: StoreCall | TransferCall, learned: Partial<Memory> = {}): Task {
+function reported(
+  key: string,
+  session: string | null,
+  command: StoreCall | TransferCall,
+  learned: Partial<Memory> = {},
+): Task {
   return {
-    key, command,
+    key,
+    command,
     done(memory, reply) {
-      if (reply.ok) return { ...memory, ...learned, problem: memory.problem?.export === session ? null : memory.problem };
+      if (reply.ok)
+        return { ...memory, ...learned, problem: memory.problem?.export === session ? null : memory.problem };
       return { ...memory, problem: { export: session, missing: reply.reason === 'missing', message: reply.message } };
     },
   };
 }
 
 function markTasks({ status: { store } }: View, record: VolumeRecord, { role, session }: Copy): readonly Task[] {
-  const held = Object.keys(store?.marks ?? {}), mark = checkpointMark(record.mark);
-  const isAsked = role === 'member' && session !== null && (record.phase === 'marking' || record.phase === 'checkpointing');
-  if (isAsked && !held.includes(mark)) return [reported('store', session.export, { call: 'mark', mark, serial: record.mark })];
-  const needed = neededMarks(record), marks = held.filter((each) => !needed.includes(each)).sort();
+  const held = Object.keys(store?.marks ?? {}),
+    mark = checkpointMark(record.mark);
+  const isAsked =
+    role === 'member' && session !== null && (record.phase === 'marking' || record.phase === 'checkpointing');
+  if (isAsked && !held.includes(mark))
+    return [reported('store', session.export, { call: 'mark', mark, serial: record.mark })];
+  const needed = neededMarks(record),
+    marks = held.filter((each) => !needed.includes(each)).sort();
   return marks.length === 0 ? [] : [{ key: 'store', command: { call: 'unmark', marks } }];
 }
 
 /** An absent copy's last checkpoint is kept, so that it needs only what has changed since. */
 export function neededMarks({ copies, mark, checkpoint, comparison }: VolumeRecord): readonly string[] {
-  const numbers = [mark, checkpoint, ...copies.flatMap(({ base }) => base ?? []), ...comparison?.state === 'running' ? [comparison.since] : []];
+  const numbers = [
+    mark,
+    checkpoint,
+    ...copies.flatMap(({ base }) => base ?? []),
+    ...(comparison?.state === 'running' ? [comparison.since] : []),
+  ];
   return [
     ...numbers.map(checkpointMark),
     ...copies.flatMap(({ caughtUp }) => caughtUp ?? []),
-    ...copies.flatMap(({ role, session }) => role === 'learner' && session !== null ? passMark(session) : []),
+    ...copies.flatMap(({ role, session }) => (role === 'learner' && session !== null ? passMark(session) : [])),
   ];
 }
 
 function publishTasks(view: View, record: VolumeRecord, copy: Copy): readonly Task[] {
-  const { session } = copy, run = comparisonRun(record);
+  const { session } = copy,
+    run = comparisonRun(record);
   if (session === null) return [];
   if (!isPrepared(view, copy)) {
     const since = typeof session.resync === 'number' ? checkpointMark(session.resync) : null;
-    return [reported(`publish ${session.export}`, session.export, { call: 'publish', since }, { published: session.export })];
+    return [
+      reported(`publish ${session.export}`, session.export, { call: 'publish', since }, { published: session.export }),
+    ];
   }
   if (run === null || view.memory.hashed === run || copy.role !== 'member' || copy.node === record.primary) return [];
   return [reported(`publish ${session.export}`, session.export, { call: 'publish', since: null }, { hashed: run })];

@@ -1,8 +1,20 @@
 // What a node knows about one replicated volume: its record, what the engine runs, and what the agent remembers.
 
 import { copyOn, isOpen } from '../../../cluster/objects/replicated-volume.ts';
-import type { Attachment, AttachmentReport, Copy, CopyReport, Transfer, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import type { StorageReply, StorageStatus, StoreTarget, VolumeCommand } from '../../../cluster/ports/replicated-storage.ts';
+import type {
+  Attachment,
+  AttachmentReport,
+  Copy,
+  CopyReport,
+  Transfer,
+  VolumeRecord,
+} from '../../../cluster/objects/replicated-volume.ts';
+import type {
+  StorageReply,
+  StorageStatus,
+  StoreTarget,
+  VolumeCommand,
+} from '../../../cluster/ports/replicated-storage.ts';
 
 export interface View {
   readonly node: string;
@@ -46,7 +58,11 @@ export interface Task {
 }
 
 /** Waits until no container of these pods runs, and kills them if `kill` is set. */
-export interface ContainersCommand { readonly call: 'vacate'; readonly pods: readonly string[]; readonly kill: boolean }
+export interface ContainersCommand {
+  readonly call: 'vacate';
+  readonly pods: readonly string[];
+  readonly kill: boolean;
+}
 
 export const attachmentHere = ({ record, node }: Pick<View, 'record' | 'node'>): Attachment | null =>
   record?.attachment?.node === node ? record.attachment : null;
@@ -59,7 +75,13 @@ export function targetOf({ node, session, report }: Copy): StoreTarget | null {
 }
 
 export const emptyMemory: Memory = {
-  deleted: null, problem: null, published: null, hashed: null, transfers: [], compared: [], writerEpoch: 0,
+  deleted: null,
+  problem: null,
+  published: null,
+  hashed: null,
+  transfers: [],
+  compared: [],
+  writerEpoch: 0,
   writer: { epoch: 0, faults: [], flushed: 0, failedFlushes: 0 },
   device: { attachment: '', state: 'attaching', message: '', pods: [], isCleared: false, isVacated: false },
 };
@@ -69,19 +91,38 @@ export const emptyMemory: Memory = {
  * reported. Their writes may still be on their way, so neither is begun again under the same name.
  */
 export function inheritedMemory(record: VolumeRecord, node: string): Memory {
-  const own = copyOn(record, node)?.report, attachment = attachmentHere({ record, node }), seen = attachment?.report;
-  const transfers = record.primary !== node ? [] : record.copies.flatMap(({ node: target, session }): Transfer | readonly Transfer[] => {
-    if (session === null || session.resync === 'none') return [];
-    return own?.transfers.find((each) => each.node === target && each.export === session.export)
-      ?? (isOpen(record) && copyOn(record, target)?.role === 'member' ? []
-        : { node: target, export: session.export, outcome: 'failed', blame: null, message: 'the peer restarted' });
-  });
+  const own = copyOn(record, node)?.report,
+    attachment = attachmentHere({ record, node }),
+    seen = attachment?.report;
+  const transfers =
+    record.primary !== node
+      ? []
+      : record.copies.flatMap(({ node: target, session }): Transfer | readonly Transfer[] => {
+          if (session === null || session.resync === 'none') return [];
+          return (
+            own?.transfers.find((each) => each.node === target && each.export === session.export) ??
+            (isOpen(record) && copyOn(record, target)?.role === 'member'
+              ? []
+              : { node: target, export: session.export, outcome: 'failed', blame: null, message: 'the peer restarted' })
+          );
+        });
   return {
-    ...emptyMemory, transfers, published: own?.serving ?? null, hashed: own?.hashed ?? null, compared: own?.compared ?? [],
+    ...emptyMemory,
+    transfers,
+    published: own?.serving ?? null,
+    hashed: own?.hashed ?? null,
+    compared: own?.compared ?? [],
     writerEpoch: attachment !== null && isOpen(record) ? record.epoch : 0,
-    ...attachment && seen && {
-      writer: { epoch: seen.epoch, faults: seen.faults, flushed: seen.flushed, failedFlushes: 0 },
-      device: { ...emptyMemory.device, attachment: attachment.id, state: seen.state, message: seen.message, pods: attachment.pods },
-    },
+    ...(attachment &&
+      seen && {
+        writer: { epoch: seen.epoch, faults: seen.faults, flushed: seen.flushed, failedFlushes: 0 },
+        device: {
+          ...emptyMemory.device,
+          attachment: attachment.id,
+          state: seen.state,
+          message: seen.message,
+          pods: attachment.pods,
+        },
+      }),
   };
 }

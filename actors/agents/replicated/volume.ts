@@ -34,12 +34,21 @@ export interface VolumeListener {
 export const involves = (record: VolumeRecord | null, node: string): boolean =>
   record !== null && [...record.copies, ...record.retired, record.attachment].some((each) => each?.node === node);
 
-export function startVolumeWorker(services: PeerServices, volume: string, initial: Memory, listener: VolumeListener): VolumeWorker {
-  const { clock, self: { name: node } } = services;
+export function startVolumeWorker(
+  services: PeerServices,
+  volume: string,
+  initial: Memory,
+  listener: VolumeListener,
+): VolumeWorker {
+  const {
+    clock,
+    self: { name: node },
+  } = services;
   const running = new Set<string>();
   /** By task key: no task of that key starts before this. */
   const pauses = new Map<string, { readonly untilMs: number; readonly failures: number }>();
-  let memory = initial, timer: unknown = null;
+  let memory = initial,
+    timer: unknown = null;
   /** `outdated`: something has happened since the engine was asked, so its answer must not be acted on. */
   let phase: 'resting' | 'asking' | 'outdated' | 'stopped' = 'resting';
   let isReporting = false;
@@ -63,7 +72,8 @@ export function startVolumeWorker(services: PeerServices, volume: string, initia
 
   /** Returns when to look again. */
   function act(status: StorageStatus): number | null {
-    const record = recordOf(services.state(), volume), nowMs = services.nowMs();
+    const record = recordOf(services.state(), volume),
+      nowMs = services.nowMs();
     memory = withObservations({ node, record, status, memory: withoutOutdated(memory, record) });
     const view: View = { node, record, status, memory };
     const tasks = [...storeTasks(view), ...primaryTasks(view), ...attachmentTasks(view)];
@@ -89,7 +99,8 @@ export function startVolumeWorker(services: PeerServices, volume: string, initia
     const finished = (reply: StorageReply): void => {
       running.delete(key);
       memory = done?.(memory, reply) ?? memory;
-      if (!reply.ok) services.trace('replicated-volumes', 'failed', { volume, call: command.call, message: reply.message });
+      if (!reply.ok)
+        services.trace('replicated-volumes', 'failed', { volume, call: command.call, message: reply.message });
       // A stall outlasts a probe that succeeds.
       if (!reply.ok || command.call === 'probe') pause(key);
       else pauses.delete(key);
@@ -102,7 +113,10 @@ export function startVolumeWorker(services: PeerServices, volume: string, initia
 
   function pause(key: string): void {
     const failures = (pauses.get(key)?.failures ?? 0) + 1;
-    const pauseMs = Math.min(replicatedLimits.retryMsMax, replicatedLimits.retryMsMin * 2 ** Math.min(failures - 1, 20));
+    const pauseMs = Math.min(
+      replicatedLimits.retryMsMax,
+      replicatedLimits.retryMsMin * 2 ** Math.min(failures - 1, 20),
+    );
     pauses.set(key, { failures, untilMs: services.nowMs() + pauseMs });
   }
 

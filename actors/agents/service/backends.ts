@@ -17,8 +17,9 @@ export type Preference = (candidate: Candidate) => boolean;
 export function candidatesOf(port: ServicePort, slices: readonly EndpointSlice[]): readonly Candidate[] {
   const found = new Map<string, Candidate>();
   for (const { endpoints = [], ports = [] } of slices) {
-    const target = ports.find(({ name = '', protocol = 'TCP' }) =>
-      name === (port.name ?? '') && protocol === (port.protocol ?? 'TCP'))?.port;
+    const target = ports.find(
+      ({ name = '', protocol = 'TCP' }) => name === (port.name ?? '') && protocol === (port.protocol ?? 'TCP'),
+    )?.port;
     if (target === undefined) continue;
     for (const { addresses, conditions, nodeName, zone } of endpoints) {
       const ready = conditions?.ready !== false;

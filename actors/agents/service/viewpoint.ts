@@ -42,8 +42,10 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
   function downNodes(): ReadonlyMap<string, Liveness> {
     const down = new Map<string, Liveness>();
     const state = services.state();
-    const mark = (node: Node, status: Liveness): unknown => down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
-    for (const peer of lostPeers) for (const node of nodesOfPeer(state, peer)) down.set(internalAddress(node) ?? '', 'suspect');
+    const mark = (node: Node, status: Liveness): unknown =>
+      down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
+    for (const peer of lostPeers)
+      for (const node of nodesOfPeer(state, peer)) down.set(internalAddress(node) ?? '', 'suspect');
     for (const [peer, status] of downPeers) for (const node of nodesOfPeer(state, peer)) mark(node, status);
     for (const unreachable of paths?.unreachable() ?? []) {
       const node = get<Node>(state, objectKey(resources.nodes, '', unreachable));
@@ -61,7 +63,8 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
       const { status, stranger, beat } = services.liveness(peer);
       const wasLost = lostPeers.delete(peer);
       if (stranger !== true && checksIn(beat?.reason ?? '').includes('log')) lostPeers.add(peer);
-      if (status === 'alive' || stranger === true || peer === id) return downPeers.delete(peer) || wasLost !== lostPeers.has(peer);
+      if (status === 'alive' || stranger === true || peer === id)
+        return downPeers.delete(peer) || wasLost !== lostPeers.has(peer);
       const changed = downPeers.get(peer) !== status;
       downPeers.set(peer, status);
       return changed;

@@ -11,9 +11,13 @@ export function cadvisorMetrics({ node, pods, atMs }: Snapshot): Family[] {
   const containers = pods.flatMap((each) => each.containers).map((each) => [labelsOf(each), each] as const);
   const limited = containers.filter(([, { fact }]) => fact.resources?.cpuLimitMilli !== 0);
   const disks = containers.flatMap(([labels, stats]) =>
-    (stats.disks ?? []).map((disk) => [{ ...labels, device: disk.device }, disk] as const));
+    (stats.disks ?? []).map((disk) => [{ ...labels, device: disk.device }, disk] as const),
+  );
   const interfaces = pods.flatMap(({ pod, interfaces: own }) =>
-    own.map((each) => [{ id: `/kubepods/pod${pod.metadata.uid}`, interface: each.name, ...podLabels(pod) }, each] as const));
+    own.map(
+      (each) => [{ id: `/kubepods/pod${pod.metadata.uid}`, interface: each.name, ...podLabels(pod) }, each] as const,
+    ),
+  );
   return [
     single('machine_cpu_cores', 'gauge', 'CPU capacity of the node.', node.cores),
     single('machine_memory_bytes', 'gauge', 'Memory capacity of the node.', node.totalMemoryBytes),
@@ -26,7 +30,12 @@ export function cadvisorMetrics({ node, pods, atMs }: Snapshot): Family[] {
 }
 
 const labelsOf = ({ fact: { id, name, image, pod } }: ContainerStats): Labels => ({
-  container: name, id: `/kubepods/pod${pod.uid}/${id}`, image, name: id, namespace: pod.namespace, pod: pod.name,
+  container: name,
+  id: `/kubepods/pod${pod.uid}/${id}`,
+  image,
+  name: id,
+  namespace: pod.namespace,
+  pod: pod.name,
 });
 
 const seconds = (us: number | undefined): number | undefined => us && us / 1e6;
@@ -43,16 +52,27 @@ const cgroupMetrics: readonly Metric<Partial<ContainerStats>>[] = [
   ['container_fs_usage_bytes', 'Size of the writable layer and the logs.', (c) => c.diskBytes],
   ['container_start_time_seconds', 'Start time, in Unix seconds.', ({ fact }) => fact && fact.startedAtMs / 1000],
   ['container_spec_memory_limit_bytes', 'Memory limit; 0 if none.', ({ fact }) => fact?.resources?.memoryLimitBytes],
-  ['container_spec_cpu_shares', 'CPU weight.', ({ fact }) => fact?.resources && cpuShares(fact.resources.cpuRequestMilli)],
+  [
+    'container_spec_cpu_shares',
+    'CPU weight.',
+    ({ fact }) => fact?.resources && cpuShares(fact.resources.cpuRequestMilli),
+  ],
 ];
 
 const quotaMetrics: readonly Metric<ContainerStats>[] = [
   ['container_cpu_cfs_periods_total', 'Quota periods in which it ran.', (c) => c.cpuPeriods],
-  ['container_cpu_cfs_throttled_periods_total', 'Quota periods in which it was throttled.', (c) => c.cpuThrottledPeriods],
+  [
+    'container_cpu_cfs_throttled_periods_total',
+    'Quota periods in which it was throttled.',
+    (c) => c.cpuThrottledPeriods,
+  ],
   ['container_cpu_cfs_throttled_seconds_total', 'Time spent throttled.', (c) => seconds(c.cpuThrottledUs)],
   ['container_spec_cpu_period', 'Length of a quota period, in microseconds.', () => cpuPeriodUs],
-  ['container_spec_cpu_quota', 'CPU time allowed per period, in microseconds.',
-    ({ fact }) => fact.resources && cpuQuotaUs(fact.resources.cpuLimitMilli)],
+  [
+    'container_spec_cpu_quota',
+    'CPU time allowed per period, in microseconds.',
+    ({ fact }) => fact.resources && cpuQuotaUs(fact.resources.cpuLimitMilli),
+  ],
 ];
 
 const diskMetrics: readonly Metric<DiskCounters>[] = [

@@ -28,28 +28,36 @@ export interface StatsParts extends DiskMeterParts {
 export function createStatsPages(services: PeerServices, parts: StatsParts): StatsPages {
   const waiting: { readonly done: PageDone; readonly render: (snapshot: Snapshot) => string }[] = [];
   let latest: { readonly snapshot: Snapshot; readonly takenMs: number } | null = null;
-  let disks: readonly PodUse[] = [], disksMeasuredMs = -Infinity;
+  let disks: readonly PodUse[] = [],
+    disksMeasuredMs = -Infinity;
 
   // A force-deleted pod can overlap with a new one of the same name, whose series would have the same labels.
   const pods = (): PodContext[] => parts.pods().filter(({ removed }) => !removed);
 
   function fromSnapshot(done: PageDone, render: (snapshot: Snapshot) => string): void {
-    if (latest && services.nowMs() - latest.takenMs < kubeletPageLimits.freshMs) return done(200, render(latest.snapshot));
+    if (latest && services.nowMs() - latest.takenMs < kubeletPageLimits.freshMs)
+      return done(200, render(latest.snapshot));
     if (waiting.length >= kubeletPageLimits.waitersMax) return done(429, 'too many requests; try again later');
     if (waiting.push({ done, render }) > 1) return;
     refreshDisks();
-    readPressure(services, [], ({ signals }) => services.runtime({ call: 'usage', detailed: true }, (result) => {
-      const snapshot = result.ok && result.usage !== undefined ? snapshotOf(result.usage, signals) : null;
-      latest = snapshot && { snapshot, takenMs: services.nowMs() };
-      for (const each of waiting.splice(0)) {
-        if (snapshot !== null) each.done(200, each.render(snapshot));
-        else each.done(503, `the container runtime reported no usage${result.ok ? '' : `: ${result.failure.message}`}`);
-      }
-    }));
+    readPressure(services, [], ({ signals }) =>
+      services.runtime({ call: 'usage', detailed: true }, (result) => {
+        const snapshot = result.ok && result.usage !== undefined ? snapshotOf(result.usage, signals) : null;
+        latest = snapshot && { snapshot, takenMs: services.nowMs() };
+        for (const each of waiting.splice(0)) {
+          if (snapshot !== null) each.done(200, each.render(snapshot));
+          else
+            each.done(503, `the container runtime reported no usage${result.ok ? '' : `: ${result.failure.message}`}`);
+        }
+      }),
+    );
   }
 
   function snapshotOf(usage: RuntimeUsage, signals: Snapshot['signals']): Snapshot {
-    const { name, capacity: { cpuMilli, memoryBytes, reserved } } = services.self;
+    const {
+      name,
+      capacity: { cpuMilli, memoryBytes, reserved },
+    } = services.self;
     const cores = (cpuMilli + (reserved?.cpuMilli ?? 0)) / 1000;
     const node = { ...usage.machine, name, cores, totalMemoryBytes: memoryBytes + (reserved?.memoryBytes ?? 0) };
     return { atMs: Math.floor(services.wallMs()), node, signals, pods: podStats(pods(), usage, disks) };
@@ -68,12 +76,16 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
 
   return (path, done) => {
     switch (path) {
-      case '/metrics/cadvisor': return fromSnapshot(done, (snapshot) => metricsText(cadvisorMetrics(snapshot)));
-      case '/metrics/resource': return fromSnapshot(done, (snapshot) => metricsText(resourceMetrics(snapshot)));
-      case '/metrics/probes': return done(200, metricsText(probeMetrics(pods())));
+      case '/metrics/cadvisor':
+        return fromSnapshot(done, (snapshot) => metricsText(cadvisorMetrics(snapshot)));
+      case '/metrics/resource':
+        return fromSnapshot(done, (snapshot) => metricsText(resourceMetrics(snapshot)));
+      case '/metrics/probes':
+        return done(200, metricsText(probeMetrics(pods())));
       case '/stats/summary':
         return parts.rates((rates) => fromSnapshot(done, (snapshot) => JSON.stringify(summaryOf(snapshot, rates))));
-      default: return done(404, `this node has no page ${path}`);
+      default:
+        return done(404, `this node has no page ${path}`);
     }
   };
 }

@@ -5,17 +5,26 @@ import type { PodContext } from '../pod/context.ts';
 import { podLabels } from './snapshot.ts';
 
 export function probeMetrics(pods: readonly PodContext[]): Family[] {
-  const counts = pods.flatMap(({ pod, probes = [] }) => probes.map((count) => ({
-    ...count, uid: pod.metadata.uid, labels: { container: count.container, ...podLabels(pod), probe_type: count.type },
-  })));
+  const counts = pods.flatMap(({ pod, probes = [] }) =>
+    probes.map((count) => ({
+      ...count,
+      uid: pod.metadata.uid,
+      labels: { container: count.container, ...podLabels(pod), probe_type: count.type },
+    })),
+  );
   return [
     {
-      name: 'prober_probe_total', type: 'counter', help: 'Probes, by result.',
+      name: 'prober_probe_total',
+      type: 'counter',
+      help: 'Probes, by result.',
       samples: counts.flatMap(({ labels, uid, results }) =>
-        Object.entries(results).map(([result, value]) => ({ labels: { ...labels, pod_uid: uid, result }, value }))),
+        Object.entries(results).map(([result, value]) => ({ labels: { ...labels, pod_uid: uid, result }, value })),
+      ),
     },
     {
-      name: 'prober_probe_duration_seconds', type: 'histogram', help: 'Duration of probes.',
+      name: 'prober_probe_duration_seconds',
+      type: 'histogram',
+      help: 'Duration of probes.',
       samples: counts.map(({ labels, seconds }) => ({ labels, value: seconds })),
     },
   ];

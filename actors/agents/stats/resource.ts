@@ -7,10 +7,15 @@ import type { ContainerStats, Metric, Snapshot } from './snapshot.ts';
 
 export function resourceMetrics({ node, pods, atMs }: Snapshot): Family[] {
   const containers = pods.flatMap(({ pod, containers: own }) =>
-    own.map((each) => [{ container: each.fact.name, ...podLabels(pod) }, each] as const));
+    own.map((each) => [{ container: each.fact.name, ...podLabels(pod) }, each] as const),
+  );
   return [
     ...familiesOf(usageMetrics('node'), [[{}, node]], atMs),
-    ...familiesOf(usageMetrics('pod'), pods.map((each) => [podLabels(each.pod), each] as const), atMs),
+    ...familiesOf(
+      usageMetrics('pod'),
+      pods.map((each) => [podLabels(each.pod), each] as const),
+      atMs,
+    ),
     ...familiesOf([...usageMetrics('container'), startTime], containers, atMs),
   ];
 }
@@ -20,5 +25,8 @@ const usageMetrics = (scope: string): Metric<UsageCounters>[] => [
   [`${scope}_memory_working_set_bytes`, `Working set of the ${scope}.`, ({ memoryBytes }) => memoryBytes],
 ];
 
-const startTime: Metric<ContainerStats> =
-  ['container_start_time_seconds', 'Start time, in Unix seconds.', ({ fact }) => fact.startedAtMs / 1000];
+const startTime: Metric<ContainerStats> = [
+  'container_start_time_seconds',
+  'Start time, in Unix seconds.',
+  ({ fact }) => fact.startedAtMs / 1000,
+];

@@ -33,10 +33,13 @@ export interface ContainerStats extends UsageCounters, UsageDetails {
 export function podStats(pods: readonly PodContext[], usage: RuntimeUsage, disks: readonly PodUse[]): PodStats[] {
   const counted = new Map(usage.containers.map((each) => [each.id, each]));
   return pods.flatMap((facts) => {
-    const { pod } = facts, disk = disks.find((use) => use.pod.metadata.uid === pod.metadata.uid);
+    const { pod } = facts,
+      disk = disks.find((use) => use.pod.metadata.uid === pod.metadata.uid);
     const containers = facts.containers.flatMap(({ fact }) => {
       const counters = fact.state === 'running' ? counted.get(fact.id) : undefined;
-      return counters === undefined ? [] : [{ ...counters, ...counters.details, fact, diskBytes: disk?.containers[fact.name] }];
+      return counters === undefined
+        ? []
+        : [{ ...counters, ...counters.details, fact, diskBytes: disk?.containers[fact.name] }];
     });
     if (containers.length === 0) return [];
     const interfaces = usage.sandboxes?.find(({ id }) => id === currentSandbox(facts)?.fact.id)?.interfaces ?? [];
@@ -49,13 +52,17 @@ export function podStats(pods: readonly PodContext[], usage: RuntimeUsage, disks
 export type Metric<Item> = readonly [name: string, help: string, value: (item: Item) => number | undefined];
 
 export function familiesOf<Item>(
-  metrics: readonly Metric<Item>[], items: readonly (readonly [Labels, Item])[], atMs?: number,
+  metrics: readonly Metric<Item>[],
+  items: readonly (readonly [Labels, Item])[],
+  atMs?: number,
 ): Family[] {
   return metrics.map(([name, help, valueOf]) => ({
-    name, help, type: name.endsWith('_total') ? 'counter' : 'gauge',
+    name,
+    help,
+    type: name.endsWith('_total') ? 'counter' : 'gauge',
     samples: items.flatMap(([labels, item]) => {
       const value = valueOf(item);
-      return value === undefined ? [] : [{ labels, value, ...atMs === undefined ? {} : { atMs } }];
+      return value === undefined ? [] : [{ labels, value, ...(atMs === undefined ? {} : { atMs }) }];
     }),
   }));
 }

@@ -8,7 +8,8 @@ import type { PodStats, Snapshot } from './snapshot.ts';
 
 /** `rates` has the CPU use per second, which takes two readings. */
 export function summaryOf({ node, pods, signals, atMs }: Snapshot, rates: NodeUsage | null): object {
-  const time = rfc3339(atMs), pids = signals['pid.available'];
+  const time = rfc3339(atMs),
+    pids = signals['pid.available'];
   return {
     node: {
       nodeName: node.name,
@@ -17,47 +18,83 @@ export function summaryOf({ node, pods, signals, atMs }: Snapshot, rates: NodeUs
       runtime: { imageFs: fileSystem(time, signals['imagefs.available'], signals['imagefs.inodesFree']) },
       rlimit: pids && { time, maxpid: pids.capacity, curproc: used(pids) },
     },
-    pods: pods.map((each) => podSummary(time, each, rates?.pods.find(({ uid }) => uid === each.pod.metadata.uid))),
+    pods: pods.map((each) =>
+      podSummary(
+        time,
+        each,
+        rates?.pods.find(({ uid }) => uid === each.pod.metadata.uid),
+      ),
+    ),
   };
 }
 
 function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined): object {
-  const { pod: { metadata, status }, disk } = stats;
-  const interfaces = stats.interfaces.map(({ name, receive, transmit }) =>
-    ({ name, rxBytes: receive.bytes, rxErrors: receive.errors, txBytes: transmit.bytes, txErrors: transmit.errors }));
+  const {
+    pod: { metadata, status },
+    disk,
+  } = stats;
+  const interfaces = stats.interfaces.map(({ name, receive, transmit }) => ({
+    name,
+    rxBytes: receive.bytes,
+    rxErrors: receive.errors,
+    txBytes: transmit.bytes,
+    txErrors: transmit.errors,
+  }));
   return {
     podRef: { name: metadata.name, namespace: metadata.namespace, uid: metadata.uid },
     startTime: status?.startTime,
     containers: stats.containers.map((container) => {
-      const { fact: { name, startedAtMs, resources }, diskBytes, memoryBytes } = container;
+      const {
+        fact: { name, startedAtMs, resources },
+        diskBytes,
+        memoryBytes,
+      } = container;
       const available = resources?.memoryLimitBytes ? Math.max(0, resources.memoryLimitBytes - memoryBytes) : undefined;
       return {
-        name, startTime: rfc3339(startedAtMs),
+        name,
+        startTime: rfc3339(startedAtMs),
         ...cpuAndMemory(time, container, rates?.containers.find((each) => each.name === name)?.cpuNano, available),
         rootfs: diskBytes === undefined ? undefined : { time, usedBytes: diskBytes },
       };
     }),
     ...cpuAndMemory(time, stats, rates && sum(rates.containers.map(({ cpuNano }) => cpuNano))),
-    network: interfaces.length === 0 ? undefined : { time, ...interfaces.find(({ name }) => name === 'eth0'), interfaces },
+    network:
+      interfaces.length === 0 ? undefined : { time, ...interfaces.find(({ name }) => name === 'eth0'), interfaces },
     volume: disk && Object.entries(disk.volumes).map(([name, usedBytes]) => ({ time, name, usedBytes })),
     'ephemeral-storage': disk && { time, usedBytes: ephemeralBytes(disk) },
   };
 }
 
 function cpuAndMemory(
-  time: string, counters: UsageCounters & UsageDetails, usageNanoCores: number | undefined, availableBytes?: number,
+  time: string,
+  counters: UsageCounters & UsageDetails,
+  usageNanoCores: number | undefined,
+  availableBytes?: number,
 ): object {
-  const { cpuUs, memoryBytes, memoryUsageBytes: usageBytes, memoryRssBytes: rssBytes, pageFaults, majorPageFaults } = counters;
+  const {
+    cpuUs,
+    memoryBytes,
+    memoryUsageBytes: usageBytes,
+    memoryRssBytes: rssBytes,
+    pageFaults,
+    majorPageFaults,
+  } = counters;
   return {
     cpu: { time, usageNanoCores, usageCoreNanoSeconds: Math.floor(cpuUs * 1000) },
     memory: { time, availableBytes, usageBytes, workingSetBytes: memoryBytes, rssBytes, pageFaults, majorPageFaults },
   };
 }
 
-const fileSystem = (time: string, bytes: Supply | undefined, inodes: Supply | undefined): object | undefined => bytes && {
-  time, availableBytes: bytes.available, capacityBytes: bytes.capacity, usedBytes: used(bytes),
-  inodesFree: inodes?.available, inodes: inodes?.capacity, inodesUsed: used(inodes),
-};
+const fileSystem = (time: string, bytes: Supply | undefined, inodes: Supply | undefined): object | undefined =>
+  bytes && {
+    time,
+    availableBytes: bytes.available,
+    capacityBytes: bytes.capacity,
+    usedBytes: used(bytes),
+    inodesFree: inodes?.available,
+    inodes: inodes?.capacity,
+    inodesUsed: used(inodes),
+  };
 
 const used = (supply: Supply | undefined): number | undefined => supply?.capacity && supply.capacity - supply.available;
 

@@ -19,10 +19,13 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
   let started = false;
 
   function rest(uid: string, ms: number): void {
-    resting.set(uid, clock.setTimeout(() => {
-      resting.delete(uid);
-      review();
-    }, ms));
+    resting.set(
+      uid,
+      clock.setTimeout(() => {
+        resting.delete(uid);
+        review();
+      }, ms),
+    );
   }
 
   function review(): void {

@@ -28,8 +28,14 @@ export interface Attempt {
 const restoredAnnotation = 'shoal.dev/restored-at';
 
 /** `ended` is called later, with the time to wait before the next attempt at this task. */
-export function startAttempt(services: PeerServices, task: VolumeTask, job: Job, ended: (restMs: number) => void): Attempt {
-  const { host, clock, self } = services, attempts = task.attempts + 1;
+export function startAttempt(
+  services: PeerServices,
+  task: VolumeTask,
+  job: Job,
+  ended: (restMs: number) => void,
+): Attempt {
+  const { host, clock, self } = services,
+    attempts = task.attempts + 1;
   let stage: 'claiming' | 'working' | 'independent' | 'over' = 'claiming';
   let timer: unknown = null;
 
@@ -40,7 +46,8 @@ export function startAttempt(services: PeerServices, task: VolumeTask, job: Job,
     return isOurs && !isFinished(found) ? found : null;
   }
 
-  const holdsTenure = (current: VolumeTask): boolean => jobOf(services.state(), current, self.name)?.tenure === job.tenure;
+  const holdsTenure = (current: VolumeTask): boolean =>
+    jobOf(services.state(), current, self.name)?.tenure === job.tenure;
 
   function stop(): void {
     stage = 'over';
@@ -71,16 +78,23 @@ export function startAttempt(services: PeerServices, task: VolumeTask, job: Job,
   function fail(problem: string): void {
     const message = `on node ${self.name}: ${problem}`;
     stage = 'independent';
-    if (task.action === 'restore') change((current) => ({ ...current, message }), () => end(volumeTaskLimits.restoreRetryMs));
+    if (task.action === 'restore')
+      change(
+        (current) => ({ ...current, message }),
+        () => end(volumeTaskLimits.restoreRetryMs),
+      );
     else change((current) => finished(current, message, services.wallMs()), end);
   }
 
   function call(request: TaskCall, next: (reply: TaskReply & { ok: true }) => void): void {
-    host?.ports.volumeTasks?.call(host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
-      if (stage === 'over') return;
-      if (reply?.ok === true) next(reply);
-      else fail(reply?.message ?? 'it took too long');
-    }), request);
+    host?.ports.volumeTasks?.call(
+      host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
+        if (stage === 'over') return;
+        if (reply?.ok === true) next(reply);
+        else fail(reply?.message ?? 'it took too long');
+      }),
+      request,
+    );
   }
 
   /** Those of the claim's pods that have been started, whether or not they still run. */
@@ -89,45 +103,57 @@ export function startAttempt(services: PeerServices, task: VolumeTask, job: Job,
       if (stage === 'over') return;
       if (!result.ok) return fail(result.failure.message);
       const uids = new Set([
-        ...podsUsing(services.state(), task.claim).map(({ metadata }) => metadata.uid), ...task.action === 'move' ? task.stopping : [],
+        ...podsUsing(services.state(), task.claim).map(({ metadata }) => metadata.uid),
+        ...(task.action === 'move' ? task.stopping : []),
       ]);
       next(result.list?.containers.filter(({ pod, state }) => uids.has(pod.uid) && state !== 'created') ?? []);
     });
   }
 
   function findMount(next: (path: string) => void): void {
-    host?.ports.replicatedStorage?.call(host.expect('replicatedStorage', volumeTaskLimits.restoreRetryMs, (reply) => {
-      if (stage === 'over') return;
-      const front = reply !== null && 'status' in reply ? reply.status?.front : null;
-      if (front?.attachment === job.tenure && front.path !== null && front.failure === null) next(front.path);
-      else end();
-    }), { call: 'status', volume: job.handle });
+    host?.ports.replicatedStorage?.call(
+      host.expect('replicatedStorage', volumeTaskLimits.restoreRetryMs, (reply) => {
+        if (stage === 'over') return;
+        const front = reply !== null && 'status' in reply ? reply.status?.front : null;
+        if (front?.attachment === job.tenure && front.path !== null && front.failure === null) next(front.path);
+        else end();
+      }),
+      { call: 'status', volume: job.handle },
+    );
   }
 
   function backUp({ repository, pauseMsMax }: BackupTask): void {
     if (repository === null) return end();
-    if (job.kind === 'replicated') return call({ call: 'capture', repository, source: { kind: 'replicated', handle: job.handle } }, upload);
+    if (job.kind === 'replicated')
+      return call({ call: 'capture', repository, source: { kind: 'replicated', handle: job.handle } }, upload);
     listContainers((before) => {
       const containers = before.filter(({ state }) => state === 'running').map(({ id }) => id);
-      call({ call: 'capture', repository, source: { kind: 'local', handle: job.handle, containers, pauseMsMax } }, () => {
-        listContainers((after) => {
-          const wasStill = pauseMsMax === 0 || after.every(({ id }) => before.some((known) => known.id === id));
-          if (wasStill) upload();
-          else end();
-        });
-      });
+      call(
+        { call: 'capture', repository, source: { kind: 'local', handle: job.handle, containers, pauseMsMax } },
+        () => {
+          listContainers((after) => {
+            const wasStill = pauseMsMax === 0 || after.every(({ id }) => before.some((known) => known.id === id));
+            if (wasStill) upload();
+            else end();
+          });
+        },
+      );
     });
   }
 
   /** Once this write has committed, `review` has seen every change of epoch up to the end of the snapshot. */
   function upload(): void {
-    change((current) => ({ ...current, phase: 'uploading' }), () => {
-      review();
-      if (stage === 'over') return;
-      stage = 'independent';
-      call({ call: 'upload', claim: claimText(task.claim) }, ({ saved }) =>
-        change((current) => finished({ ...current, ...saved && { saved } }, null, services.wallMs()), end));
-    });
+    change(
+      (current) => ({ ...current, phase: 'uploading' }),
+      () => {
+        review();
+        if (stage === 'over') return;
+        stage = 'independent';
+        call({ call: 'upload', claim: claimText(task.claim) }, ({ saved }) =>
+          change((current) => finished({ ...current, ...(saved && { saved }) }, null, services.wallMs()), end),
+        );
+      },
+    );
   }
 
   function restore({ repository, snapshot }: RestoreTask): void {
@@ -139,7 +165,8 @@ export function startAttempt(services: PeerServices, task: VolumeTask, job: Job,
   }
 
   function completeRestore(current: VolumeTask): readonly Op[] {
-    const nowWallMs = services.wallMs(), claim = claimOfTask(services.state(), current);
+    const nowWallMs = services.wallMs(),
+      claim = claimOfTask(services.state(), current);
     const done = updateOp(volumeTasks, current, finished(current, null, nowWallMs));
     if (claim === null) return [done];
     const annotations = { ...claim.metadata.annotations, [restoredAnnotation]: rfc3339(nowWallMs) };
@@ -150,13 +177,19 @@ export function startAttempt(services: PeerServices, task: VolumeTask, job: Job,
     const source = boundVolumeOf(services.state(), claimOfTask(services.state(), current));
     const handle = source && localVolumeOf(source)?.handle;
     if (!handle) return fail('the claim has lost its local volume');
-    const whileUnused = (next: () => void): void => listContainers((containers) => {
-      const user = containers.find(({ state }) => state === 'running');
-      if (user === undefined) next();
-      else fail(`pod ${user.pod.name} still runs with the claim; try again`);
-    });
-    whileUnused(() => findMount((path) => call({ call: 'copy', handle, path }, () =>
-      whileUnused(() => change((each) => ({ ...each, phase: 'copied' }), end)))));
+    const whileUnused = (next: () => void): void =>
+      listContainers((containers) => {
+        const user = containers.find(({ state }) => state === 'running');
+        if (user === undefined) next();
+        else fail(`pod ${user.pod.name} still runs with the claim; try again`);
+      });
+    whileUnused(() =>
+      findMount((path) =>
+        call({ call: 'copy', handle, path }, () =>
+          whileUnused(() => change((each) => ({ ...each, phase: 'copied' }), end)),
+        ),
+      ),
+    );
   }
 
   function review(): void {
@@ -165,16 +198,21 @@ export function startAttempt(services: PeerServices, task: VolumeTask, job: Job,
     if (current === null || (stage === 'working' && !holdsTenure(current))) end();
   }
 
-  services.submit([updateOp(volumeTasks, task, { ...task, phase: 'running', node: self.name, attempts })], null, ({ ok }) => {
-    if (stage === 'over') return;
-    stage = 'working';
-    const current = ok ? latest() : null;
-    if (current === null || !holdsTenure(current)) return end();
-    if (task.action === 'restore') restore(task);
-    else if (attempts > volumeTaskLimits.attemptsMax) fail('it was interrupted again and again, by containers that started or by the loss of a copy');
-    else if (task.action === 'backup') backUp(task);
-    else move(task);
-  });
+  services.submit(
+    [updateOp(volumeTasks, task, { ...task, phase: 'running', node: self.name, attempts })],
+    null,
+    ({ ok }) => {
+      if (stage === 'over') return;
+      stage = 'working';
+      const current = ok ? latest() : null;
+      if (current === null || !holdsTenure(current)) return end();
+      if (task.action === 'restore') restore(task);
+      else if (attempts > volumeTaskLimits.attemptsMax)
+        fail('it was interrupted again and again, by containers that started or by the loss of a copy');
+      else if (task.action === 'backup') backUp(task);
+      else move(task);
+    },
+  );
 
   return { review, stop };
 }

@@ -38,7 +38,8 @@ export function hasLostCopy(state: State, task: VolumeTask, node: string): boole
 
 /** While an epoch starts, even a copy that is in sync may be overwritten by the primary, in no particular order. */
 function copyJob(state: State, { metadata: { name } }: PersistentVolume, node: string): Job | null {
-  const record = recordOf(state, name), copy = record && copyOn(record, node);
+  const record = recordOf(state, name),
+    copy = record && copyOn(record, node);
   if (record === null || copy?.inSync !== true || !copy.report?.store) return null;
   const isSettled = record.phase === 'blocked' || (['open', 'checkpointing'].includes(record.phase) && isServing(copy));
   return isSettled ? { kind: 'replicated', handle: name, tenure: `${record.epoch}/${copy.run}` } : null;

@@ -7,8 +7,10 @@
 import { controllerManager } from '../../../cluster/api/internal/write.ts';
 import type { Author } from '../../../cluster/api/internal/write.ts';
 
-const account = (name: string): Author =>
-  ({ manager: controllerManager, user: `system:serviceaccount:kube-system:${name}` });
+const account = (name: string): Author => ({
+  manager: controllerManager,
+  user: `system:serviceaccount:kube-system:${name}`,
+});
 
 /** By the controller's name. */
 const authors: Readonly<Record<string, Author>> = {

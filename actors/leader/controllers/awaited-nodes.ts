@@ -27,7 +27,9 @@ export const awaitedNodesController: ControllerDefinition = {
 function reconcile(state: State, key: string, { refusal }: ReconcileContext): Reconciliation {
   const awaited = get<AwaitedNode>(state, key as ObjectKey);
   if (awaited === null || get(state, objectKey(resources.nodes, '', awaited.metadata.name)) === null) return nothing;
-  const missing = awaited.daemonPods.filter((pod) => hasOwner(state, pod) && get(state, keyOf(resources.pods, pod)) === null);
+  const missing = awaited.daemonPods.filter(
+    (pod) => hasOwner(state, pod) && get(state, keyOf(resources.pods, pod)) === null,
+  );
   // A pod that a quota refuses is left to its DaemonSet, which reports that and tries again.
   if (missing.length === 0 || refusal !== null) return writeOne(deleteOp(awaitedNodes, awaited));
   return { steps: separateSteps(missing.map((pod) => createOp(resources.pods, pod))) };
@@ -35,6 +37,8 @@ function reconcile(state: State, key: string, { refusal }: ReconcileContext): Re
 
 function hasOwner(state: State, pod: Pod): boolean {
   const owner = controllerOf(pod);
-  return owner !== null
-    && get(state, objectKey(workloads.daemonSets, pod.metadata.namespace ?? '', owner.name))?.metadata.uid === owner.uid;
+  return (
+    owner !== null &&
+    get(state, objectKey(workloads.daemonSets, pod.metadata.namespace ?? '', owner.name))?.metadata.uid === owner.uid
+  );
 }

@@ -26,16 +26,19 @@ export const keyRotationController: ControllerDefinition = {
 
 function reconcile(state: State, _: string, context: ReconcileContext): Reconciliation {
   const { authorityRenewalMs, rotationCheckMs } = certificateLimits;
-  const { nowWallMs } = context, trust = trustIn(state), rotation = rotationIn(state);
+  const { nowWallMs } = context,
+    trust = trustIn(state),
+    rotation = rotationIn(state);
   if (trust === null) return nothing;
-  const dueMs = rotation === null ? trust.expiresAtMs - authorityRenewalMs : parseTime(rotation.endsAt) ?? 0;
+  const dueMs = rotation === null ? trust.expiresAtMs - authorityRenewalMs : (parseTime(rotation.endsAt) ?? 0);
   if (nowWallMs < dueMs) return { steps: [], requeueAfterMs: Math.min(rotationCheckMs, dueMs - nowWallMs) };
   return rotation === null ? begin(state, trust.expiresAtMs, context) : end(state, rotation, context);
 }
 
 function begin(state: State, expiresAtMs: number, { nowWallMs, newUid }: ReconcileContext): Reconciliation {
   const { announcementAgeMsMax, announcementLeadMs, expiryWarningMs, rotationCheckMs } = certificateLimits;
-  const announced = storedAuthority(state)?.upcoming, ageMs = nowWallMs - (parseTime(announced?.announcedAt ?? '') ?? -Infinity);
+  const announced = storedAuthority(state)?.upcoming,
+    ageMs = nowWallMs - (parseTime(announced?.announcedAt ?? '') ?? -Infinity);
   const isUsable = Math.abs(ageMs) <= announcementAgeMsMax;
   if (isUsable && ageMs < announcementLeadMs) return { steps: [], requeueAfterMs: announcementLeadMs - ageMs };
   const announcement = isUsable ? null : announceAuthority(state, { draw: newUid, nowWallMs });
@@ -49,7 +52,8 @@ function begin(state: State, expiresAtMs: number, { nowWallMs, newUid }: Reconci
 function end(state: State, { frontProxy }: Rotation, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
   // Whoever held the old keys could read the join tokens, and a join token leads to the new keys.
   const revocations = list<Secret>(state, resources.secrets, 'kube-system')
-    .filter((secret) => (tokenFromSecret(secret) ?? workerTokenIn(secret)) !== null).map((secret) => deleteOp(resources.secrets, secret));
+    .filter((secret) => (tokenFromSecret(secret) ?? workerTokenIn(secret)) !== null)
+    .map((secret) => deleteOp(resources.secrets, secret));
   const ops = revocations.slice(0, certificateLimits.tokenRevocationsMax);
   if (ops.length < revocations.length) return { steps: [{ ops }], requeueAfterMs: 0 };
   const proxy = get<Secret>(state, trustSecretKey);

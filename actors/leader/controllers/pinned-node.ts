@@ -12,11 +12,18 @@ import type { State } from '../../../cluster/state/state.ts';
 
 export function pinnedNodeProblem(state: State, owner: KubeObject, { spec }: PodTemplateSpec): Problem | null {
   if (!spec.nodeName) return null;
-  const refuse = (why: string): Problem => forbidden(subjectOf(resources.pods), `${owner.metadata.name}-`,
-    `spec.nodeName is ${spec.nodeName}, which ${why}; restore the node or change the template`);
+  const refuse = (why: string): Problem =>
+    forbidden(
+      subjectOf(resources.pods),
+      `${owner.metadata.name}-`,
+      `spec.nodeName is ${spec.nodeName}, which ${why}; restore the node or change the template`,
+    );
   const node = get<Node>(state, objectKey(resources.nodes, '', spec.nodeName));
   if (node === null) return refuse('does not exist');
-  const evicting = node.spec?.taints?.find((taint) => taint.effect === 'NoExecute'
-    && !spec.tolerations?.some((one) => tolerates(one, taint) && (one.tolerationSeconds ?? Infinity) > 0));
+  const evicting = node.spec?.taints?.find(
+    (taint) =>
+      taint.effect === 'NoExecute' &&
+      !spec.tolerations?.some((one) => tolerates(one, taint) && (one.tolerationSeconds ?? Infinity) > 0),
+  );
   return evicting === undefined ? null : refuse(`has the untolerated taint ${evicting.key}`);
 }

@@ -32,7 +32,11 @@ const namePrefixLengthMax = 223;
 
 /** The owner's history, or the writes that must come first. `hashLabel` labels a revision with its hash. */
 export function syncHistory(
-  state: State, resource: ResourceName, owner: Revisioned, hashLabel: string, context: ReconcileContext,
+  state: State,
+  resource: ResourceName,
+  owner: Revisioned,
+  hashLabel: string,
+  context: ReconcileContext,
 ): History | Reconciliation {
   const candidates = list<ControllerRevision>(state, workloads.revisions, owner.metadata.namespace);
   const { own, ops } = claim(owner, owner.spec.selector, candidates, workloads.revisions);
@@ -65,7 +69,10 @@ function holdsTemplate({ data }: ControllerRevision, { spec: { template } }: Rev
 }
 
 function newRevision(
-  owner: Revisioned, number: number, hashLabel: string, context: ReconcileContext,
+  owner: Revisioned,
+  number: number,
+  hashLabel: string,
+  context: ReconcileContext,
 ): ControllerRevision {
   const { name, namespace = '', annotations } = owner.metadata;
   const hash = templateHash(owner.spec.template, owner.status?.collisionCount ?? 0);
@@ -73,7 +80,7 @@ function newRevision(
     name: `${name.slice(0, namePrefixLengthMax)}-${hash}`,
     namespace,
     labels: { ...owner.spec.template.metadata?.labels, [hashLabel]: hash },
-    ...annotations === undefined ? {} : { annotations },
+    ...(annotations === undefined ? {} : { annotations }),
     ownerReferences: [ownerReference(owner)],
   };
   // kubectl finds the current revision by comparing bytes with Go's encoding, which sorts the keys.
@@ -86,7 +93,10 @@ function newRevision(
 
 /** Deletes the oldest revisions beyond `revisionHistoryLimit`. Revisions in use don't count. */
 export function pruneHistory(
-  owner: Revisioned, history: History, isInUse: (one: ControllerRevision) => boolean, context: ReconcileContext,
+  owner: Revisioned,
+  history: History,
+  isInUse: (one: ControllerRevision) => boolean,
+  context: ReconcileContext,
 ): readonly Step[] {
   const unused = history.all.filter((one) => one !== history.latest && !isInUse(one));
   const surplus = Math.max(0, unused.length - (owner.spec.revisionHistoryLimit ?? 10));

@@ -17,8 +17,12 @@ export const separateSteps = (ops: readonly Op[]): Step[] =>
 export const writeOne = (op: Op | null, ...notes: readonly Note[]): Reconciliation =>
   op === null ? nothing : { steps: [{ ops: [op], notes }] };
 
-export const warningOf = (object: KubeObject, reason: string, message: string): Note =>
-  ({ object, type: 'Warning', reason, message });
+export const warningOf = (object: KubeObject, reason: string, message: string): Note => ({
+  object,
+  type: 'Warning',
+  reason,
+  message,
+});
 
 export const keysOfAll = (state: State, resource: ResourceName): string[] =>
   list(state, resource).map((object) => keyOf(resource, object));

@@ -25,8 +25,8 @@ export function statusSteps(resource: ResourceName, owner: Revisioned, counts: o
   const status = {
     ...counts,
     observedGeneration: owner.metadata.generation ?? 0,
-    ...collisionCount === undefined ? {} : { collisionCount },
-    ...conditions === undefined ? {} : { conditions },
+    ...(collisionCount === undefined ? {} : { collisionCount }),
+    ...(conditions === undefined ? {} : { conditions }),
   };
   return sameContent(owner.status, status) ? [] : [{ ops: [updateOp(resource, owner, { ...owner, status })] }];
 }
@@ -37,7 +37,7 @@ export function requeueFor(owner: Revisioned, pods: readonly Pod[], nowWallMs: n
   for (const pod of pods) {
     const waitMs = isEnded(pod)
       ? recreationWaitMs(owner, pod, nowWallMs)
-      : availableInMs(pod, owner.spec.minReadySeconds ?? 0, nowWallMs) ?? 0;
+      : (availableInMs(pod, owner.spec.minReadySeconds ?? 0, nowWallMs) ?? 0);
     if (waitMs > 0) soonestMs = Math.min(soonestMs, waitMs);
   }
   return soonestMs === Infinity ? {} : { requeueAfterMs: soonestMs };

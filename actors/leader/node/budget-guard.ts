@@ -19,13 +19,20 @@ export function createBudgetGuard(services: Pick<PeerServices, 'state' | 'nowMs'
   const releasedAtMs = new Map<string, number>();
 
   return (pod) => {
-    const state = services.state(), nowMs = services.nowMs(), budgets = budgetsOf(state, pod);
+    const state = services.state(),
+      nowMs = services.nowMs(),
+      budgets = budgetsOf(state, pod);
     if (budgets.length === 0 || !wouldBeHealthy(pod)) return true;
     for (const [uid, atMs] of releasedAtMs) if (nowMs - atMs > limits.commandTimeoutMs) releasedAtMs.delete(uid);
-    const others = list<Pod>(state, resources.pods, pod.metadata.namespace ?? '').filter((other) =>
-      other.metadata.uid !== pod.metadata.uid && !releasedAtMs.has(other.metadata.uid) && wouldBeHealthy(other));
-    const isSpare = budgets.every(({ spec, status }) =>
-      others.filter(({ metadata }) => matchesSelector(spec?.selector, metadata.labels)).length >= (status?.desiredHealthy ?? 0));
+    const others = list<Pod>(state, resources.pods, pod.metadata.namespace ?? '').filter(
+      (other) =>
+        other.metadata.uid !== pod.metadata.uid && !releasedAtMs.has(other.metadata.uid) && wouldBeHealthy(other),
+    );
+    const isSpare = budgets.every(
+      ({ spec, status }) =>
+        others.filter(({ metadata }) => matchesSelector(spec?.selector, metadata.labels)).length >=
+        (status?.desiredHealthy ?? 0),
+    );
     if (isSpare) releasedAtMs.set(pod.metadata.uid, nowMs);
     return isSpare;
   };

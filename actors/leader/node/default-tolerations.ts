@@ -14,13 +14,17 @@ import { ownerKey } from '../controllers/garbage.ts';
 
 export function defaultTolerationsOf(state: State, pod: Pod): readonly Toleration[] {
   const defaults = [
-    failoverLimits.replicaTolerationSeconds, limits.defaultTolerationSeconds, timingsOf(state).tolerationSeconds,
+    failoverLimits.replicaTolerationSeconds,
+    limits.defaultTolerationSeconds,
+    timingsOf(state).tolerationSeconds,
   ];
   const authoredKeys = authoredTolerations(state, pod)
     .filter((toleration) => textAt(toleration, 'effect') === 'NoExecute')
     .map((toleration) => textAt(toleration, 'key'));
-  return (pod.spec.tolerations ?? []).filter(({ key = '', tolerationSeconds = -1 }) =>
-    isOutageKey(key) && defaults.includes(tolerationSeconds) && !authoredKeys.includes(key));
+  return (pod.spec.tolerations ?? []).filter(
+    ({ key = '', tolerationSeconds = -1 }) =>
+      isOutageKey(key) && defaults.includes(tolerationSeconds) && !authoredKeys.includes(key),
+  );
 }
 
 function authoredTolerations(state: State, pod: Pod): readonly unknown[] {

@@ -22,7 +22,9 @@ export function areMostNodesDown(state: State): boolean {
 }
 
 /** It is asked for each pod of each failed node. */
-export const countNotReady = memoize((nodes: readonly Node[]): number => nodes.filter((node) => !isReadyNode(node)).length);
+export const countNotReady = memoize(
+  (nodes: readonly Node[]): number => nodes.filter((node) => !isReadyNode(node)).length,
+);
 
 /** The least time for which the pod's default tolerations last. A pod that never started has nothing to lose. */
 export function checkGraceSeconds(state: State, pod: Pod, node: Node): number {
@@ -31,8 +33,10 @@ export function checkGraceSeconds(state: State, pod: Pod, node: Node): number {
   return failed.includes('engine') ? timingsOf(state).restartGraceSeconds : failoverLimits.failedCheckGraceSeconds;
 }
 
-const hasStarted = ({ status }: Pod): boolean => (status?.containerStatuses ?? []).some(({ state, lastState }) =>
-  state?.waiting === undefined || lastState?.terminated !== undefined);
+const hasStarted = ({ status }: Pod): boolean =>
+  (status?.containerStatuses ?? []).some(
+    ({ state, lastState }) => state?.waiting === undefined || lastState?.terminated !== undefined,
+  );
 
 /** The pods to take out of their Services while they wait out that grace. The last ready replica always stays. */
 export function podsInDoubt(state: State, node: Node): readonly Pod[] {
@@ -42,6 +46,7 @@ export function podsInDoubt(state: State, node: Node): readonly Pod[] {
   // A kubelet of an earlier release would mark them ready again at once.
   if (levelOf(state) < featureLevels.nodeHealth || areMostNodesDown(state)) return [];
   // The replicas of a database aren't interchangeable, and its volume may be on a disk that works.
-  return podsOnNode(state, node.metadata.name)
-    .filter((pod) => (mayBeDead || isReplaceable(pod)) && hasReadyReplicaElsewhere(state, pod));
+  return podsOnNode(state, node.metadata.name).filter(
+    (pod) => (mayBeDead || isReplaceable(pod)) && hasReadyReplicaElsewhere(state, pod),
+  );
 }

@@ -31,7 +31,8 @@ export function createFailover(services: PeerServices): Failover {
   const electedMs = services.nowMs();
   /** The start of the outage for which each node was admitted to a batch. */
   const admitted = new Map<string, string>();
-  let batchStartMs = -Infinity, batchSize = 0;
+  let batchStartMs = -Infinity,
+    batchSize = 0;
   let mostDownAtMs = -Infinity;
 
   function returnWaitMs(node: Node): number {
@@ -55,7 +56,7 @@ export function createFailover(services: PeerServices): Failover {
     if (admitted.get(node.metadata.name) === outage) return 0;
     const leftMs = batchStartMs + timingsOf(state).evictionIntervalSeconds * 1000 - services.nowMs();
     if (leftMs <= 0) startBatch();
-    const share = Math.ceil(list(state, resources.nodes).length * failoverLimits.evictionBatchPercent / 100);
+    const share = Math.ceil((list(state, resources.nodes).length * failoverLimits.evictionBatchPercent) / 100);
     if (batchSize >= Math.max(failoverLimits.evictionBatchNodesMin, share)) return leftMs;
     batchSize += 1;
     admitted.set(node.metadata.name, outage);

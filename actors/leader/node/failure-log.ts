@@ -23,13 +23,18 @@ export function logFailure(services: Services, { key, object, previous }: Change
 const readyOf = (node: Node | null): Condition | null => conditionOf(node?.status?.conditions, 'Ready');
 
 const causeOf = (ready: Condition | null): string =>
-  (ready?.status === 'Unknown' ? 'it has stopped answering' : ready?.message ?? 'no reason was given');
+  ready?.status === 'Unknown' ? 'it has stopped answering' : (ready?.message ?? 'no reason was given');
 
 function logReadiness(services: Services, previous: Node, node: Node): void {
-  const before = readyOf(previous), now = readyOf(node), { name } = node.metadata;
+  const before = readyOf(previous),
+    now = readyOf(node),
+    { name } = node.metadata;
   if (before === null || now === null || before.status === now.status) return;
   if (now.status !== 'True') return services.trace('node', 'not-ready', { node: name, cause: causeOf(now) });
-  const seconds = Math.max(0, Math.round((services.wallMs() - (parseTime(before.lastTransitionTime) ?? Infinity)) / 1000));
+  const seconds = Math.max(
+    0,
+    Math.round((services.wallMs() - (parseTime(before.lastTransitionTime) ?? Infinity)) / 1000),
+  );
   services.trace('node', 'ready', { node: name, seconds });
 }
 
@@ -37,19 +42,25 @@ function disruptionOf({ status }: Pod): Condition | null {
   const disruption = conditionOf(status?.conditions, 'DisruptionTarget');
   if (disruption?.status === 'True') return disruption;
   // A pod that exceeds its own limits is evicted without the condition.
-  return status?.reason === 'Evicted' ? { type: 'DisruptionTarget', status: 'True', message: status.message ?? '' } : null;
+  return status?.reason === 'Evicted'
+    ? { type: 'DisruptionTarget', status: 'True', message: status.message ?? '' }
+    : null;
 }
 
 function logEviction(services: Services, previous: Pod, pod: Pod): void {
-  const disruption = disruptionOf(pod), { nodeName = '' } = pod.spec;
+  const disruption = disruptionOf(pod),
+    { nodeName = '' } = pod.spec;
   if (disruption === null || disruptionOf(previous) !== null) return;
-  const cause = disruption.reason === 'DeletionByTaintManager'
-    ? taintCause(get<Node>(services.state(), objectKey(resources.nodes, '', nodeName)))
-    : disruption.message || (disruption.reason ?? '');
+  const cause =
+    disruption.reason === 'DeletionByTaintManager'
+      ? taintCause(get<Node>(services.state(), objectKey(resources.nodes, '', nodeName)))
+      : disruption.message || (disruption.reason ?? '');
   services.trace('node', 'evicted', { pod: `${pod.metadata.namespace}/${pod.metadata.name}`, node: nodeName, cause });
 }
 
 function taintCause(node: Node | null): string {
   const keys = (node?.spec?.taints ?? []).filter(({ effect }) => effect === 'NoExecute').map(({ key }) => key);
-  return keys.every(isOutageKey) ? `the node is NotReady: ${causeOf(readyOf(node))}` : `the node has the taint ${keys.join(', ')}`;
+  return keys.every(isOutageKey)
+    ? `the node is NotReady: ${causeOf(readyOf(node))}`
+    : `the node has the taint ${keys.join(', ')}`;
 }

@@ -7,8 +7,15 @@ import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { disrupted, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import {
-  alwaysFencedAnnotation, failoverWaitMs, failsOver, fencedPodAnnotation, fenceLeaseKey, fenceLeaseNamespace,
-  leasedVolumesOf, leaseSecondsOf, newFenceLease,
+  alwaysFencedAnnotation,
+  failoverWaitMs,
+  failsOver,
+  fencedPodAnnotation,
+  fenceLeaseKey,
+  fenceLeaseNamespace,
+  leasedVolumesOf,
+  leaseSecondsOf,
+  newFenceLease,
 } from '../../../cluster/objects/fencing.ts';
 import { owningPeer } from '../../../cluster/objects/node-network.ts';
 import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
@@ -31,13 +38,15 @@ import { createLeaseAges } from './lease-ages.ts';
 import type { LeaseAges } from './lease-ages.ts';
 
 export function createFencingController(
-  services: Pick<PeerServices, 'nowMs'>, ages: LeaseAges = createLeaseAges(() => services.nowMs()),
+  services: Pick<PeerServices, 'nowMs'>,
+  ages: LeaseAges = createLeaseAges(() => services.nowMs()),
 ): ControllerDefinition {
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
     if (splitKey(key as ObjectKey).resource === resources.pods) return leaseForStrandedPod(state, key, context);
     const lease = get<Lease>(state, key as ObjectKey);
     if (lease === null) return nothing;
-    const pod = podOf(state, lease), holdsVolumes = leasedVolumesOf(lease).length > 0;
+    const pod = podOf(state, lease),
+      holdsVolumes = leasedVolumesOf(lease).length > 0;
     const seconds = Math.max((pod && leaseSecondsOf(pod)) ?? 0, lease.spec?.leaseDurationSeconds ?? 0);
     const leftMs = failoverWaitMs(seconds) - ages.unchangedMs(key as ObjectKey, lease);
     if (pod === null || isEnded(pod) || (leaseSecondsOf(pod) === null && !holdsVolumes)) {
@@ -67,7 +76,9 @@ const keysOfPod = (state: State, pod: Pod): readonly string[] =>
   leaseTermsOf(state, pod) === null ? [] : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
 
 function* allKeys(state: State): Iterable<string> {
-  yield* list(state, resources.leases, fenceLeaseNamespace).filter(isFenceLease).map((lease) => keyOf(resources.leases, lease));
+  yield* list(state, resources.leases, fenceLeaseNamespace)
+    .filter(isFenceLease)
+    .map((lease) => keyOf(resources.leases, lease));
   for (const node of list<Node>(state, resources.nodes)) {
     if (!isReadyNode(node)) yield* podsOnNode(state, node.metadata.name).flatMap((pod) => keysOfPod(state, pod));
   }
@@ -103,12 +114,15 @@ function podOf(state: State, lease: Lease): Pod | null {
 
 /** One command, so a renewal that commits first makes all of it fail. A pod with finalizers stays, as Failed. */
 function failOver(pod: Pod, lease: Lease, { nowWallMs }: ReconcileContext): Step {
-  const reason = 'FencedFailover', message = `The pod has stopped: its lease on node ${pod.spec.nodeName} expired`;
+  const reason = 'FencedFailover',
+    message = `The pod has stopped: its lease on node ${pod.spec.nodeName} expired`;
   const { generation = 1, deletionTimestamp = rfc3339(nowWallMs) } = pod.metadata;
   const failed: Pod = {
     ...pod,
     metadata: {
-      ...pod.metadata, deletionTimestamp, deletionGracePeriodSeconds: 0,
+      ...pod.metadata,
+      deletionTimestamp,
+      deletionGracePeriodSeconds: 0,
       generation: isTerminating(pod) ? generation : generation + 1,
     },
     status: { ...disrupted(pod, reason, message, nowWallMs).status, phase: 'Failed', reason, message },

@@ -17,7 +17,7 @@ import type { State } from '../../../cluster/state/state.ts';
 export function trustedForMs(node: Node, nowWallMs: number): number {
   if (!isRestarting(node)) return 0;
   const ready = conditionOf(node.status?.conditions, 'Ready');
-  const sinceMs = ready?.status === 'Unknown' ? parseTime(ready.lastTransitionTime) ?? 0 : nowWallMs;
+  const sinceMs = ready?.status === 'Unknown' ? (parseTime(ready.lastTransitionTime) ?? 0) : nowWallMs;
   return isAhead(sinceMs, nowWallMs) ? 0 : Math.max(0, sinceMs + failoverLimits.kubernetesNodeGraceMs - nowWallMs);
 }
 

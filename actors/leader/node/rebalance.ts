@@ -36,10 +36,12 @@ export function createRebalancer(services: PeerServices, predict: Predict): Cont
   return {
     name: 'rebalance',
     component: 'rebalancer',
-    keysOf: (_, { type, key, object }) => key === timingsKey || (type === 'ADDED' && object.kind === 'Node') ? [roundKey] : [],
+    keysOf: (_, { type, key, object }) =>
+      key === timingsKey || (type === 'ADDED' && object.kind === 'Node') ? [roundKey] : [],
     allKeys: () => [roundKey],
     reconcile(state, _, { nowWallMs }) {
-      const intervalMs = isSpreadingAfterRestore(state, nowWallMs) ? backupLimits.spreadIntervalMs
+      const intervalMs = isSpreadingAfterRestore(state, nowWallMs)
+        ? backupLimits.spreadIntervalMs
         : timingsOf(state).rebalanceIntervalSeconds * 1000;
       if (intervalMs === 0) return nothing;
       const waitMs = lastRoundMs + intervalMs - services.nowMs();
@@ -51,7 +53,8 @@ export function createRebalancer(services: PeerServices, predict: Predict): Cont
       for (let left = Math.min(sets.length, failoverLimits.rebalanceSetsMax); left > 0; left--) {
         cursor = (cursor + 1) % sets.length;
         const move = nextMove(state, sets[cursor] as ReplicaSet, predict);
-        if (move !== null && isAdmissible(state, move.pod, nowWallMs)) steps.push(...evictionSteps(state, move, nowWallMs));
+        if (move !== null && isAdmissible(state, move.pod, nowWallMs))
+          steps.push(...evictionSteps(state, move, nowWallMs));
         if (steps.length === failoverLimits.rebalancedPodsMax) break;
       }
       return { steps, requeueAfterMs: intervalMs };
@@ -59,23 +62,28 @@ export function createRebalancer(services: PeerServices, predict: Predict): Cont
   };
 }
 
-interface Move { readonly pod: Pod; readonly target: string }
+interface Move {
+  readonly pod: Pod;
+  readonly target: string;
+}
 
 function nextMove(state: State, set: ReplicaSet, predict: Predict): Move | null {
   const pods = claimable<Pod>(state, resources.pods, set).filter((pod) => controllerOf(pod) !== null && !isEnded(pod));
   if (set.spec.template.spec.nodeName || !isSettled(state, set, pods)) return null;
   const countOn = (node: string | undefined): number => pods.filter(({ spec }) => spec.nodeName === node).length;
   // The scale-down order starts with the most crowded node.
-  const movable = deletionOrder(pods)
-    .filter((pod) => isReplaceable(pod) && pod.metadata.annotations?.[optOutAnnotation] !== 'false');
+  const movable = deletionOrder(pods).filter(
+    (pod) => isReplaceable(pod) && pod.metadata.annotations?.[optOutAnnotation] !== 'false',
+  );
   const [first] = movable;
   if (first === undefined || countOn(first.spec.nodeName) < 2) return null;
   const target = predict(first);
   if (target === null || countOn(first.spec.nodeName) - countOn(target) < 2) return null;
   const node = get<Node>(state, objectKey(resources.nodes, '', target));
   const readySince = conditionOf(node?.status?.conditions, 'Ready')?.lastTransitionTime ?? '';
-  const pod = movable.find(({ metadata, spec }) =>
-    spec.nodeName === first.spec.nodeName && metadata.creationTimestamp < readySince);
+  const pod = movable.find(
+    ({ metadata, spec }) => spec.nodeName === first.spec.nodeName && metadata.creationTimestamp < readySince,
+  );
   return pod === undefined ? null : { pod, target };
 }
 
@@ -85,10 +93,15 @@ const isAdmissible = (state: State, pod: Pod, nowWallMs: number): boolean =>
 
 /** Every replica is available, none is terminating, and no rollout is under way. */
 function isSettled(state: State, set: ReplicaSet, pods: readonly Pod[]): boolean {
-  const isRollingOut = dependents(state, controllerOf(set)?.uid ?? '')
-    .some(({ object }) => object.metadata.uid !== set.metadata.uid && (numberAt(object, 'spec.replicas') ?? 0) > 0);
-  return !isRollingOut && pods.length === set.spec.replicas && set.status?.availableReplicas === pods.length
-    && pods.every((pod) => isActive(pod) && isReady(pod));
+  const isRollingOut = dependents(state, controllerOf(set)?.uid ?? '').some(
+    ({ object }) => object.metadata.uid !== set.metadata.uid && (numberAt(object, 'spec.replicas') ?? 0) > 0,
+  );
+  return (
+    !isRollingOut &&
+    pods.length === set.spec.replicas &&
+    set.status?.availableReplicas === pods.length &&
+    pods.every((pod) => isActive(pod) && isReady(pod))
+  );
 }
 
 /** As in the eviction API, the disruption budget is charged in the command that deletes the pod. */

@@ -33,7 +33,11 @@ function resolve(pod: Pod, term: PodAffinityTerm, required: boolean, weight: num
   const { topologyKey, namespaces = [], namespaceSelector } = term;
   const ownNamespace = namespaces.length === 0 && namespaceSelector === undefined;
   return {
-    required, weight, topologyKey, namespaceSelector, selector: selectorFor(pod, term),
+    required,
+    weight,
+    topologyKey,
+    namespaceSelector,
+    selector: selectorFor(pod, term),
     namespaces: ownNamespace ? [pod.metadata.namespace ?? ''] : namespaces,
   };
 }
@@ -42,8 +46,11 @@ function resolve(pod: Pod, term: PodAffinityTerm, required: boolean, weight: num
 export function selectorFor(pod: Pod, term: PodAffinityTerm): LabelSelector | undefined {
   const { labelSelector, matchLabelKeys = [], mismatchLabelKeys = [] } = term;
   if (labelSelector === undefined) return undefined;
-  const matchExpressions = [...labelSelector.matchExpressions ?? []];
-  for (const [operator, keys] of [['In', matchLabelKeys], ['NotIn', mismatchLabelKeys]] as const) {
+  const matchExpressions = [...(labelSelector.matchExpressions ?? [])];
+  for (const [operator, keys] of [
+    ['In', matchLabelKeys],
+    ['NotIn', mismatchLabelKeys],
+  ] as const) {
     for (const key of keys) {
       const value = labelOf(pod.metadata.labels, key);
       if (value !== undefined) matchExpressions.push({ key, operator, values: [value] });

@@ -43,7 +43,10 @@ const caches = new WeakMap<ClusterView, Cache>();
 
 /** Null if a plain scan is needed. Ignores nominated pods. The result is valid until the next call. */
 export function searchCached(
-  candidate: Candidate, view: ClusterView, profile: Profile, filters: readonly PreparedFilter[],
+  candidate: Candidate,
+  view: ClusterView,
+  profile: Profile,
+  filters: readonly PreparedFilter[],
 ): Shortlist | null {
   if (view.ordered.length < schedulerLimits.cachedSearchNodesMin || profile.evaluate !== null) return null;
   // Fractions could round differently when the scores are added in another order.
@@ -52,7 +55,10 @@ export function searchCached(
   const cachedScores = profile.scores.filter(({ cacheKey }) => cacheKey !== undefined);
   const plugins = [...cachedFilters.map(({ filter }) => filter), ...cachedScores];
   const cache = cacheOf(view, profile);
-  const ratings = ratingsFor(cache, JSON.stringify(plugins.map((each) => [each.name, each.cacheKey?.(candidate, view)])));
+  const ratings = ratingsFor(
+    cache,
+    JSON.stringify(plugins.map((each) => [each.name, each.cacheKey?.(candidate, view)])),
+  );
   if (ratings === null) return null;
 
   function rate(node: NodeView): number {
@@ -67,8 +73,12 @@ export function searchCached(
 
 /** Writes the feasible nodes of the sample and their cached scores to the cache's shortlist. Returns how many. */
 function collect(
-  { ordered, versions }: ClusterView, { order, enough }: Sample, ratings: Ratings,
-  rate: (node: NodeView) => number, checks: readonly NodeCheck[], { positions, totals }: Cache,
+  { ordered, versions }: ClusterView,
+  { order, enough }: Sample,
+  ratings: Ratings,
+  rate: (node: NodeView) => number,
+  checks: readonly NodeCheck[],
+  { positions, totals }: Cache,
 ): number {
   const bounds = checks.flatMap((check) => check.bounds ?? []);
   const others = checks.filter((check) => check.bounds === undefined);
@@ -81,7 +91,8 @@ function collect(
     let end = found + batch.length;
     for (const bound of bounds) end = narrow(positions, found, end, bound);
     for (let at = found; at < end && found < enough; at++) {
-      const position = positions[at] as number, version = versions[position] as number;
+      const position = positions[at] as number,
+        version = versions[position] as number;
       if (rated[position] !== version) {
         known[position] = rate(ordered[position] as NodeView);
         rated[position] = version;
@@ -99,11 +110,22 @@ const passes = (checks: readonly NodeCheck[], node: NodeView): boolean =>
   checks.every((check) => check(node).length === 0);
 
 /** Compacts the range to the nodes that are within the bound, and returns its new end. */
-function narrow(positions: Int32Array, start: number, end: number, { pods, min, max, needsLabel }: DomainBound): number {
-  const { counts, topology: { domains } } = pods, firstDomain = needsLabel ? 1 : 0;
+function narrow(
+  positions: Int32Array,
+  start: number,
+  end: number,
+  { pods, min, max, needsLabel }: DomainBound,
+): number {
+  const {
+      counts,
+      topology: { domains },
+    } = pods,
+    firstDomain = needsLabel ? 1 : 0;
   let kept = start;
   for (let at = start; at < end; at++) {
-    const position = positions[at] as number, domain = domains[position] as number, count = counts[domain] as number;
+    const position = positions[at] as number,
+      domain = domains[position] as number,
+      count = counts[domain] as number;
     // A branch here would often be mispredicted.
     positions[kept] = position;
     kept += +(count >= min) & +(count <= max) & +(domain >= firstDomain);

@@ -31,12 +31,15 @@ export interface Wait {
 
 export function decide(pod: Pod, view: ClusterView, state: State, profile: Profile): Decision {
   try {
-    const candidate = candidateOf(pod), placement = placePod(candidate, view, profile);
+    const candidate = candidateOf(pod),
+      placement = placePod(candidate, view, profile);
     if (placement.node === null) {
-      const { message, filters } = placement, room = preempt(candidate, view, state, profile);
+      const { message, filters } = placement,
+        room = preempt(candidate, view, state, profile);
       return { node: null, wait: { reason: 'Unschedulable', message, filters, room, ops: [] } };
     }
-    const { node } = placement, reservation = reserveVolumes(pod, view, node);
+    const { node } = placement,
+      reservation = reserveVolumes(pod, view, node);
     if (reservation === null) return { node, wait: null };
     const filters = [volumeBindingFilter.name];
     return { node, wait: { reason: 'WaitingForVolumes', ...reservation, filters, room: { node, victims: [] } } };

@@ -24,7 +24,8 @@ export const nodeAffinityScore: Score = {
     const terms = pod.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
     if (terms.length === 0) return [];
     const sums = nodes.map(({ node }) =>
-      terms.reduce((sum, { preference = {}, weight }) => sum + (matchesNodeTerm(preference, node) ? weight : 0), 0));
+      terms.reduce((sum, { preference = {}, weight }) => sum + (matchesNodeTerm(preference, node) ? weight : 0), 0),
+    );
     return normalize(sums, 0);
   },
 };

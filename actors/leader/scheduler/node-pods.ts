@@ -13,19 +13,24 @@ export const viewOfNode = Symbol('view');
 /** The prototype of all node views. An inherited getter isn't run when a node is copied. */
 export const nodePrototype = {
   get pods(): readonly PolicyPlacedPod[] {
-    const node = this as NodeView, counted = countedPods(node[viewOfNode], node.name);
+    const node = this as NodeView,
+      counted = countedPods(node[viewOfNode], node.name);
     return node.trial === null ? counted : withTrial(counted, node.trial);
   },
 };
 
-const lists = new WeakMap<NodeView, { readonly version: number | undefined; readonly pods: readonly PolicyPlacedPod[] }>();
+const lists = new WeakMap<
+  NodeView,
+  { readonly version: number | undefined; readonly pods: readonly PolicyPlacedPod[] }
+>();
 
 function countedPods(view: ClusterView, name: string): readonly PolicyPlacedPod[] {
   const node = view.nodes.get(name);
   if (node === undefined) return [];
-  const version = view.versions[node.position], known = lists.get(node);
+  const version = view.versions[node.position],
+    known = lists.get(node);
   if (known !== undefined && known.version === version) return known.pods;
-  const pods = sorted([...view.podsByNode.get(name) ?? []].map((key) => describe(view.pods.get(key) as Weight)));
+  const pods = sorted([...(view.podsByNode.get(name) ?? [])].map((key) => describe(view.pods.get(key) as Weight)));
   lists.set(node, { version, pods });
   return pods;
 }
@@ -37,14 +42,25 @@ function withTrial(counted: readonly PolicyPlacedPod[], trial: ReadonlyMap<Pod, 
 }
 
 function describe(weight: Weight): PolicyPlacedPod {
-  const { pod, request, priority, owner } = weight, { name, namespace = '', labels = {} } = pod.metadata;
+  const { pod, request, priority, owner } = weight,
+    { name, namespace = '', labels = {} } = pod.metadata;
   return {
-    name, namespace, labels, request, priority, owner, terminating: isTerminating(pod),
+    name,
+    namespace,
+    labels,
+    request,
+    priority,
+    owner,
+    terminating: isTerminating(pod),
     // A new status replaces the object without changing the node's version.
-    get pod() { return weight.pod; },
+    get pod() {
+      return weight.pod;
+    },
   };
 }
 
 /** Frozen, because all placements share the list until the node changes. */
-const sorted = (pods: PolicyPlacedPod[]): readonly PolicyPlacedPod[] => Object.freeze(pods.sort((a, b) =>
-  ((a.namespace === b.namespace ? a.name < b.name : a.namespace < b.namespace) ? -1 : 1)));
+const sorted = (pods: PolicyPlacedPod[]): readonly PolicyPlacedPod[] =>
+  Object.freeze(
+    pods.sort((a, b) => ((a.namespace === b.namespace ? a.name < b.name : a.namespace < b.namespace) ? -1 : 1)),
+  );

@@ -47,16 +47,22 @@ export const withBounds = (bounds: readonly DomainBound[], check: NodeCheck): No
 
 /** Passes if all checks do, and otherwise gives the reasons of the first that fails. All must have bounds. */
 export function allOf(checks: readonly NodeCheck[]): NodeCheck {
-  return withBounds(checks.flatMap(({ bounds = [] }) => bounds), (node) => {
-    for (const check of checks) {
-      const reasons = check(node);
-      if (reasons.length > 0) return reasons;
-    }
-    return content;
-  });
+  return withBounds(
+    checks.flatMap(({ bounds = [] }) => bounds),
+    (node) => {
+      for (const check of checks) {
+        const reasons = check(node);
+        if (reasons.length > 0) return reasons;
+      }
+      return content;
+    },
+  );
 }
 
-export interface PreparedFilter { readonly filter: Filter; readonly check: NodeCheck }
+export interface PreparedFilter {
+  readonly filter: Filter;
+  readonly check: NodeCheck;
+}
 
 export const content: readonly string[] = [];
 

@@ -52,7 +52,8 @@ export class PodIndex {
 
   /** Returns the group to pass to `remove`. */
   add(pod: Pod, node: string): PodGroup {
-    const traits = traitsOf(pod), id = JSON.stringify(traits);
+    const traits = traitsOf(pod),
+      id = JSON.stringify(traits);
     let group = this.#groups.get(id);
     if (group === undefined) {
       const termKeys = traits.terms.flatMap(({ selector }) => this.#narrowestKeys(selector));
@@ -73,8 +74,9 @@ export class PodIndex {
 
   /** The groups that the selector matches, in all namespaces. */
   select(selector: LabelSelector | undefined): readonly PodGroup[] {
-    return lookUp(this.#byLabel, this.#narrowestKeys(selector))
-      .filter(({ labels }) => matchesSelector(selector, labels));
+    return lookUp(this.#byLabel, this.#narrowestKeys(selector)).filter(({ labels }) =>
+      matchesSelector(selector, labels),
+    );
   }
 
   /** A superset of the groups with an affinity term that matches these labels. */

@@ -25,7 +25,8 @@ function byResources(score: ResourceScore): SchedulingPolicy {
       const second = hasGpus ? gpusOf : ({ memoryBytes }: PolicyNode['used']) => memoryBytes;
       const rate = (amountOf: typeof gpusOf, requested: number): ((node: PolicyNode) => number) => {
         const largest = cluster.nodes.reduce((most, node) => Math.max(most, amountOf(node.allocatable)), 1);
-        return ({ allocatable, used }) => score((amountOf(allocatable) - amountOf(used)) / largest, requested / largest);
+        return ({ allocatable, used }) =>
+          score((amountOf(allocatable) - amountOf(used)) / largest, requested / largest);
       };
       const rateCpu = rate(({ cpuMilli }) => cpuMilli, pod.request.cpuMilli);
       const rateSecond = rate(second, hasGpus ? gpuRequestOf(pod) : pod.request.memoryBytes);
@@ -38,7 +39,8 @@ function byResources(score: ResourceScore): SchedulingPolicy {
 function packingScore(pod: PolicyPod, { allocatable, used, gpus }: PolicyNode): number {
   const requested = gpuRequestOf(pod);
   if (requested === 0) {
-    const cpu = used.cpuMilli / (allocatable.cpuMilli || 1), memory = used.memoryBytes / (allocatable.memoryBytes || 1);
+    const cpu = used.cpuMilli / (allocatable.cpuMilli || 1),
+      memory = used.memoryBytes / (allocatable.memoryBytes || 1);
     return Math.floor(50 * (cpu + memory));
   }
   const tightest = Math.min(...(gpus ?? []).filter((free) => free >= requested));
@@ -71,13 +73,21 @@ const fieldRules: Readonly<Record<keyof SchedulingPolicy, readonly [string, (val
   score: ['a function', isFunction],
   evaluate: ['a function', isFunction],
   onError: ['a function', isFunction],
-  weights: [`a map from ${scoreNames.join(', ')} to numbers`, (value) => isRecord(value)
-    && Object.entries(value).every(([name, weight]) => scoreNames.includes(name) && Number.isFinite(weight))],
-  disabledFilters: [`a list drawn from ${optionalFilters.join(', ')}`,
-    (value) => Array.isArray(value) && value.every((name) => optionalFilters.includes(name))],
+  weights: [
+    `a map from ${scoreNames.join(', ')} to numbers`,
+    (value) =>
+      isRecord(value) &&
+      Object.entries(value).every(([name, weight]) => scoreNames.includes(name) && Number.isFinite(weight)),
+  ],
+  disabledFilters: [
+    `a list drawn from ${optionalFilters.join(', ')}`,
+    (value) => Array.isArray(value) && value.every((name) => optionalFilters.includes(name)),
+  ],
   ties: [`one of ${tieRules.join(', ')}`, (value) => tieRules.some((rule) => rule === value)],
-  percentageOfNodesToScore: ['a number from 1 to 100',
-    (value) => typeof value === 'number' && value >= 1 && value <= 100],
+  percentageOfNodesToScore: [
+    'a number from 1 to 100',
+    (value) => typeof value === 'number' && value >= 1 && value <= 100,
+  ],
 };
 
 /** Returns the value as a policy, or throws an error that says what to fix. */

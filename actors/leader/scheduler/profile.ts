@@ -46,7 +46,7 @@ export function profileOf(policy: SchedulingPolicy = {}): Profile {
 
 /** Large clusters get Kubernetes' adaptive share: 10% at 5,000 nodes, and never less than 5%. */
 const defaultPercentage = (nodes: number): number =>
-  (nodes <= schedulerLimits.fullSearchNodesMax ? 100 : Math.max(5, 50 - Math.floor(nodes / 125)));
+  nodes <= schedulerLimits.fullSearchNodesMax ? 100 : Math.max(5, 50 - Math.floor(nodes / 125));
 
 export const defaultProfile: Profile = profileOf();
 
@@ -58,32 +58,34 @@ function filterOf({ filter, onError }: SchedulingPolicy): Filter {
     prepare(pod, view) {
       if (filter === undefined) return null;
       const cluster = { nodes: view.ordered };
-      return (node) => guarded(onError, () => {
-        const reason = filter(pod, node, cluster) ?? null;
-        if (reason === null) return content;
-        if (typeof reason === 'string') return [clip(reason)];
-        throw new Error(`filter returned ${String(reason)}; return a reason to reject the node, or null`);
-      });
+      return (node) =>
+        guarded(onError, () => {
+          const reason = filter(pod, node, cluster) ?? null;
+          if (reason === null) return content;
+          if (typeof reason === 'string') return [clip(reason)];
+          throw new Error(`filter returned ${String(reason)}; return a reason to reject the node, or null`);
+        });
     },
   };
 }
 
 function evaluatorOf({ score, evaluate, onError }: SchedulingPolicy, weight: number): Profile['evaluate'] {
   if (score === undefined && evaluate === undefined) return null;
-  return (pod, nodes, view) => guarded(onError, () => {
-    const cluster = { nodes: view.ordered };
-    const verdicts: unknown = score === undefined ? evaluate?.(pod, nodes, cluster)
-      : nodes.map((node) => score(pod, node, cluster));
-    if (!Array.isArray(verdicts) || verdicts.length !== nodes.length) {
-      throw new Error(`expected a list with one score or reason for each of ${nodes.length} nodes`);
-    }
-    return nodes.map(({ name }, at) => {
-      const verdict: unknown = verdicts[at];
-      if (typeof verdict === 'number' && Number.isFinite(verdict)) return verdict * weight;
-      if (typeof verdict === 'string') return clip(verdict);
-      throw new Error(`the score for ${name} is ${String(verdict)}; return a finite number`);
+  return (pod, nodes, view) =>
+    guarded(onError, () => {
+      const cluster = { nodes: view.ordered };
+      const verdicts: unknown =
+        score === undefined ? evaluate?.(pod, nodes, cluster) : nodes.map((node) => score(pod, node, cluster));
+      if (!Array.isArray(verdicts) || verdicts.length !== nodes.length) {
+        throw new Error(`expected a list with one score or reason for each of ${nodes.length} nodes`);
+      }
+      return nodes.map(({ name }, at) => {
+        const verdict: unknown = verdicts[at];
+        if (typeof verdict === 'number' && Number.isFinite(verdict)) return verdict * weight;
+        if (typeof verdict === 'string') return clip(verdict);
+        throw new Error(`the score for ${name} is ${String(verdict)}; return a finite number`);
+      });
     });
-  });
 }
 
 function guarded<T>(onError: SchedulingPolicy['onError'], run: () => T): T {

@@ -33,7 +33,9 @@ export const replicaLocalityScore: Score = {
   isUniform: ({ pod }, { storage: view }) => copyNodes(pod, view).length === 0,
   rate({ pod }, nodes, { storage: view }) {
     const volumes = copyNodes(pod, view);
-    return nodes.map(({ name }) => Math.floor(100 * volumes.filter((copies) => copies.includes(name)).length / Math.max(1, volumes.length)));
+    return nodes.map(({ name }) =>
+      Math.floor((100 * volumes.filter((copies) => copies.includes(name)).length) / Math.max(1, volumes.length)),
+    );
   },
 };
 
@@ -42,13 +44,16 @@ function replicatedClaimKeys(pod: Pod, view: StorageView): readonly ObjectKey[] 
     const claim = view.claims.get(key);
     if (claim === undefined) return false;
     const volume = view.volumes.get(volumeKey(claim.spec.volumeName ?? ''));
-    return volume === undefined ? view.classes.get(classKey(classNameOf(claim)))?.provisioner === replicatedProvisioner : isReplicatedVolume(volume);
+    return volume === undefined
+      ? view.classes.get(classKey(classNameOf(claim)))?.provisioner === replicatedProvisioner
+      : isReplicatedVolume(volume);
   });
 }
 
 /** For each of the pod's replicated volumes, the nodes of its in-sync copies. */
 function copyNodes(pod: Pod, view: StorageView): readonly (readonly string[])[] {
   if (view.records.size === 0) return [];
-  return claimKeysOf(pod).flatMap((key) => view.records.get(recordKey(view.claims.get(key)?.spec.volumeName ?? '')) ?? [])
+  return claimKeysOf(pod)
+    .flatMap((key) => view.records.get(recordKey(view.claims.get(key)?.spec.volumeName ?? '')) ?? [])
     .map((record) => inSyncSet(record).map(({ node }) => node));
 }

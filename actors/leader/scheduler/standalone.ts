@@ -19,7 +19,7 @@ export const standaloneFilter = (filter: Filter): StandaloneFilter => ({
   ...filter,
   explain(candidate, node, view = createView()) {
     const check = filter.prepare(candidate, view);
-    return typeof check === 'string' ? [check] : check?.(node) ?? content;
+    return typeof check === 'string' ? [check] : (check?.(node) ?? content);
   },
 });
 
@@ -27,8 +27,10 @@ export const standaloneScore = (score: Score): StandaloneScore => ({
   ...score,
   rate(candidate, nodes, view) {
     if (view !== undefined) return score.rate(candidate, nodes, view);
-    const partial = createView(), { owner } = candidate;
-    if (owner !== null) partial.owners.set(owner, new Map(nodes.map(({ name, owners }) => [name, owners.get(owner) ?? 0])));
+    const partial = createView(),
+      { owner } = candidate;
+    if (owner !== null)
+      partial.owners.set(owner, new Map(nodes.map(({ name, owners }) => [name, owners.get(owner) ?? 0])));
     const rates = score.rate(candidate, nodes, partial);
     return nodes.map((_, i) => rates[i] ?? 0);
   },

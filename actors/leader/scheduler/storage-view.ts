@@ -34,9 +34,20 @@ export interface StorageView {
 }
 
 export const createStorageView = (): StorageView => ({
-  claims: new Map(), volumes: new Map(), unbound: new Map(), classes: new Map(), users: new Map(), userNodes: new Map(),
-  records: new Map(), nodes: new Map(), csiDrivers: new Map(), csiNodes: new Map(), csiDriverNodes: new Map(), capacities: new Map(),
-  attachments: new Map(), nodeAttachments: new Map(),
+  claims: new Map(),
+  volumes: new Map(),
+  unbound: new Map(),
+  classes: new Map(),
+  users: new Map(),
+  userNodes: new Map(),
+  records: new Map(),
+  nodes: new Map(),
+  csiDrivers: new Map(),
+  csiNodes: new Map(),
+  csiDriverNodes: new Map(),
+  capacities: new Map(),
+  attachments: new Map(),
+  nodeAttachments: new Map(),
 });
 
 export function countUser(view: StorageView, pod: Pod, node: string, sign: 1 | -1): void {
@@ -81,9 +92,14 @@ function countDrivers(view: StorageView, node: CsiNode | undefined, sign: 1 | -1
   for (const { name } of node?.spec?.drivers ?? []) tally(view.csiDriverNodes, name, sign);
 }
 
-function indexAttachment({ nodeAttachments }: StorageView, attachment: VolumeAttachment | undefined, sign: 1 | -1): void {
+function indexAttachment(
+  { nodeAttachments }: StorageView,
+  attachment: VolumeAttachment | undefined,
+  sign: 1 | -1,
+): void {
   if (attachment === undefined) return;
-  const { nodeName } = attachment.spec, attached = nodeAttachments.get(nodeName) ?? new Set();
+  const { nodeName } = attachment.spec,
+    attached = nodeAttachments.get(nodeName) ?? new Set();
   if (sign > 0) attached.add(attachment);
   else attached.delete(attachment);
   if (attached.size === 0) nodeAttachments.delete(nodeName);

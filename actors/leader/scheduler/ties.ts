@@ -9,15 +9,27 @@ import type { ClusterView, NodeView } from './view.ts';
  * node's name spreads pods over equal nodes. Names decide where even that is equal.
  */
 export function pickBest(
-  view: ClusterView, positions: Int32Array, totals: Float64Array, ties: Profile['ties'], uid: string,
+  view: ClusterView,
+  positions: Int32Array,
+  totals: Float64Array,
+  ties: Profile['ties'],
+  uid: string,
 ): number {
-  const { podCounts } = view, names = namesOf(view.ordered), seed = hashText(`${uid}/${names.prefix}`) | 0;
-  const countsPods = ties === 'fewest-pods', byName = ties === 'name', isRandom = ties === 'random';
-  let best = 0, bestTotal = -Infinity, bestPods = Infinity, bestHash = 0;
+  const { podCounts } = view,
+    names = namesOf(view.ordered),
+    seed = hashText(`${uid}/${names.prefix}`) | 0;
+  const countsPods = ties === 'fewest-pods',
+    byName = ties === 'name',
+    isRandom = ties === 'random';
+  let best = 0,
+    bestTotal = -Infinity,
+    bestPods = Infinity,
+    bestHash = 0;
   for (let at = 0; at < positions.length; at++) {
     const total = totals[at] as number;
     if (total < bestTotal) continue;
-    const position = positions[at] as number, pods = countsPods ? podCounts[position] as number : 0;
+    const position = positions[at] as number,
+      pods = countsPods ? (podCounts[position] as number) : 0;
     if (total === bestTotal && pods > bestPods) continue;
     let hash = byName ? 0 : hashSuffix(names, position, seed) >>> 0;
     // FNV gives similar names similar hashes, so a uniform choice needs a second mix.
@@ -49,7 +61,8 @@ function namesOf(ordered: readonly NodeView[]): Names {
   if (known !== undefined) return known;
   let prefix = ordered[0]?.name ?? '';
   while (ordered.at(-1)?.name.startsWith(prefix) === false) prefix = prefix.slice(0, -1);
-  const units: number[] = [], offsets = [0];
+  const units: number[] = [],
+    offsets = [0];
   for (const { name } of ordered) {
     for (let at = prefix.length; at < name.length; at++) units.push(name.charCodeAt(at));
     offsets.push(units.length);
@@ -65,6 +78,7 @@ const fnvPrime = 0x01000193;
 function hashSuffix({ suffixes, offsets }: Names, position: number, seed: number): number {
   const end = offsets[position + 1] as number;
   let hash = seed;
-  for (let at = offsets[position] as number; at < end; at++) hash = Math.imul(hash ^ (suffixes[at] as number), fnvPrime);
+  for (let at = offsets[position] as number; at < end; at++)
+    hash = Math.imul(hash ^ (suffixes[at] as number), fnvPrime);
   return hash;
 }

@@ -30,8 +30,10 @@ export const topologySpreadFilter: Filter = {
   name: 'PodTopologySpread',
   optional: true,
   room: true,
-  helpedBy: (event) => (event.type === 'nodeUpdated' ? !sameTopology(event.node, event.before)
-    : ['podChanged', 'roomFreed', 'nodeDeleted'].includes(event.type)),
+  helpedBy: (event) =>
+    event.type === 'nodeUpdated'
+      ? !sameTopology(event.node, event.before)
+      : ['podChanged', 'roomFreed', 'nodeDeleted'].includes(event.type),
   prepare({ pod }, view) {
     const checks = distributionsOf(pod, view, 'DoNotSchedule').map((distribution) => skewCheck(pod, distribution));
     return checks.length === 0 ? null : allOf(checks);
@@ -39,9 +41,11 @@ export const topologySpreadFilter: Filter = {
 };
 
 function skewCheck(pod: Pod, { constraint: { maxSkew, minDomains = 1 }, pods, selects }: Distribution): NodeCheck {
-  const self = selects(traitsOf(pod)) ? 1 : 0, domains = pods.topology.eligible.length;
+  const self = selects(traitsOf(pod)) ? 1 : 0,
+    domains = pods.topology.eligible.length;
   // The runner-up becomes the minimum if nominated pods fill the emptiest domain.
-  let lowest = Infinity, runnerUp = Infinity;
+  let lowest = Infinity,
+    runnerUp = Infinity;
   for (const domain of pods.topology.eligible) {
     const count = pods.counts[domain] ?? 0;
     if (count >= runnerUp) continue;
@@ -62,7 +66,8 @@ function skewCheck(pod: Pod, { constraint: { maxSkew, minDomains = 1 }, pods, se
 export const topologySpreadScore: Score = {
   name: 'PodTopologySpread',
   weight: 2,
-  isUniform: ({ pod }) => !pod.spec.topologySpreadConstraints?.some((each) => each.whenUnsatisfiable === 'ScheduleAnyway'),
+  isUniform: ({ pod }) =>
+    !pod.spec.topologySpreadConstraints?.some((each) => each.whenUnsatisfiable === 'ScheduleAnyway'),
   rate({ pod }, nodes, view) {
     const distributions = distributionsOf(pod, view, 'ScheduleAnyway');
     if (distributions.length === 0) return [];
@@ -74,7 +79,8 @@ export const topologySpreadScore: Score = {
       return domains.map((domain) => (pods.counts[domain] ?? 0) * podWeight + maxSkew - 1);
     });
     const totals = labelled.map((_, at) => Math.round(penalties.reduce((sum, each) => sum + (each[at] ?? 0), 0)));
-    const least = totals.reduce((a, b) => Math.min(a, b), Infinity), most = totals.reduce((a, b) => Math.max(a, b), 0);
+    const least = totals.reduce((a, b) => Math.min(a, b), Infinity),
+      most = totals.reduce((a, b) => Math.max(a, b), 0);
     let next = 0;
     return nodes.map((node) => {
       if (labelled[next] !== node) return 0;
@@ -85,12 +91,15 @@ export const topologySpreadScore: Score = {
 };
 
 function distributionsOf(
-  pod: Pod, view: ClusterView, action: TopologySpreadConstraint['whenUnsatisfiable'],
+  pod: Pod,
+  view: ClusterView,
+  action: TopologySpreadConstraint['whenUnsatisfiable'],
 ): readonly Distribution[] {
   const constraints = (pod.spec.topologySpreadConstraints ?? []).filter((each) => each.whenUnsatisfiable === action);
   const keys = constraints.map(({ topologyKey }) => topologyKey);
   return constraints.map((constraint) => {
-    const selector = selectorFor(pod, constraint), scope = scopeOf(pod, constraint, keys);
+    const selector = selectorFor(pod, constraint),
+      scope = scopeOf(pod, constraint, keys);
     // As in Kubernetes, an empty selector counts no pods.
     const isEmpty = Object.keys(selector?.matchLabels ?? {}).length + (selector?.matchExpressions?.length ?? 0) === 0;
     const selects = ({ namespace, labels, terminating }: PodTraits): boolean =>
@@ -104,11 +113,12 @@ function distributionsOf(
 function scopeOf({ spec }: Pod, constraint: TopologySpreadConstraint, requiredLabels: readonly string[]): NodeScope {
   const { nodeSelector = {}, affinity: { nodeAffinity = {} } = {} } = spec;
   const wanted = constraint.nodeAffinityPolicy === 'Ignore' ? {} : { nodeSelector, affinity: { nodeAffinity } };
-  const tolerations = constraint.nodeTaintsPolicy === 'Honor' ? spec.tolerations ?? [] : null;
+  const tolerations = constraint.nodeTaintsPolicy === 'Honor' ? (spec.tolerations ?? []) : null;
   return {
     id: JSON.stringify([requiredLabels, wanted, tolerations]),
-    includes: ({ labels, taints, node }) => requiredLabels.every((key) => labels.has(key))
-      && (tolerations === null || taints.every((taint) => tolerations.some((each) => tolerates(each, taint))))
-      && matchesNodeAffinity(wanted, node),
+    includes: ({ labels, taints, node }) =>
+      requiredLabels.every((key) => labels.has(key)) &&
+      (tolerations === null || taints.every((taint) => tolerations.some((each) => tolerates(each, taint)))) &&
+      matchesNodeAffinity(wanted, node),
   };
 }

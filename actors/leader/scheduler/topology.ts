@@ -18,7 +18,10 @@ export interface Topology {
 }
 
 /** Limits the nodes whose pods are counted. Scopes with the same id must include the same nodes. */
-export interface NodeScope { readonly id: string; includes(node: NodeView): boolean }
+export interface NodeScope {
+  readonly id: string;
+  includes(node: NodeView): boolean;
+}
 
 /** Read-only, and valid until the view changes. */
 export interface DomainCounts {
@@ -39,7 +42,8 @@ export class TopologyIndex {
   /** The pods of these groups by the domains of the label `key`. A group that is listed twice counts twice. */
   count(view: ClusterView, groups: readonly PodGroup[], key: string, scope?: NodeScope): DomainCounts {
     if (this.#arrays >= schedulerLimits.domainCountsMax) this.clear();
-    const topology = this.#topologyOf(view, key, scope), [first] = groups;
+    const topology = this.#topologyOf(view, key, scope),
+      [first] = groups;
     if (first !== undefined && groups.length === 1) return { topology, counts: this.#countsOf(view, first, topology) };
     const counts = new Int32Array(topology.size);
     for (const group of groups) {
@@ -89,12 +93,15 @@ function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope
   const numbers = new Map<string | undefined, number>([[undefined, 0]]);
   const domains = new Int32Array(nodes.length);
   for (const { labels, position } of nodes) {
-    const value = labels.get(key), domain = numbers.get(value) ?? numbers.size;
+    const value = labels.get(key),
+      domain = numbers.get(value) ?? numbers.size;
     numbers.set(value, domain);
     domains[position] = domain;
   }
-  const counted = scope === undefined ? domains
-    : domains.map((domain, position) => (scope.includes(nodes[position] as NodeView) ? domain : 0));
+  const counted =
+    scope === undefined
+      ? domains
+      : domains.map((domain, position) => (scope.includes(nodes[position] as NodeView) ? domain : 0));
   return { domains, counted, eligible: [...new Set(counted)].filter((domain) => domain !== 0), size: numbers.size };
 }
 

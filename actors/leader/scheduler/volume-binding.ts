@@ -9,8 +9,19 @@ import { matchesNodeSelector } from '../../../cluster/objects/node-affinity.ts';
 import { controllerOf, updateOp } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import {
-  classKey, classNameOf, ephemeralClaimName, isClaimBound, isReservedFor, noProvisioner, requestedSize,
-  selectedNodeAnnotation, storage, topologyOf, volumeFits, volumeKey, volumeSize,
+  classKey,
+  classNameOf,
+  ephemeralClaimName,
+  isClaimBound,
+  isReservedFor,
+  noProvisioner,
+  requestedSize,
+  selectedNodeAnnotation,
+  storage,
+  topologyOf,
+  volumeFits,
+  volumeKey,
+  volumeSize,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -30,7 +41,8 @@ export const volumeBindingFilter: Filter = {
     if (keys.length === 0) return null;
     const problem = keys.map((key) => claimProblem(pod, key, view)).find((each) => each !== null);
     if (problem !== undefined) return problem;
-    const bound = claimsOf(pod, view).filter(isClaimBound)
+    const bound = claimsOf(pod, view)
+      .filter(isClaimBound)
       .map(({ spec }) => view.volumes.get(volumeKey(spec.volumeName ?? '')));
     const unbound = unboundClaimsOf(pod, view);
     return (node) => {
@@ -64,7 +76,8 @@ export const volumeRestrictionsFilter: Filter = {
       for (const [other, change] of node.trial ?? []) {
         count += change * claimKeysOf(other).filter((key) => exclusive.includes(key)).length;
       }
-      return count === 0 ? content
+      return count === 0
+        ? content
         : ['node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode'];
     };
   },
@@ -78,10 +91,16 @@ export interface VolumeReservation {
 
 /** What must happen before the pod can be bound to a node that passed the filters; null if nothing. */
 export function reserveVolumes(pod: Pod, view: ClusterView, nodeName: string): VolumeReservation | null {
-  const unbound = unboundClaimsOf(pod, view.storage), node = view.nodes.get(nodeName);
+  const unbound = unboundClaimsOf(pod, view.storage),
+    node = view.nodes.get(nodeName);
   if (unbound.length === 0 || node === undefined) return null;
   const ops: Op[] = [];
-  for (const [volume, { metadata: { name, namespace = '', uid } }] of assignVolumes(unbound, node) ?? []) {
+  for (const [
+    volume,
+    {
+      metadata: { name, namespace = '', uid },
+    },
+  ] of assignVolumes(unbound, node) ?? []) {
     if (volume.spec.claimRef !== undefined) continue;
     const claimRef = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid };
     ops.push(updateOp(storage.volumes, volume, { ...volume, spec: { ...volume.spec, claimRef } }));
@@ -97,10 +116,12 @@ export function reserveVolumes(pod: Pod, view: ClusterView, nodeName: string): V
 
 /** Why the claim keeps the pod off every node, or null. */
 function claimProblem(pod: Pod, key: ObjectKey, view: StorageView): string | null {
-  const claim = view.claims.get(key), { namespace, name } = splitKey(key);
+  const claim = view.claims.get(key),
+    { namespace, name } = splitKey(key);
   const subject = `persistentvolumeclaim "${name}"`;
-  const ephemeral = listAt(pod.spec, 'volumes').some((volume) =>
-    at(volume, 'ephemeral') !== undefined && ephemeralClaimName(pod, textAt(volume, 'name')) === name);
+  const ephemeral = listAt(pod.spec, 'volumes').some(
+    (volume) => at(volume, 'ephemeral') !== undefined && ephemeralClaimName(pod, textAt(volume, 'name')) === name,
+  );
   if (claim === undefined) {
     return ephemeral ? `waiting for ephemeral volume controller to create the ${subject}` : `${subject} not found`;
   }
@@ -126,7 +147,8 @@ interface UnboundClaim {
 
 /** Smallest first, so that a small claim doesn't take the only volume that fits a large one. */
 function unboundClaimsOf(pod: Pod, view: StorageView): readonly UnboundClaim[] {
-  const claims = claimsOf(pod, view).filter((claim) => !isClaimBound(claim))
+  const claims = claimsOf(pod, view)
+    .filter((claim) => !isClaimBound(claim))
     .sort((a, b) => compareQuantities(requestedSize(a), requestedSize(b)) ?? 0);
   return claims.map((claim) => {
     const volumes = [...view.unbound.values()].filter((volume) => volumeFits(volume, claim)).sort(bySize);
@@ -142,7 +164,8 @@ function unboundClaimsOf(pod: Pod, view: StorageView): readonly UnboundClaim[] {
 
 /** The existing volumes that the claims would take on this node; null if some claim can't be served there. */
 function assignVolumes(
-  claims: readonly UnboundClaim[], node: NodeView,
+  claims: readonly UnboundClaim[],
+  node: NodeView,
 ): ReadonlyMap<PersistentVolume, PersistentVolumeClaim> | null {
   const taken = new Map<PersistentVolume, PersistentVolumeClaim>();
   for (const { claim, volumes, provisionBy } of claims) {
@@ -154,13 +177,14 @@ function assignVolumes(
   return taken;
 }
 
-const allowsNode = (storageClass: StorageClass, { node }: NodeView): boolean => matchesNodeSelector(topologyOf(storageClass), node);
+const allowsNode = (storageClass: StorageClass, { node }: NodeView): boolean =>
+  matchesNodeSelector(topologyOf(storageClass), node);
 
 const claimsOf = (pod: Pod, view: StorageView): readonly PersistentVolumeClaim[] =>
   claimKeysOf(pod).flatMap((key) => view.claims.get(key) ?? []);
 
 const classOf = (claim: PersistentVolumeClaim, view: StorageView): StorageClass | undefined =>
-  (classNameOf(claim) === '' ? undefined : view.classes.get(classKey(classNameOf(claim))));
+  classNameOf(claim) === '' ? undefined : view.classes.get(classKey(classNameOf(claim)));
 
 const selectedNodeOf = (claim: PersistentVolumeClaim): string | undefined =>
   claim.metadata.annotations?.[selectedNodeAnnotation];

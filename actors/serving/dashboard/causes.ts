@@ -11,8 +11,9 @@ export function podCause({ status }: Pod): string {
     const condition = conditionOf(status?.conditions, type);
     return condition?.status === 'False' ? condition.message || (condition.reason ?? '') : '';
   };
-  const containers = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
-  const cause = status?.message || failed('PodScheduled') || containers.map(containerCause).find(Boolean) || failed('Ready');
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const cause =
+    status?.message || failed('PodScheduled') || containers.map(containerCause).find(Boolean) || failed('Ready');
   return cause.slice(0, dashboardLimits.causeCharsMax);
 }
 

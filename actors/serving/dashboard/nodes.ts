@@ -13,7 +13,11 @@ import { apiPortKey } from '../../agents/kubelet/registration.ts';
 import { nodeOf } from '../../replication/member-nodes.ts';
 import type { MemberStatus, WorkerStatus } from '../../replication/status.ts';
 
-export function nodesOf(state: State, members: readonly MemberStatus[], workers: readonly WorkerStatus[] = []): NodeView[] {
+export function nodesOf(
+  state: State,
+  members: readonly MemberStatus[],
+  workers: readonly WorkerStatus[] = [],
+): NodeView[] {
   const byName = new Map([...workers, ...members].map((member) => [member.name, member]));
   const names = new Set([...byName.keys(), ...list(state, resources.nodes).map(({ metadata }) => metadata.name)]);
   return [...names].map((name) => {
@@ -22,7 +26,7 @@ export function nodesOf(state: State, members: readonly MemberStatus[], workers:
     return {
       name,
       role: member === undefined ? null : roleOf(member),
-      ...member !== undefined && 'servedBy' in member && { servedBy: member.servedBy },
+      ...(member !== undefined && 'servedBy' in member && { servedBy: member.servedBy }),
       status: statusOf(node, member),
       zone: node?.metadata.labels?.['topology.kubernetes.io/zone'] ?? '',
       address: addressOf(node),
@@ -38,17 +42,20 @@ export function nodesOf(state: State, members: readonly MemberStatus[], workers:
 
 function brokenPathsOf(node: Node | null): string[] {
   const condition = conditionOf(node?.status?.conditions, pathCondition);
-  return condition?.status === 'False' ? condition.message?.split('; ') ?? [] : [];
+  return condition?.status === 'False' ? (condition.message?.split('; ') ?? []) : [];
 }
 
 /** The API servers of some members: live ones first, and among those the voters. */
 export function serversOf(state: State, members: readonly MemberStatus[]): string[] {
   const rank = ({ liveness, voter }: MemberStatus): number => (liveness === 'alive' ? 0 : 2) + (voter ? 0 : 1);
-  return members.toSorted((a, b) => rank(a) - rank(b)).slice(0, dashboardLimits.serversMax).flatMap(({ name }) => {
-    const node = nodeOf(state, name);
-    const port = node?.metadata.annotations?.[apiPortKey];
-    return port === undefined || addressOf(node) === '' ? [] : [`https://${addressOf(node)}:${port}`];
-  });
+  return members
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(0, dashboardLimits.serversMax)
+    .flatMap(({ name }) => {
+      const node = nodeOf(state, name);
+      const port = node?.metadata.annotations?.[apiPortKey];
+      return port === undefined || addressOf(node) === '' ? [] : [`https://${addressOf(node)}:${port}`];
+    });
 }
 
 const addressOf = (node: Node | null): string =>

@@ -10,9 +10,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Overview, TimelineEntry, UsageView } from '../../../cluster/protocol/dashboard.ts';
 import type { ApiRequest, ApiResponse, UserInfo } from '../../../cluster/protocol/request.ts';
-import {
-  failure, isProblem, methodNotAllowed, noSuchPath, problemResponse,
-} from '../../../cluster/protocol/status.ts';
+import { failure, isProblem, methodNotAllowed, noSuchPath, problemResponse } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Core } from '../../core/core.ts';
@@ -43,7 +41,8 @@ const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'evictio
 
 /** Returns a handler that says whether the request was for the dashboard. */
 export function createDashboardRoutes(
-  core: Core, sources: DashboardSources,
+  core: Core,
+  sources: DashboardSources,
 ): (request: ApiRequest, respond: Respond) => boolean {
   function route({ method, path, query: text, user }: ApiRequest, respond: Respond): void {
     if (method !== 'GET') return respond(problemResponse(methodNotAllowed()));
@@ -54,14 +53,15 @@ export function createDashboardRoutes(
       return respond(failure(400, 'BadRequest', 'a namespace or name may not contain "/"'));
     }
     const unless = (refusal: Problem | null, serve: () => void): void =>
-      (refusal === null ? serve() : respond(problemResponse(refusal)));
+      refusal === null ? serve() : respond(problemResponse(refusal));
 
     switch (path.slice(dashboardPrefix.length)) {
       case 'overview':
         return respond(json(JSON.stringify(overview(user, namespace, revision))));
       case 'events':
-        return unless(refused(user, 'list', resources.events, namespace),
-          () => respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))));
+        return unless(refused(user, 'list', resources.events, namespace), () =>
+          respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))),
+        );
       case 'usage':
         return respond(json(JSON.stringify(usage(user, namespace, name))));
       case 'pod-actors':
@@ -71,7 +71,9 @@ export function createDashboardRoutes(
       case 'node-lifecycle':
         return unless(refused(user, 'get', resources.nodes, '', name), () => nodeLifecycle(name, respond));
       case 'controllers':
-        return unless(refused(user, 'list', resources.nodes, ''), () => leaderActors(['scheduler', 'controllers/'], respond));
+        return unless(refused(user, 'list', resources.nodes, ''), () =>
+          leaderActors(['scheduler', 'controllers/'], respond),
+        );
       default:
         return respond(problemResponse(noSuchPath()));
     }
@@ -93,14 +95,20 @@ export function createDashboardRoutes(
       if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
       return decisions.get(key) === true;
     };
-    const cluster = !mayList(resources.nodes, '') ? null : {
-      term, survives,
-      nodes: nodesOf(state, members, workers),
-      problems: problems.map(({ message }) => message),
-      timeline: sources.timeline(),
-    };
+    const cluster = !mayList(resources.nodes, '')
+      ? null
+      : {
+          term,
+          survives,
+          nodes: nodesOf(state, members, workers),
+          problems: problems.map(({ message }) => message),
+          timeline: sources.timeline(),
+        };
     return {
-      peer, quorum, cluster, ...sources.staleness?.(),
+      peer,
+      quorum,
+      cluster,
+      ...sources.staleness?.(),
       user: user.name,
       nowMs: core.ports.clock.wallMs(),
       servers: serversOf(state, members),
@@ -117,10 +125,17 @@ export function createDashboardRoutes(
     if (namespace !== '') {
       const node = get<Pod>(core.state, objectKey(resources.pods, namespace, name))?.spec.nodeName;
       const readings = node && may('get', 'pods', namespace, name) ? read([node]) : [];
-      return { nodes: [], pods: readings.flatMap(({ pods }) => pods).filter((pod) => pod.namespace === namespace && pod.name === name) };
+      return {
+        nodes: [],
+        pods: readings.flatMap(({ pods }) => pods).filter((pod) => pod.namespace === namespace && pod.name === name),
+      };
     }
     if (!may('list', 'nodes', '')) return { nodes: [], pods: [] };
-    const readings = read(peers().map((peer) => peer.name).filter((each) => name === '' || each === name));
+    const readings = read(
+      peers()
+        .map((peer) => peer.name)
+        .filter((each) => name === '' || each === name),
+    );
     return {
       nodes: readings.map(({ node }) => node),
       pods: name === '' ? [] : readings.flatMap(({ pods }) => pods).filter((pod) => may('list', 'pods', pod.namespace)),
@@ -136,7 +151,11 @@ export function createDashboardRoutes(
     const pod = get<Pod>(core.state, objectKey(resources.pods, namespace, name));
     if (pod === null) return respond(failure(404, 'NotFound', `pods "${name}" not found`));
     if (!pod.spec.nodeName) return respond(failure(404, 'NotFound', 'the pod has no actor until it is scheduled'));
-    actorsOn(pod.spec.nodeName, podActorKinds.map((kind) => `${kind}/${namespace}/${name}/`), respond);
+    actorsOn(
+      pod.spec.nodeName,
+      podActorKinds.map((kind) => `${kind}/${namespace}/${name}/`),
+      respond,
+    );
   }
 
   function nodeLifecycle(name: string, respond: Respond): void {
@@ -146,7 +165,8 @@ export function createDashboardRoutes(
 
   function leaderActors(selectors: readonly string[], respond: Respond): void {
     const leader = sources.status().members.find((member) => member.leader);
-    if (leader === undefined) respond(unavailable('there is no leader, so the scheduler and controllers are not running'));
+    if (leader === undefined)
+      respond(unavailable('there is no leader, so the scheduler and controllers are not running'));
     else actorsOn(leader.name, selectors, respond);
   }
 
@@ -154,8 +174,13 @@ export function createDashboardRoutes(
     const member = peers().find(({ name }) => name === node);
     if (member === undefined) return respond(failure(404, 'NotFound', `node "${node}" has no peer`));
     if (member.liveness === 'dead') return respond(unavailable(`node "${node}" is unreachable`));
-    sources.actors.ask(member.id, selectors, (report) => respond(report !== null ? json(report)
-      : unavailable(`node "${node}" did not answer; it may be down, busy, or on an older release`)));
+    sources.actors.ask(member.id, selectors, (report) =>
+      respond(
+        report !== null
+          ? json(report)
+          : unavailable(`node "${node}" did not answer; it may be down, busy, or on an older release`),
+      ),
+    );
   }
 
   return (request, respond) => {
@@ -165,7 +190,7 @@ export function createDashboardRoutes(
     } catch (error) {
       // These routes only read, so a failure need not stop the peer.
       core.trace('api', 'panicked', { request: `${request.method} ${request.path}`, why: String(error) });
-      respond(failure(500, 'InternalError', 'Internal error occurred: see this peer\'s log'));
+      respond(failure(500, 'InternalError', "Internal error occurred: see this peer's log"));
     }
     return true;
   };
@@ -173,5 +198,8 @@ export function createDashboardRoutes(
 
 const unavailable = (message: string): ApiResponse => failure(503, 'ServiceUnavailable', message);
 
-const json = (body: string): ApiResponse =>
-  ({ status: 200, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body });
+const json = (body: string): ApiResponse => ({
+  status: 200,
+  headers: { 'content-type': 'application/json', 'cache-control': 'no-store' },
+  body,
+});

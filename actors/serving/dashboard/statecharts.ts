@@ -7,7 +7,11 @@ import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import type { ActorReport, ActorView, ChartState, ChartTransition } from '../../../cluster/protocol/dashboard.ts';
 
 /** A selector is an actor's id, or a prefix that ends in a slash. */
-export function reportActors(node: string, running: ReadonlySet<AnyActorRef>, selectors: readonly string[]): ActorReport {
+export function reportActors(
+  node: string,
+  running: ReadonlySet<AnyActorRef>,
+  selectors: readonly string[],
+): ActorReport {
   const actors: ActorView[] = [];
   const charts: Record<string, ChartState> = {};
 
@@ -17,11 +21,14 @@ export function reportActors(node: string, running: ReadonlySet<AnyActorRef>, se
     const { id: machine, root } = snapshot.machine;
     charts[machine] ??= chartOf(root);
     actors.push({ ...name, machine, states: activePaths(snapshot.value) });
-    for (const [child, ref] of Object.entries<AnyActorRef | undefined>(snapshot.children)) add(ref, { id: name.id, child });
+    for (const [child, ref] of Object.entries<AnyActorRef | undefined>(snapshot.children))
+      add(ref, { id: name.id, child });
   }
 
   for (const selector of selectors) {
-    const selected = [...running].filter(({ id }) => (selector.endsWith('/') ? id.startsWith(selector) : id === selector));
+    const selected = [...running].filter(({ id }) =>
+      selector.endsWith('/') ? id.startsWith(selector) : id === selector,
+    );
     for (const actor of selected.sort((a, b) => (a.id < b.id ? -1 : 1))) add(actor, { id: actor.id });
   }
   return { node, actors, charts };
@@ -39,7 +46,7 @@ export function chartOf(state: AnyStateNode): ChartState {
   return {
     path: state.path.join('.'),
     type: state.type,
-    initial: state.type === 'compound' ? state.initial.target[0]?.path.join('.') ?? null : null,
+    initial: state.type === 'compound' ? (state.initial.target[0]?.path.join('.') ?? null) : null,
     states: Object.values(state.states).map(chartOf),
     transitions: [...state.transitions.values(), state.always ?? []].flat().flatMap(transitionsOf),
   };

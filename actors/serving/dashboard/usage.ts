@@ -7,7 +7,10 @@ import type { NodeUse, PodUse, Use } from '../../../cluster/protocol/dashboard.t
 import type { Core } from '../../core/core.ts';
 import type { KubeletPages } from '../kubelet-pages.ts';
 
-export interface Reading { readonly node: NodeUse; readonly pods: readonly PodUse[] }
+export interface Reading {
+  readonly node: NodeUse;
+  readonly pods: readonly PodUse[];
+}
 
 /** Returns what is known of these nodes so far. */
 export type UsageCache = (nodes: readonly string[]) => readonly Reading[];
@@ -30,7 +33,10 @@ export function createUsageCache(core: Core, pages: Pick<KubeletPages, 'get'>): 
 
   return (nodes) => {
     const due = nodes.filter((node) => core.now() - askedMs(node) >= dashboardLimits.usageRefreshMs);
-    due.sort((a, b) => askedMs(a) - askedMs(b)).slice(0, dashboardLimits.usageQueriesMax - pending).forEach(refresh);
+    due
+      .sort((a, b) => askedMs(a) - askedMs(b))
+      .slice(0, dashboardLimits.usageQueriesMax - pending)
+      .forEach(refresh);
     return nodes.flatMap((node) => entries.get(node)?.reading ?? []);
   };
 }
@@ -44,10 +50,14 @@ function readingOf(name: string, text: string): Reading | null {
   }
   return {
     node: {
-      name, ...useOf(summary, 'node.', 'fs'), diskCapacityBytes: numberAt(summary, 'node.fs.capacityBytes') ?? null,
+      name,
+      ...useOf(summary, 'node.', 'fs'),
+      diskCapacityBytes: numberAt(summary, 'node.fs.capacityBytes') ?? null,
     },
     pods: listAt(summary, 'pods').map((pod) => ({
-      namespace: textAt(pod, 'podRef.namespace'), name: textAt(pod, 'podRef.name'), ...useOf(pod, '', 'ephemeral-storage'),
+      namespace: textAt(pod, 'podRef.namespace'),
+      name: textAt(pod, 'podRef.name'),
+      ...useOf(pod, '', 'ephemeral-storage'),
     })),
   };
 }

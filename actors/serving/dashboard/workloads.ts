@@ -42,17 +42,24 @@ const workloadKinds: ReadonlyMap<string, ResourceName> = new Map([
 export function workloadsOf(state: State, namespace: string, mayList: MayList): Workloads {
   const allNamespaces = list(state, resources.namespaces).map(({ metadata }) => metadata.name);
   const allowed = (resource: ResourceName): string[] =>
-    (mayList(resource, '') ? allNamespaces : allNamespaces.filter((each) => mayList(resource, each)));
-  const visible = <T extends KubeObject>(resource: ResourceName): T[] => allowed(resource)
-    .filter((each) => namespace === '' || each === namespace)
-    .flatMap((each) => list<T>(state, resource, each));
+    mayList(resource, '') ? allNamespaces : allNamespaces.filter((each) => mayList(resource, each));
+  const visible = <T extends KubeObject>(resource: ResourceName): T[] =>
+    allowed(resource)
+      .filter((each) => namespace === '' || each === namespace)
+      .flatMap((each) => list<T>(state, resource, each));
 
   const applications = new Map<string, ApplicationView>();
   function add(within: string, kind: string, name: string, workload: KubeObject | null): string {
     const id = `${within}/${kind}/${name}`;
     if (applications.has(id)) return id;
-    const details = workload === null ? { desired: null }
-      : { desired: desiredOf(workload), cause: workloadCause(workload), outcome: kind === 'Job' ? jobOutcome(workload) : null };
+    const details =
+      workload === null
+        ? { desired: null }
+        : {
+            desired: desiredOf(workload),
+            cause: workloadCause(workload),
+            outcome: kind === 'Job' ? jobOutcome(workload) : null,
+          };
     applications.set(id, { id, namespace: within, kind, name, ...details });
     return id;
   }
@@ -78,18 +85,23 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
     const { kind, name } = declaredOwner(pod);
     return podView(state, pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
   });
-  const beside = ({ metadata }: KubeObject) => (resource: ResourceName): boolean => mayList(resource, metadata.namespace ?? '');
+  const beside =
+    ({ metadata }: KubeObject) =>
+    (resource: ResourceName): boolean =>
+      mayList(resource, metadata.namespace ?? '');
   const volumes = new Map(volumeSummaries(state).map((volume) => [volume.name, volume]));
   // The right to list all pods reveals only those namespaces that have some.
   const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
   return {
-    namespace, pods,
+    namespace,
+    pods,
     namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
     applications: [...applications.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
     services: shown<Service>(resources.services).map((service) => serviceView(state, service, beside(service))),
     ingresses: shown(ingresses).map((ingress) => ingressView(state, ingress, beside(ingress))),
     claims: shown<PersistentVolumeClaim>(storage.claims).map((claim) =>
-      claimView(state, claim, claim.status?.phase === 'Bound' ? volumes.get(claim.spec.volumeName ?? '') : undefined)),
+      claimView(state, claim, claim.status?.phase === 'Bound' ? volumes.get(claim.spec.volumeName ?? '') : undefined),
+    ),
     omitted,
   };
 }
@@ -112,27 +124,37 @@ function declaredOwner(pod: Pod): { readonly kind: string; readonly name: string
 
 function podView(state: State, pod: Pod, application: string): PodView {
   const { namespace = '', name, creationTimestamp: created = '' } = pod.metadata;
-  const status = podState(pod), health = healthOf(pod, status), claims = claimNamesOf(pod);
-  const containers = [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
+  const status = podState(pod),
+    health = healthOf(pod, status),
+    claims = claimNamesOf(pod);
+  const containers = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
   return {
-    namespace, name, application, status, created,
+    namespace,
+    name,
+    application,
+    status,
+    created,
     node: pod.spec.nodeName ?? '',
     health,
     cause: health === 'waiting' || health === 'failing' ? podCause(pod) : '',
     isReplaceable: isReplaceable(pod) || isFailedOver(state, pod),
-    ...claims.length > 0 && { claims },
+    ...(claims.length > 0 && { claims }),
     restarts: containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0),
   };
 }
 
 const isFailedOver = (state: State, pod: Pod): boolean =>
-  failsOver(pod) && leaseTermsOf(state, pod) !== null && mobilityOf(state, pod) === 'movable' && !holdsAttachment(state, pod);
+  failsOver(pod) &&
+  leaseTermsOf(state, pod) !== null &&
+  mobilityOf(state, pod) === 'movable' &&
+  !holdsAttachment(state, pod);
 
 /** Such a volume stays attached to a lost node until an operator gives that node up. */
-const holdsAttachment = (state: State, pod: Pod): boolean => boundVolumesOf(state, pod).some((volume) => {
-  const driver = csiVolumeOf(volume)?.driver;
-  return driver !== undefined && !allowsManyNodes(volume) && needsAttachment(state, driver);
-});
+const holdsAttachment = (state: State, pod: Pod): boolean =>
+  boundVolumesOf(state, pod).some((volume) => {
+    const driver = csiVolumeOf(volume)?.driver;
+    return driver !== undefined && !allowsManyNodes(volume) && needsAttachment(state, driver);
+  });
 
 function healthOf(pod: Pod, status: string): PodView['health'] {
   if (isTerminating(pod) || pod.status?.phase === 'Succeeded') return 'ended';

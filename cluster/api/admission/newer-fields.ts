@@ -19,9 +19,14 @@ export interface NewerFields {
 }
 
 const always = (...paths: readonly string[]): Rules => Object.fromEntries(paths.map((path) => [path, () => true]));
-const equals = (wanted: string) => (value: unknown): boolean => value === wanted;
-const someItem = (test: (item: unknown) => boolean) => (value: unknown): boolean =>
-  Array.isArray(value) && value.some(test);
+const equals =
+  (wanted: string) =>
+  (value: unknown): boolean =>
+    value === wanted;
+const someItem =
+  (test: (item: unknown) => boolean) =>
+  (value: unknown): boolean =>
+    Array.isArray(value) && value.some(test);
 
 /** Admission adds the token volume to nearly every pod. Without it, a pod runs as it did before the upgrade. */
 const hasOwnVolume = someItem((item) => !textAt(item, 'name').startsWith(apiAccessPrefix));
@@ -33,8 +38,18 @@ export const sinceEarlyBuild: NewerFields = {
   },
   podSpec: {
     ...always(
-      'affinity', 'dnsConfig', 'hostAliases', 'hostIPC', 'hostPID', 'hostnameOverride', 'imagePullSecrets',
-      'readinessGates', 'schedulingGates', 'securityContext.sysctls', 'setHostnameAsFQDN', 'subdomain',
+      'affinity',
+      'dnsConfig',
+      'hostAliases',
+      'hostIPC',
+      'hostPID',
+      'hostnameOverride',
+      'imagePullSecrets',
+      'readinessGates',
+      'schedulingGates',
+      'securityContext.sysctls',
+      'setHostnameAsFQDN',
+      'subdomain',
       'topologySpreadConstraints',
     ),
     dnsPolicy: (value) => value !== 'ClusterFirst',
@@ -43,7 +58,13 @@ export const sinceEarlyBuild: NewerFields = {
   podAnnotations: [],
   specs: {
     'core/services': {
-      ...always('externalIPs', 'loadBalancerClass', 'loadBalancerIP', 'loadBalancerSourceRanges', 'trafficDistribution'),
+      ...always(
+        'externalIPs',
+        'loadBalancerClass',
+        'loadBalancerIP',
+        'loadBalancerSourceRanges',
+        'trafficDistribution',
+      ),
       externalTrafficPolicy: equals('Local'),
       internalTrafficPolicy: equals('Local'),
       sessionAffinity: equals('ClientIP'),
@@ -59,7 +80,8 @@ const profiles: Rules = {
 export const sinceLevel2: NewerFields = {
   container: { ...profiles, resizePolicy: someItem((item) => textAt(item, 'restartPolicy') === 'RestartContainer') },
   podSpec: {
-    ...profiles, ...always('overhead', 'runtimeClassName'),
+    ...profiles,
+    ...always('overhead', 'runtimeClassName'),
     volumes: someItem((item) => (at(item, 'image') ?? at(item, 'csi')) !== undefined),
   },
   podAnnotations: [fenceAnnotation],
@@ -72,15 +94,25 @@ export const sinceLevel3: NewerFields = {
     restartPolicy: (value) => value !== 'Always',
     volumeMounts: someItem((item) => textAt(item, 'recursiveReadOnly') === 'Enabled'),
   },
-  podSpec: { ...always('resources'), containers: someItem((item) => textAt(item, 'restartPolicy') === 'Always'), hostUsers: (value) => value === false },
+  podSpec: {
+    ...always('resources'),
+    containers: someItem((item) => textAt(item, 'restartPolicy') === 'Always'),
+    hostUsers: (value) => value === false,
+  },
   podAnnotations: [],
   specs: {},
 };
 
 const templatePaths: ReadonlyMap<string, string> = new Map([
   ['batch/cronjobs', 'spec.jobTemplate.spec.template'],
-  ...['apps/daemonsets', 'apps/deployments', 'apps/replicasets', 'apps/statefulsets', 'batch/jobs',
-    'core/replicationcontrollers'].map((resource) => [resource, 'spec.template'] as const),
+  ...[
+    'apps/daemonsets',
+    'apps/deployments',
+    'apps/replicasets',
+    'apps/statefulsets',
+    'batch/jobs',
+    'core/replicationcontrollers',
+  ].map((resource) => [resource, 'spec.template'] as const),
 ]);
 
 /** Which of `fields` the object uses. */
@@ -89,7 +121,9 @@ export function fieldsUsed(fields: NewerFields, resource: string, object: KubeOb
   const pod = resource === 'core/pods' ? object : templatePath && at(object, templatePath);
   const own = matching(fields.specs[resource] ?? {}, at(object, 'spec'));
   if (!pod) return new Set(own);
-  const containers = ['containers', 'initContainers', 'ephemeralContainers'].flatMap((list) => listAt(pod, `spec.${list}`));
+  const containers = ['containers', 'initContainers', 'ephemeralContainers'].flatMap((list) =>
+    listAt(pod, `spec.${list}`),
+  );
   return new Set([
     ...own,
     ...matching(fields.podSpec, at(pod, 'spec')),

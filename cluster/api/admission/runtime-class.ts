@@ -16,26 +16,35 @@ export function withRuntimeClass(write: Admission, object: KubeObject): KubeObje
   if (!createsPod(write) || !pod.spec.runtimeClassName) return object;
   const found = classOf(write, pod.spec);
   if (found === null) return denied(write, `pod rejected: RuntimeClass "${pod.spec.runtimeClassName}" not found`);
-  const spec = { ...pod.spec }, { nodeSelector = {}, tolerations = [] } = found.scheduling ?? {};
+  const spec = { ...pod.spec },
+    { nodeSelector = {}, tolerations = [] } = found.scheduling ?? {};
   if (isEmpty(spec.overhead) && found.overhead?.podFixed) spec.overhead = canonicalList(found.overhead.podFixed);
   for (const [key, own] of Object.entries(spec.nodeSelector ?? {})) {
     if (!Object.hasOwn(nodeSelector, key) || nodeSelector[key] === own) continue;
-    return denied(write, `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${nodeSelector[key]}; `
-      + `pod.spec.nodeSelector[${key}] = ${own}`);
+    return denied(
+      write,
+      `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${nodeSelector[key]}; ` +
+        `pod.spec.nodeSelector[${key}] = ${own}`,
+    );
   }
   if (!isEmpty(nodeSelector)) spec.nodeSelector = { ...nodeSelector, ...spec.nodeSelector };
   const added = tolerations.filter((toleration) => !spec.tolerations?.some((own) => sameJson(own, toleration)));
-  if (added.length > 0) spec.tolerations = [...spec.tolerations ?? [], ...added];
+  if (added.length > 0) spec.tolerations = [...(spec.tolerations ?? []), ...added];
   return { ...pod, spec } as Pod;
 }
 
 /** Only the class decides the overhead: neither the client nor a webhook does. */
 export function checkOverhead(write: Admission): Problem | null {
   if (!createsPod(write)) return null;
-  const { spec } = write.object as Pod, fixed = classOf(write, spec)?.overhead?.podFixed;
+  const { spec } = write.object as Pod,
+    fixed = classOf(write, spec)?.overhead?.podFixed;
   if (sameAmounts(spec.overhead, fixed)) return null;
-  return denied(write, isEmpty(fixed) ? 'pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead'
-    : "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead");
+  return denied(
+    write,
+    isEmpty(fixed)
+      ? 'pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead'
+      : "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead",
+  );
 }
 
 const createsPod = ({ operation, writing: { route } }: Admission): boolean =>

@@ -6,13 +6,24 @@ import { floatingIpSettingsError, inRanges } from '../../objects/floating-ip-set
 import { contains, formatSubnet } from '../../objects/ipv4.ts';
 import { networkAccessError } from '../../objects/network-access.ts';
 import {
-  networkBackends, networkConfigKey, parseClusterCidrs, parseNetworkConfig, podRanges, usesWireguard,
+  networkBackends,
+  networkConfigKey,
+  parseClusterCidrs,
+  parseNetworkConfig,
+  podRanges,
+  usesWireguard,
 } from '../../objects/network-config.ts';
 import { internalAddress } from '../../objects/node-network.ts';
 import { reservedPorts } from '../../objects/node-ports.ts';
 import { keyOf, resources } from '../../objects/objects.ts';
 import {
-  collide, externalIpClaims, grantedClaims, hostPortClaims, internalAddressError, nameOfPort, nodePortClaims,
+  collide,
+  externalIpClaims,
+  grantedClaims,
+  hostPortClaims,
+  internalAddressError,
+  nameOfPort,
+  nodePortClaims,
 } from '../../objects/service-claims.ts';
 import type { Claim } from '../../objects/service-claims.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../objects/types.ts';
@@ -36,21 +47,30 @@ export function checkServiceAddresses(write: Admission): Problem | null {
   const isStatus = isServiceWrite(write, 'status');
   if (!isStatus && !isServiceWrite(write)) return checkSettings(write);
   if (isStatus && isBalancerController(write)) return null;
-  const { state } = write.writing, service = write.object as Service, old = write.old as Service | null;
+  const { state } = write.writing,
+    service = write.object as Service,
+    old = write.old as Service | null;
   const added = (claimsOf: (each: Service) => readonly Claim[]): readonly Claim[] => {
     const before = new Set(old === null ? [] : claimsOf(old).map(({ ip, port }) => `${ip}:${port}`));
     return claimsOf(service).filter(({ ip, port }) => !before.has(`${ip}:${port}`));
   };
-  const external = added(isStatus ? grantedClaims : externalIpClaims), balanced = added((each) => balancerIpClaims(state, each));
+  const external = added(isStatus ? grantedClaims : externalIpClaims),
+    balanced = added((each) => balancerIpClaims(state, each));
   const exclusive = [...external, ...added(nodePortClaims)];
   if (exclusive.length === 0 && balanced.length === 0) return null;
 
   const nodes = new Set(list<Node>(state, resources.nodes).flatMap((node) => internalAddress(node) ?? []));
   const isAdministrator = mayEditSettings(write);
   // A load balancer gets the nodes' addresses anyway.
-  const refusal = addressRefusal(state, isStatus ? 'status.loadBalancer' : 'spec.externalIPs', external, isAdministrator)
-    ?? addressRefusal(state, 'spec.loadBalancerIP', balanced.filter(({ ip }) => !nodes.has(ip)), isAdministrator)
-    ?? virtualIpRefusal(state, external);
+  const refusal =
+    addressRefusal(state, isStatus ? 'status.loadBalancer' : 'spec.externalIPs', external, isAdministrator) ??
+    addressRefusal(
+      state,
+      'spec.loadBalancerIP',
+      balanced.filter(({ ip }) => !nodes.has(ip)),
+      isAdministrator,
+    ) ??
+    virtualIpRefusal(state, external);
   if (refusal !== null) return denied(write, refusal);
   const taken = takenClaim(state, service, exclusive, nodes);
   if (taken === undefined) return null;
@@ -70,10 +90,25 @@ function balancerIpClaims(state: State, { spec }: Service): readonly Claim[] {
   return ports.map((port) => ({ ip, port: nameOfPort(port) }));
 }
 
-function mayUpdate({ writing: { request: { user }, state } }: Admission, path: string, namespace = '', name = ''): boolean {
+function mayUpdate(
+  {
+    writing: {
+      request: { user },
+      state,
+    },
+  }: Admission,
+  path: string,
+  namespace = '',
+  name = '',
+): boolean {
   const [resource = '', subresource = ''] = path.split('/');
-  return user !== null && ['update', 'patch'].some((verb) =>
-    authorize({ verb, group: '', version: 'v1', resource, subresource, namespace, name }, user, state).allowed);
+  return (
+    user !== null &&
+    ['update', 'patch'].some(
+      (verb) =>
+        authorize({ verb, group: '', version: 'v1', resource, subresource, namespace, name }, user, state).allowed,
+    )
+  );
 }
 
 /** Such a user could allow any address. */
@@ -82,29 +117,46 @@ const mayEditSettings = (write: Admission): boolean => mayUpdate(write, 'configm
 /** It writes the status of Services in all namespaces. */
 const isBalancerController = (write: Admission): boolean => mayUpdate(write, 'services/status');
 
-function addressRefusal(state: State, field: string, claims: readonly Claim[], isAdministrator: boolean): string | null {
-  const access = networkAccessOf(state), internal = internalRanges(state);
+function addressRefusal(
+  state: State,
+  field: string,
+  claims: readonly Claim[],
+  isAdministrator: boolean,
+): string | null {
+  const access = networkAccessOf(state),
+    internal = internalRanges(state);
   for (const ip of new Set(claims.map((claim) => claim.ip))) {
     const error = internalAddressError(ip, internal, access);
     if (error !== null) return `${field}: ${error}; choose another address`;
     if (isAdministrator || access.serviceAddressRanges.some((range) => contains(range, ip))) continue;
-    return `${field}: only an administrator may give a Service the address ${ip}, or more ports on it; `
-      + `ask one to add it to serviceAddressRanges in ${networkSettingsName}`;
+    return (
+      `${field}: only an administrator may give a Service the address ${ip}, or more ports on it; ` +
+      `ask one to add it to serviceAddressRanges in ${networkSettingsName}`
+    );
   }
   return null;
 }
 
 function virtualIpRefusal(state: State, claims: readonly Claim[]): string | null {
-  const { virtualIP } = floatingIpSettingsOf(state), access = networkAccessOf(state);
+  const { virtualIP } = floatingIpSettingsOf(state),
+    access = networkAccessOf(state);
   for (const { port } of claims.filter(({ ip }) => ip === virtualIP)) {
-    const user = list<Node>(state, resources.nodes).map((node) => reservedPorts(node, access).get(port)).find(Boolean);
-    if (user !== undefined) return `port ${port} on the virtual IP ${virtualIP} is used by ${user}; choose another port`;
+    const user = list<Node>(state, resources.nodes)
+      .map((node) => reservedPorts(node, access).get(port))
+      .find(Boolean);
+    if (user !== undefined)
+      return `port ${port} on the virtual IP ${virtualIP} is used by ${user}; choose another port`;
   }
   return null;
 }
 
 /** Two node ports never collide, because the allocator refuses the second. */
-function takenClaim(state: State, service: Service, claims: readonly Claim[], nodes: ReadonlySet<string>): Claim | undefined {
+function takenClaim(
+  state: State,
+  service: Service,
+  claims: readonly Claim[],
+  nodes: ReadonlySet<string>,
+): Claim | undefined {
   if (claims.length === 0) return undefined;
   const isForeign = ({ metadata }: KubeObject): boolean => metadata.namespace !== service.metadata.namespace;
   const services = list<Service>(state, resources.services).filter(isForeign);
@@ -114,29 +166,40 @@ function takenClaim(state: State, service: Service, claims: readonly Claim[], no
     ...services.flatMap((other) => [...grantedClaims(other), ...externalIpClaims(other)]),
     ...list<Pod>(state, resources.pods).filter(isForeign).flatMap(hostPortClaims),
   ]);
-  const allocated = new Set(nodePortClaims({ ...service, spec: { ports: service.spec.ports ?? [] } }).map(({ port }) => port));
+  const allocated = new Set(
+    nodePortClaims({ ...service, spec: { ports: service.spec.ports ?? [] } }).map(({ port }) => port),
+  );
   return claims.find((claim) => {
-    const rivals = [...others.get(claim.port) ?? []];
-    if (claim.ip !== '' || !allocated.has(claim.port)) rivals.push(...nodePorts.get(claim.port) ?? []);
+    const rivals = [...(others.get(claim.port) ?? [])];
+    if (claim.ip !== '' || !allocated.has(claim.port)) rivals.push(...(nodePorts.get(claim.port) ?? []));
     return rivals.some((rival) => collide(claim, rival, nodes));
   });
 }
 
 /** A typing error in these settings could open or close the network unnoticed. */
 function checkSettings(write: Admission): Problem | null {
-  const { object, old, writing: { route } } = write;
+  const {
+    object,
+    old,
+    writing: { route },
+  } = write;
   if (route.resourceName !== resources.configMaps || object === null) return null;
   if (keyOf(resources.configMaps, object) !== networkConfigKey) return null;
   for (const [key, value] of Object.entries((object as ConfigMap).data ?? {})) {
-    const error = value === (old as ConfigMap | null)?.data?.[key] ? null
-      : key === 'backend' ? backendRefusal(write.writing.state, value) : networkAccessError(key, value);
+    const error =
+      value === (old as ConfigMap | null)?.data?.[key]
+        ? null
+        : key === 'backend'
+          ? backendRefusal(write.writing.state, value)
+          : networkAccessError(key, value);
     if (error !== null) return denied(write, error);
   }
   if ((object as ConfigMap).data?.['backend'] === undefined && usesWireguard(backendOf(write.writing.state))) {
     return denied(write, 'backend is missing, which would turn WireGuard off; set it to auto if you mean that');
   }
-  const error = podRangeRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null)
-    ?? floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);
+  const error =
+    podRangeRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null) ??
+    floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);
   return error === null ? null : denied(write, error);
 }
 
@@ -145,20 +208,28 @@ function podRangeRefusal(state: State, settings: ConfigMap, old: ConfigMap | nul
   if (text === undefined || text === old?.data?.['clusterCIDR']) return null;
   const ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
   if (typeof ranges === 'string') return `clusterCIDR ${ranges}`;
-  if (ranges.length > 1 && levelOf(state) < featureLevels.nodeHealth) return `several pod ranges need feature level 3; ${finishUpgradeHint}`;
-  const known = podRanges(old?.data?.['clusterCIDR'] ?? '').map(formatSubnet), added = ranges.filter((range) => !known.includes(formatSubnet(range)));
-  const hidden = [...nodeAddresses(list<Node>(state, resources.nodes))].find(([ip]) => added.some((range) => contains(range, ip)));
-  return hidden === undefined ? null : `clusterCIDR contains ${hidden[0]}, the address of node ${hidden[1]}; choose another range`;
+  if (ranges.length > 1 && levelOf(state) < featureLevels.nodeHealth)
+    return `several pod ranges need feature level 3; ${finishUpgradeHint}`;
+  const known = podRanges(old?.data?.['clusterCIDR'] ?? '').map(formatSubnet),
+    added = ranges.filter((range) => !known.includes(formatSubnet(range)));
+  const hidden = [...nodeAddresses(list<Node>(state, resources.nodes))].find(([ip]) =>
+    added.some((range) => contains(range, ip)),
+  );
+  return hidden === undefined
+    ? null
+    : `clusterCIDR contains ${hidden[0]}, the address of node ${hidden[1]}; choose another range`;
 }
 
 function backendRefusal(state: State, backend: string): string | null {
-  if (!networkBackends.some((known) => known === backend)) return `backend must be one of ${networkBackends.join(', ')}`;
+  if (!networkBackends.some((known) => known === backend))
+    return `backend must be one of ${networkBackends.join(', ')}`;
   const isEarly = usesWireguard(backend) && levelOf(state) < featureLevels.nodeHealth;
   return isEarly ? `the backend ${backend} needs feature level 3; ${finishUpgradeHint}` : null;
 }
 
 function floatingIpRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
-  const next = parseNetworkConfig(settings), before = parseNetworkConfig(old);
+  const next = parseNetworkConfig(settings),
+    before = parseNetworkConfig(old);
   if (next === null || (next.virtualIP ?? next.loadBalancerRange) === undefined) return null;
   const keys = ['virtualIP', 'loadBalancerRange', 'loadBalancer', 'clusterCIDR'] as const;
   if (keys.every((key) => next[key] === before?.[key])) return null;
@@ -177,11 +248,17 @@ export function reserveBalancerPorts(write: Admission, object: KubeObject): Kube
   if (!isServiceWrite(write) || service.spec?.type !== 'LoadBalancer') return object;
   const before = new Set((write.old as Service | null)?.spec.ports?.filter(({ nodePort }) => nodePort).map(nameOfPort));
   const { ports = [] } = service.spec;
-  const wanting = ports.filter((each) =>
-    !each.nodePort && each.port >= nodePortMin && each.port <= nodePortMax && !before.has(nameOfPort(each)));
+  const wanting = ports.filter(
+    (each) => !each.nodePort && each.port >= nodePortMin && each.port <= nodePortMax && !before.has(nameOfPort(each)),
+  );
   if (wanting.length === 0) return object;
-  const used = new Set([service, ...list<Service>(write.writing.state, resources.services)]
-    .flatMap(({ spec }) => spec.ports ?? []).map(({ nodePort }) => nodePort));
-  const reserved = ports.map((each) => (wanting.includes(each) && !used.has(each.port) ? { ...each, nodePort: each.port } : each));
+  const used = new Set(
+    [service, ...list<Service>(write.writing.state, resources.services)]
+      .flatMap(({ spec }) => spec.ports ?? [])
+      .map(({ nodePort }) => nodePort),
+  );
+  const reserved = ports.map((each) =>
+    wanting.includes(each) && !used.has(each.port) ? { ...each, nodePort: each.port } : each,
+  );
   return { ...service, spec: { ...service.spec, ports: reserved } } as Service;
 }

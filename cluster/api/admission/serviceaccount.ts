@@ -4,7 +4,13 @@
 import { accountKey, wantsToken } from '../../objects/service-account.ts';
 import type { ServiceAccount } from '../../objects/service-account.ts';
 import type { Container, KubeObject, Pod } from '../../objects/types.ts';
-import { apiAccessPath, apiAccessPrefix, defaultFileMode, isApiAccessVolume, mountTarget } from '../../objects/volumes.ts';
+import {
+  apiAccessPath,
+  apiAccessPrefix,
+  defaultFileMode,
+  isApiAccessVolume,
+  mountTarget,
+} from '../../objects/volumes.ts';
 import type { Volume } from '../../objects/volumes.ts';
 import { hashText } from '../../random.ts';
 import { get } from '../../state/query.ts';
@@ -43,16 +49,16 @@ function withTokenVolume(pod: Pod, volume: Volume): Pod {
   const { containers = [], initContainers, volumes = [] } = pod.spec;
   const lacksMount = ({ volumeMounts = [] }: Container): boolean =>
     !volumeMounts.some(({ mountPath = '' }) => mountTarget(mountPath) === apiAccessPath);
-  if (![...containers, ...initContainers ?? []].some(lacksMount)) return pod;
+  if (![...containers, ...(initContainers ?? [])].some(lacksMount)) return pod;
   const mount = { name: volume.name, readOnly: true, mountPath: apiAccessPath };
   const withMount = (container: Container): Container =>
-    lacksMount(container) ? { ...container, volumeMounts: [...container.volumeMounts ?? [], mount] } : container;
+    lacksMount(container) ? { ...container, volumeMounts: [...(container.volumeMounts ?? []), mount] } : container;
   return {
     ...pod,
     spec: {
       ...pod.spec,
       containers: containers.map(withMount),
-      ...initContainers === undefined ? {} : { initContainers: initContainers.map(withMount) },
+      ...(initContainers === undefined ? {} : { initContainers: initContainers.map(withMount) }),
       volumes: volumes.includes(volume) ? volumes : [...volumes, volume],
     },
   };
@@ -68,7 +74,11 @@ function tokenVolume({ metadata }: Pod): Volume {
       sources: [
         { serviceAccountToken: { expirationSeconds: 3_607, path: 'token' } },
         { configMap: { name: 'kube-root-ca.crt', items: [{ key: 'ca.crt', path: 'ca.crt' }] } },
-        { downwardAPI: { items: [{ path: 'namespace', fieldRef: { apiVersion: 'v1', fieldPath: 'metadata.namespace' } }] } },
+        {
+          downwardAPI: {
+            items: [{ path: 'namespace', fieldRef: { apiVersion: 'v1', fieldPath: 'metadata.namespace' } }],
+          },
+        },
       ],
     },
   };

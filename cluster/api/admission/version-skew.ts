@@ -17,8 +17,11 @@ import type { NewerFields } from './newer-fields.ts';
 export function checkVersionSkew(write: Admission): Problem | null {
   const { route, state } = write.writing;
   if (levelOf(state) >= featureLevels.nodeHealth || route.subresource === 'status' || !hasReleases(state)) return null;
-  const newest = added(write, sinceLevel3).replace(/\bcontainers\b/, "a container's restartPolicy").replace('volumeMounts', 'recursiveReadOnly');
-  if (newest !== '') return denied(write, `feature level ${featureLevels.nodeHealth} is required for ${newest}; ${finishUpgradeHint}`);
+  const newest = added(write, sinceLevel3)
+    .replace(/\bcontainers\b/, "a container's restartPolicy")
+    .replace('volumeMounts', 'recursiveReadOnly');
+  if (newest !== '')
+    return denied(write, `feature level ${featureLevels.nodeHealth} is required for ${newest}; ${finishUpgradeHint}`);
   if (levelOf(state) >= featureLevels.podResize) return null;
 
   const gated = route.subresource === 'resize' ? 'in-place resize' : added(write, sinceLevel2);

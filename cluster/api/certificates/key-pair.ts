@@ -17,15 +17,18 @@ export interface KeyPair {
 }
 
 const algorithm = new AlgorithmIdentifier({
-  algorithm: id_ecPublicKey, parameters: AsnConvert.serialize(new ECParameters({ namedCurve: id_secp256r1 })),
+  algorithm: id_ecPublicKey,
+  parameters: AsnConvert.serialize(new ECParameters({ namedCurve: id_secp256r1 })),
 });
 
 /** `draw` must return fresh text with at least 122 random bits on each call. */
 export function newKeyPair(draw: () => string): KeyPair {
-  const secret = newSecret(draw), point = p256.getPublicKey(secret, false);
+  const secret = newSecret(draw),
+    point = p256.getPublicKey(secret, false);
   const inner = new ECPrivateKey({ privateKey: new OctetString(secret), publicKey: point.slice().buffer });
   const info = new PrivateKeyInfo({
-    privateKeyAlgorithm: algorithm, privateKey: new PrivateKey(AsnConvert.serialize(inner)),
+    privateKeyAlgorithm: algorithm,
+    privateKey: new PrivateKey(AsnConvert.serialize(inner)),
   });
   const pem = pemOf({ type: 'PRIVATE KEY', bytes: new Uint8Array(AsnConvert.serialize(info)) });
   return { secret, publicKey: publicKeyInfo(point), pem };

@@ -4,9 +4,7 @@ import * as asn from '@peculiar/asn1-x509';
 import { present } from '../../assert.ts';
 import { certificateLimits } from '../../limits/certificates.ts';
 import type { Authority } from '../access/authority.ts';
-import {
-  commonNameOid, extensionOf, nameOf, organizationOid, readSigner, signCertificate, unitOid,
-} from './x509.ts';
+import { commonNameOid, extensionOf, nameOf, organizationOid, readSigner, signCertificate, unitOid } from './x509.ts';
 
 export type Usage = 'digital signature' | 'key encipherment' | 'client auth' | 'server auth';
 
@@ -26,31 +24,40 @@ export interface Leaf extends AlternativeNames {
 
 export const adminLeaf: Leaf = { usage: 'client auth', name: 'kubernetes-admin', groups: ['system:masters'] };
 
-export interface Issuance { readonly publicKey: Uint8Array; readonly nowWallMs: number; readonly seed: string }
+export interface Issuance {
+  readonly publicKey: Uint8Array;
+  readonly nowWallMs: number;
+  readonly seed: string;
+}
 
 /** Returns PEM. Clocks differ and get set back, so the certificate is valid from the time that its CA is. */
 export function issueLeaf(authority: Authority, leaf: Leaf, { publicKey, nowWallMs, seed }: Issuance): string {
   const signer = present(readSigner(authority), 'a readable CA');
   const { name, groups = [], units = [], usage } = leaf;
-  return signCertificate(signer, {
-    subject: nameOf([
-      [commonNameOid, name],
-      ...groups.map((group) => [organizationOid, group] as const),
-      ...units.map((unit) => [unitOid, unit] as const),
-    ]),
-    publicKey,
-    notBefore: signer.notBefore,
-    notAfter: nowWallMs + certificateLimits.certificateSecondsMax * 1000,
-    extensions: leafExtensions(['digital signature', usage], leaf),
-  }, seed);
+  return signCertificate(
+    signer,
+    {
+      subject: nameOf([
+        [commonNameOid, name],
+        ...groups.map((group) => [organizationOid, group] as const),
+        ...units.map((unit) => [unitOid, unit] as const),
+      ]),
+      publicKey,
+      notBefore: signer.notBefore,
+      notAfter: nowWallMs + certificateLimits.certificateSecondsMax * 1000,
+      extensions: leafExtensions(['digital signature', usage], leaf),
+    },
+    seed,
+  );
 }
 
 export function leafExtensions(usages: readonly Usage[], names: AlternativeNames): readonly asn.Extension[] {
-  const keyUsage = (usages.includes('digital signature') ? asn.KeyUsageFlags.digitalSignature : 0)
-    | (usages.includes('key encipherment') ? asn.KeyUsageFlags.keyEncipherment : 0);
+  const keyUsage =
+    (usages.includes('digital signature') ? asn.KeyUsageFlags.digitalSignature : 0) |
+    (usages.includes('key encipherment') ? asn.KeyUsageFlags.keyEncipherment : 0);
   const purposes = [
-    ...usages.includes('client auth') ? [asn.id_kp_clientAuth] : [],
-    ...usages.includes('server auth') ? [asn.id_kp_serverAuth] : [],
+    ...(usages.includes('client auth') ? [asn.id_kp_clientAuth] : []),
+    ...(usages.includes('server auth') ? [asn.id_kp_serverAuth] : []),
   ];
   const { dnsNames = [], emails = [], ips = [], uris = [] } = names;
   const generalNames = [

@@ -34,8 +34,12 @@ export interface RotationStart {
 type Creation = Pick<RotationStart, 'draw' | 'nowWallMs'>;
 
 /** Null if the state has no CA, or if members of an older release would ignore the announcement. */
-export function announceAuthority(state: State, creation: Creation): { readonly op: Op; readonly announced: Authority } | null {
-  const stored = storedAuthority(state), trust = trustIn(state);
+export function announceAuthority(
+  state: State,
+  creation: Creation,
+): { readonly op: Op; readonly announced: Authority } | null {
+  const stored = storedAuthority(state),
+    trust = trustIn(state);
   const old = trust === null ? null : readSigner(trust.authority);
   if (stored === null || old === null || levelOf(state) < featureLevels.nodeHealth) return null;
   const announced = successorOf(old, 'shoal-ca', creation);
@@ -51,7 +55,9 @@ function successorOf(old: Signer, name: string, { draw, nowWallMs }: Creation): 
 /** Null while the state has no keys. A rotation in progress is absorbed and ends with this one. */
 export function beginRotation(state: State, start: RotationStart): readonly Op[] | null {
   const { draw, nowWallMs, endsAtMs } = start;
-  const stored = storedAuthority(state), trust = trustIn(state), keys = get<TokenKeys>(state, tokenKeysKey);
+  const stored = storedAuthority(state),
+    trust = trustIn(state),
+    keys = get<TokenKeys>(state, tokenKeysKey);
   const old = trust === null ? null : readSigner(trust.authority);
   if (stored === null || trust === null || old === null || keys === null) return null;
   const { cert, key } = start.announced ?? successorOf(old, 'shoal-ca', start);

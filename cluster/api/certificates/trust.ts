@@ -46,7 +46,7 @@ export type TrustedCertificates = Omit<Trust, 'authority'> & { readonly authorit
 
 /** The CAs whose client certificates are accepted. */
 export function clientAuthorities({ authority, previous, upcoming }: TrustedCertificates): readonly string[] {
-  return [authority.cert, ...previous, ...upcoming === undefined ? [] : [upcoming]];
+  return [authority.cert, ...previous, ...(upcoming === undefined ? [] : [upcoming])];
 }
 
 export const storedAuthority = (state: State): StoredAuthority | null => get<StoredAuthority>(state, authorityKey);
@@ -60,15 +60,22 @@ export function trustIn(state: State): (Trust & { readonly expiresAtMs: number }
   const stored = storedAuthority(state);
   if (stored === null) return null;
   if (!decoded.has(stored)) {
-    const authority = authorityIn(state), expiresAtMs = readCertificate(authority?.cert ?? '')?.notAfter;
+    const authority = authorityIn(state),
+      expiresAtMs = readCertificate(authority?.cert ?? '')?.notAfter;
     if (authority === null || expiresAtMs === undefined) return null;
     const { rotation, crossSigned = [], upcoming } = stored;
-    decoded.set(stored, { authority, previous: rotation?.previous ?? [], crossSigned, upcoming: upcoming?.cert, expiresAtMs });
+    decoded.set(stored, {
+      authority,
+      previous: rotation?.previous ?? [],
+      crossSigned,
+      upcoming: upcoming?.cert,
+      expiresAtMs,
+    });
   }
   return decoded.get(stored) ?? null;
 }
 
 /** The contents of a `ca.crt`. */
 export function caBundle(state: State): string {
-  return joinPem([authorityIn(state)?.cert ?? '', ...rotationIn(state)?.previous ?? []]);
+  return joinPem([authorityIn(state)?.cert ?? '', ...(rotationIn(state)?.previous ?? [])]);
 }

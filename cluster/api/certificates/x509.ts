@@ -11,10 +11,15 @@ import type { Authority } from '../access/authority.ts';
 import { readKeyPair } from './key-pair.ts';
 import { firstBlock, pemOf } from './pem.ts';
 
-export const commonNameOid = '2.5.4.3', organizationOid = '2.5.4.10', unitOid = '2.5.4.11';
+export const commonNameOid = '2.5.4.3',
+  organizationOid = '2.5.4.10',
+  unitOid = '2.5.4.11';
 
 /** Milliseconds since 1970. */
-export interface Validity { readonly notBefore: number; readonly notAfter: number }
+export interface Validity {
+  readonly notBefore: number;
+  readonly notAfter: number;
+}
 
 export interface Template extends Validity {
   readonly subject: asn.Name;
@@ -23,7 +28,9 @@ export interface Template extends Validity {
   readonly extensions: readonly asn.Extension[];
 }
 
-export interface Signer extends Template { readonly secret: Uint8Array }
+export interface Signer extends Template {
+  readonly secret: Uint8Array;
+}
 
 /** Returns PEM. The serial number is derived from `seed`, which must be fresh random text. */
 export function signCertificate(signer: Signer, template: Template, seed: string): string {
@@ -42,7 +49,9 @@ export function signCertificate(signer: Signer, template: Template, seed: string
   });
   const signature = p256.sign(toDer(tbsCertificate), signer.secret, { lowS: false, format: 'der' });
   const certificate = new asn.Certificate({
-    tbsCertificate, signatureAlgorithm: ecdsaWithSHA256, signatureValue: signature.slice().buffer,
+    tbsCertificate,
+    signatureAlgorithm: ecdsaWithSHA256,
+    signatureValue: signature.slice().buffer,
   });
   return pemOf({ type: 'CERTIFICATE', bytes: toDer(certificate) });
 }
@@ -52,11 +61,18 @@ export function readCertificate(pem: string): Template | null {
   const block = firstBlock(pem);
   if (block?.type !== 'CERTIFICATE') return null;
   try {
-    const { subject, subjectPublicKeyInfo, validity, extensions = [] } =
-      AsnConvert.parse(block.bytes, asn.Certificate).tbsCertificate;
+    const {
+      subject,
+      subjectPublicKeyInfo,
+      validity,
+      extensions = [],
+    } = AsnConvert.parse(block.bytes, asn.Certificate).tbsCertificate;
     return {
-      subject, publicKey: toDer(subjectPublicKeyInfo), extensions: [...extensions],
-      notBefore: Number(validity.notBefore.getTime()), notAfter: Number(validity.notAfter.getTime()),
+      subject,
+      publicKey: toDer(subjectPublicKeyInfo),
+      extensions: [...extensions],
+      notBefore: Number(validity.notBefore.getTime()),
+      notAfter: Number(validity.notAfter.getTime()),
     };
   } catch {
     return null;
@@ -65,17 +81,20 @@ export function readCertificate(pem: string): Template | null {
 
 /** Null if the certificate or the key is damaged, or if they don't belong together. */
 export function readSigner({ cert, key }: Authority): Signer | null {
-  const certificate = readCertificate(cert), pair = readKeyPair(key);
+  const certificate = readCertificate(cert),
+    pair = readKeyPair(key);
   if (certificate === null || pair === null || certificate.publicKey.join() !== pair.publicKey.join()) return null;
   return { ...certificate, secret: pair.secret };
 }
 
 export function nameOf(attributes: readonly (readonly [oid: string, value: string])[]): asn.Name {
-  return new asn.Name(attributes.map(([type, text]) => {
-    const isPrintable = /^[A-Za-z0-9 '()+,\-./:=?]*$/.test(text);
-    const value = new asn.AttributeValue(isPrintable ? { printableString: text } : { utf8String: text });
-    return new asn.RelativeDistinguishedName([new asn.AttributeTypeAndValue({ type, value })]);
-  }));
+  return new asn.Name(
+    attributes.map(([type, text]) => {
+      const isPrintable = /^[A-Za-z0-9 '()+,\-./:=?]*$/.test(text);
+      const value = new asn.AttributeValue(isPrintable ? { printableString: text } : { utf8String: text });
+      return new asn.RelativeDistinguishedName([new asn.AttributeTypeAndValue({ type, value })]);
+    }),
+  );
 }
 
 export function extensionOf(extnID: string, value: object, { critical = false } = {}): asn.Extension {
@@ -87,7 +106,7 @@ export const toDer = (value: object): Uint8Array => new Uint8Array(AsnConvert.se
 /** A positive number of 127 bits. */
 export function serial(seed: string): Uint8Array<ArrayBuffer> {
   const bytes = sha256(utf8ToBytes(seed)).slice(0, 16);
-  bytes[0] = (bytes[0] ?? 0) & 0x7f | 0x40;
+  bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
   return bytes;
 }
 

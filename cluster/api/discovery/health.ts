@@ -8,11 +8,16 @@ import { plainText } from '../output/output.ts';
 
 /** Which checks each page makes. `ping` and `log` hold as long as this answers at all. */
 const checks = {
-  healthz: ['ping', 'log'], livez: ['ping', 'log'], readyz: ['ping', 'log', 'quorum', 'disk', 'engine', 'network', 'dns'],
+  healthz: ['ping', 'log'],
+  livez: ['ping', 'log'],
+  readyz: ['ping', 'log', 'quorum', 'disk', 'engine', 'network', 'dns'],
 } as const;
 
 export function health(
-  page: keyof typeof checks, below: readonly string[], query: Query, context: ApiContext,
+  page: keyof typeof checks,
+  below: readonly string[],
+  query: Query,
+  context: ApiContext,
 ): ApiResponse | null {
   const [single, ...more] = below;
   const all: readonly string[] = checks[page];
@@ -24,20 +29,25 @@ export function health(
   const ok = !run.some(fails);
   if (ok && !query.has('verbose')) return plainText(200, 'ok');
   const reason = (name: string): string => reasons.get(name)?.slice(0, limits.healthReasonCharsMax) ?? '';
-  const lines = run.map((name) => fails(name) ? `[-]${name} failed: ${reason(name)}` : `[+]${name} ok`);
+  const lines = run.map((name) => (fails(name) ? `[-]${name} failed: ${reason(name)}` : `[+]${name} ok`));
   return plainText(ok ? 200 : 500, `${[...lines, `${page} check ${ok ? 'passed' : 'failed'}`].join('\n')}\n`);
 }
 
 /** /metrics/slis of the API. */
 export function healthMetrics(context: ApiContext): ApiResponse {
   const reasons = failures(context);
-  return checkMetrics(Object.entries(checks)
-    .flatMap(([type, names]) => names.map((name) => ({ type, name, passes: !reasons.has(name) }))));
+  return checkMetrics(
+    Object.entries(checks).flatMap(([type, names]) =>
+      names.map((name) => ({ type, name, passes: !reasons.has(name) })),
+    ),
+  );
 }
 
 export function checkMetrics(results: readonly { type: string; name: string; passes: boolean }[]): ApiResponse {
   const samples = results.map(({ type, name, passes }) => ({ labels: { name, type }, value: Number(passes) }));
-  const body = metricsText([{ name: 'kubernetes_healthcheck', type: 'gauge', help: '1 if the check passes.', samples }]);
+  const body = metricsText([
+    { name: 'kubernetes_healthcheck', type: 'gauge', help: '1 if the check passes.', samples },
+  ]);
   return { status: 200, headers: { 'content-type': metricsType }, body };
 }
 
@@ -45,7 +55,9 @@ export function checkMetrics(results: readonly { type: string; name: string; pas
 function failures(context: ApiContext): ReadonlyMap<string, string> {
   const { ready, notReadyReason, findings = [] } = context.peer;
   // The check of the replicated log is `quorum` here. Kubernetes' `log` is about logging.
-  const reasons = new Map<string, string>(findings.map(({ check, detail }) => [check === 'log' ? 'quorum' : check, detail]));
+  const reasons = new Map<string, string>(
+    findings.map(({ check, detail }) => [check === 'log' ? 'quorum' : check, detail]),
+  );
   if (!ready) reasons.set('quorum', notReadyReason);
   return reasons;
 }

@@ -29,7 +29,9 @@ import { marksForDeletion, resourceFor, subresourceOf } from './write.ts';
 import type { Author } from './write.ts';
 
 const ruleResources: readonly ResourceName[] = [
-  ...Object.values(webhookResources), policyResources.validatingBindings, policyResources.mutatingBindings,
+  ...Object.values(webhookResources),
+  policyResources.validatingBindings,
+  policyResources.mutatingBindings,
 ];
 
 /** False in a cluster without webhooks and policies, where `admitOp` has nothing to do. */
@@ -40,7 +42,13 @@ export const hasAdmissionRules = (state: State): boolean =>
 const admittedOnCreation: readonly ResourceName[] = [resources.pods, resources.jobs, storage.claims];
 
 /** The operation to submit, or a refusal. `old` is the object that the operation was computed from. */
-export function admitOp(state: State, op: Op, old: KubeObject | null, author: Author, context: ApiContext): Op | Problem {
+export function admitOp(
+  state: State,
+  op: Op,
+  old: KubeObject | null,
+  author: Author,
+  context: ApiContext,
+): Op | Problem {
   if (author.user === undefined) return op;
   if (op.op === 'create' && admittedOnCreation.includes(splitKey(op.key).resource)) return op;
   const subject = op.op === 'create' ? op.object : old;
@@ -57,11 +65,14 @@ export function admitOp(state: State, op: Op, old: KubeObject | null, author: Au
 
 /** Repeats `admit` until the conversion webhook, if the kind has one, has converted what it needs. */
 function converting(writing: Writing, admit: (writing: Writing) => Op | Problem): Op | Problem {
-  const { state, context, route } = writing, conversions = conversionsOf(route.resource, state);
+  const { state, context, route } = writing,
+    conversions = conversionsOf(route.resource, state);
   if (conversions === null) return admit(writing);
-  const draws = remembered(context), scoped = { ...route, resource: conversions.resource(route.resource) };
+  const draws = remembered(context),
+    scoped = { ...route, resource: conversions.resource(route.resource) };
   for (let round = 0; round < limits.conversionRoundsMax; round++) {
-    const again = draws.again(), result = admit({ ...writing, route: scoped, context: again });
+    const again = draws.again(),
+      result = admit({ ...writing, route: scoped, context: again });
     const wanted = conversions.missing(context.answers, again.uid);
     if (wanted !== goOn) return wanted ?? result;
   }
@@ -69,12 +80,16 @@ function converting(writing: Writing, admit: (writing: Writing) => Op | Problem)
 }
 
 const asRequest = (writing: Writing, method: string, subresource = ''): Writing => ({
-  ...writing, request: { ...writing.request, method }, route: { ...writing.route, subresource },
+  ...writing,
+  request: { ...writing.request, method },
+  route: { ...writing.route, subresource },
 });
 
 /** An owner finds its revisions by these fields. If admission changed them, it would create new ones without end. */
-const identifyingFields: ReadonlyMap<ResourceName, string> =
-  new Map([[resources.replicaSets, 'spec.template'], [workloads.revisions, 'data']]);
+const identifyingFields: ReadonlyMap<ResourceName, string> = new Map([
+  [resources.replicaSets, 'spec.template'],
+  [workloads.revisions, 'data'],
+]);
 
 function withIdentity(writing: Writing, admitted: KubeObject, given: KubeObject): KubeObject {
   const path = controllerOf(given) === null ? undefined : identifyingFields.get(writing.route.resourceName);
@@ -90,9 +105,11 @@ function admitCreation(writing: Writing, op: Op & { op: 'create' }): Op | Proble
 }
 
 function admitUpdate(base: Writing, op: Op & { op: 'update' }, stored: KubeObject, author: Author): Op | Problem {
-  const { resource } = base.route, subresource = subresourceOf(author, op, resource, stored, op.object);
+  const { resource } = base.route,
+    subresource = subresourceOf(author, op, resource, stored, op.object);
   const writing = asRequest(base, 'PUT', subresource);
-  const old = viewOf(resource, stored), given = viewOf(resource, op.object);
+  const old = viewOf(resource, stored),
+    given = viewOf(resource, op.object);
   if (subresource === 'scale') {
     const verdict = scaleWarnings(writing, old, given, false);
     return isProblem(verdict) ? verdict : op;
@@ -102,14 +119,17 @@ function admitUpdate(base: Writing, op: Op & { op: 'update' }, stored: KubeObjec
   if (admitted.object === given) return validate(admitted.write, []) ?? op;
 
   const changed = { ...admitted.object, metadata: updatedMetadata(admitted.object.metadata, given.metadata) };
-  const whole = subresource === 'status' ? resource.prepareStatus(changed, given) : resource.prepareUpdate(changed, given);
+  const whole =
+    subresource === 'status' ? resource.prepareStatus(changed, given) : resource.prepareUpdate(changed, given);
   const object = withGeneration(withIdentity(writing, whole, given), given, resource);
   // Without an error, the controller would repeat the write at full speed.
   if (sameObject(withAt(object, 'metadata.generation', 0), withAt(old, 'metadata.generation', 0))) {
     return forbidden(resource, old.metadata.name, 'a mutating webhook or policy reverts this change');
   }
-  return invalidity(writing, object, old) ?? validate({ ...admitted.write, object }, [])
-    ?? { ...op, object: storedForm(resource, object) };
+  return (
+    invalidity(writing, object, old) ??
+    validate({ ...admitted.write, object }, []) ?? { ...op, object: storedForm(resource, object) }
+  );
 }
 
 /** The object's deletion was admitted before, and this operation removes its last finalizer. */
@@ -128,14 +148,24 @@ function deletionProblem(writing: Writing, stored: KubeObject, { through }: Auth
   const { name, namespace } = stored.metadata;
   if (through !== 'eviction') {
     const old = viewOf(writing.route.resource, stored);
-    return validate(admission(asRequest(writing, 'DELETE'), { operation: 'DELETE', object: null, old, dryRun: false, name }), []);
+    return validate(
+      admission(asRequest(writing, 'DELETE'), { operation: 'DELETE', object: null, old, dryRun: false, name }),
+      [],
+    );
   }
   const object = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace } } as KubeObject;
   const kind = { group: 'policy', version: 'v1', kind: 'Eviction' };
-  return validate(admission(asRequest(writing, 'POST', 'eviction'), { operation: 'CREATE', object, old: null, dryRun: false, kind }), []);
+  return validate(
+    admission(asRequest(writing, 'POST', 'eviction'), { operation: 'CREATE', object, old: null, dryRun: false, kind }),
+    [],
+  );
 }
 
-function invalidity({ route: { resource, subresource } }: Writing, object: KubeObject, old: KubeObject | null): Problem | null {
+function invalidity(
+  { route: { resource, subresource } }: Writing,
+  object: KubeObject,
+  old: KubeObject | null,
+): Problem | null {
   const causes = [...validateMetadata(object, old, resource), ...resource.validate(object, old, subresource)];
   return causes.length === 0 ? null : invalid(resource, object.metadata.name, causes);
 }

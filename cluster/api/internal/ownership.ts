@@ -26,23 +26,32 @@ import type { Author } from './write.ts';
 
 export function withOwnership(state: State, op: Op, author: Author, nowWallMs: number): Op {
   if (op.op !== 'update' || op.object.metadata.managedFields === undefined) return op;
-  const old = get(state, op.key), { object } = op;
+  const old = get(state, op.key),
+    { object } = op;
   // As in Kubernetes, nobody owns the finalizers that a deletion adds.
   if (old === null || marksForDeletion(old, object)) return op;
   // A leader of release 0.2.0 takes any owner of a Service's addresses for another load balancer, and abandons it.
   if (splitKey(op.key).resource === resources.services && levelOf(state) < featureLevels.nodeHealth) return op;
   const tracksStatus = splitKey(op.key).resource !== resources.pods || hasStatusManager(object);
   if (!tracksStatus && object.metadata === old.metadata && at(object, 'spec') === at(old, 'spec')) return op;
-  const resource = resourceFor(state, op, old), known = readManagers(object.metadata.managedFields);
+  const resource = resourceFor(state, op, old),
+    known = readManagers(object.metadata.managedFields);
   if (resource === null || known === null) return op;
 
   const writer = { manager: author.manager, apiVersion: old.apiVersion, nowWallMs };
-  const before = old as unknown as Json, after = object as unknown as Json;
+  const before = old as unknown as Json,
+    after = object as unknown as Json;
   const subresource = subresourceOf(author, op, resource, old, object);
   let managers = afterUpdate(before, after, known, { ...writer, subresource }, ownedPart(resource, ''));
   if (subresource === 'scale') managers = withoutScaleTimes(managers, known);
   if (tracksStatus && resource.subresources.includes('status')) {
-    managers = afterUpdate(before, after, managers, { ...writer, subresource: 'status' }, ownedPart(resource, 'status'));
+    managers = afterUpdate(
+      before,
+      after,
+      managers,
+      { ...writer, subresource: 'status' },
+      ownedPart(resource, 'status'),
+    );
   }
   const owned = fitted(ownedBy(object, managers));
   return isProblem(owned) ? op : { ...op, object: owned };

@@ -26,15 +26,19 @@ export const controllerManager = 'kube-controller-manager';
 
 /** The kind in the object's own version or, if that is no longer served, in another. */
 export function resourceFor(state: State, op: Op, { apiVersion, kind }: KubeObject): Resource | null {
-  const registry = registryOf(state), { resource } = splitKey(op.key);
-  return registry.byKind(apiVersion, kind)
-    ?? registry.all().find((each) => `${each.group}/${each.resource}` === resource) ?? null;
+  const registry = registryOf(state),
+    { resource } = splitKey(op.key);
+  return (
+    registry.byKind(apiVersion, kind) ??
+    registry.all().find((each) => `${each.group}/${each.resource}` === resource) ??
+    null
+  );
 }
 
 /** Whether the update marks the object for deletion or shortens its grace period. */
 export const marksForDeletion = ({ metadata: old }: KubeObject, { metadata }: KubeObject): boolean =>
-  old.deletionTimestamp !== metadata.deletionTimestamp
-  || old.deletionGracePeriodSeconds !== metadata.deletionGracePeriodSeconds;
+  old.deletionTimestamp !== metadata.deletionTimestamp ||
+  old.deletionGracePeriodSeconds !== metadata.deletionGracePeriodSeconds;
 
 /** The subresource of an update; empty for the object itself. */
 export function subresourceOf(author: Author, op: Op, resource: Resource, old: KubeObject, object: KubeObject): string {
@@ -42,6 +46,7 @@ export function subresourceOf(author: Author, op: Op, resource: Resource, old: K
   if (author.through === 'scale' && name !== autoscalers) return 'scale';
   if (!resource.subresources.includes('status')) return '';
   // Kubernetes writes a Deployment's revision annotation together with its status.
-  const ignored = name === resources.deployments ? withAt(old, 'metadata.annotations', object.metadata.annotations) : old;
+  const ignored =
+    name === resources.deployments ? withAt(old, 'metadata.annotations', object.metadata.annotations) : old;
   return sameContent({ ...ignored, status: null }, { ...object, status: null }) ? 'status' : '';
 }

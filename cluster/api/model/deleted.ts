@@ -3,7 +3,10 @@
 import type { Resource } from './resource.ts';
 
 const kindsByGroup: ReadonlyMap<string, readonly string[]> = new Map([
-  ['', ['PersistentVolume', 'PersistentVolumeClaim', 'Pod', 'PodTemplate', 'ResourceQuota', 'Service', 'ServiceAccount']],
+  [
+    '',
+    ['PersistentVolume', 'PersistentVolumeClaim', 'Pod', 'PodTemplate', 'ResourceQuota', 'Service', 'ServiceAccount'],
+  ],
   ['resource.k8s.io', ['DeviceClass', 'ResourceClaim', 'ResourceClaimTemplate', 'ResourceSlice']],
   ['storage.k8s.io', ['CSIDriver', 'CSINode', 'StorageClass', 'VolumeAttachment', 'VolumeAttributesClass']],
 ]);

@@ -1,6 +1,7 @@
 // Splits a request's path. Fairness, authorization and routing each ask in turn, so the last result is kept.
 
-let lastPath = '', lastSegments: readonly string[] | null = [];
+let lastPath = '',
+  lastSegments: readonly string[] | null = [];
 
 /** The decoded segments that aren't empty, or null if the percent-encoding is invalid. */
 export function pathSegments(path: string): readonly string[] | null {

@@ -10,9 +10,14 @@ type Template = Loose<PodTemplateSpec>;
 /** PATH_MAX, without its terminator. */
 const nameLengthMax = 4_095;
 
-export function validateAppArmorProfile(errors: Errors, profile: Loose<AppArmorProfile> | undefined, path: string): void {
+export function validateAppArmorProfile(
+  errors: Errors,
+  profile: Loose<AppArmorProfile> | undefined,
+  path: string,
+): void {
   if (profile === undefined) return;
-  const { type, localhostProfile: name } = profile, namePath = `${path}.localhostProfile`;
+  const { type, localhostProfile: name } = profile,
+    namePath = `${path}.localhostProfile`;
   if (!type) return required(errors, `${path}.type`, 'type is required when appArmorProfile is set');
   oneOf(errors, `${path}.type`, type, ['Localhost', 'RuntimeDefault', 'Unconfined']);
   if (type !== 'Localhost') {
@@ -24,8 +29,11 @@ export function validateAppArmorProfile(errors: Errors, profile: Loose<AppArmorP
 
 export function validateAppArmorAnnotations(errors: Errors, pod: Template): void {
   for (const [key, value] of annotationsOf(pod)) {
-    const path = `metadata.annotations[${key}]`, name = key.slice(appArmorPrefix.length);
-    const container = [...pod.spec?.initContainers ?? [], ...pod.spec?.containers ?? []].find((one) => one.name === name);
+    const path = `metadata.annotations[${key}]`,
+      name = key.slice(appArmorPrefix.length);
+    const container = [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])].find(
+      (one) => one.name === name,
+    );
     if (container === undefined) invalid(errors, path, name, 'container not found');
     if (!value) continue;
     if (!isAppArmorName(value)) invalid(errors, path, value, `invalid AppArmor profile name: ${JSON.stringify(value)}`);
@@ -37,7 +45,8 @@ export function validateAppArmorAnnotations(errors: Errors, pod: Template): void
 
 /** A changed annotation would change the profile at the container's next restart. */
 export function validateAppArmorUpdate(errors: Errors, pod: Template, old: Template): void {
-  const now = annotationsOf(pod), before = annotationsOf(old);
+  const now = annotationsOf(pod),
+    before = annotationsOf(old);
   for (const key of new Set([...before.keys(), ...now.keys()])) {
     if (now.get(key) === before.get(key)) continue;
     const change = before.has(key) ? 'remove or update' : 'add';

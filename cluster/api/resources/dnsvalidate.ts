@@ -11,8 +11,11 @@ export function validatePodDns(errors: Errors, spec: Loose<PodDnsSpec>, path: st
   if (dnsPolicy === 'None' && dnsConfig === undefined) {
     required(errors, `${path}.dnsConfig`, 'must provide `dnsConfig` when `dnsPolicy` is None');
   } else if (dnsPolicy === 'None' && (dnsConfig?.nameservers ?? []).length === 0) {
-    required(errors, `${path}.dnsConfig.nameservers`,
-      'must provide at least one DNS nameserver when `dnsPolicy` is None');
+    required(
+      errors,
+      `${path}.dnsConfig.nameservers`,
+      'must provide at least one DNS nameserver when `dnsPolicy` is None',
+    );
   } else if (dnsConfig !== undefined) {
     validateDnsConfig(errors, dnsConfig, `${path}.dnsConfig`);
   }
@@ -39,13 +42,20 @@ function validateDnsConfig(errors: Errors, config: Loose<PodDnsConfig>, path: st
     invalid(errors, `${path}.searches`, searches, `must not have more than ${searchesMax} search paths`);
   }
   if (searches.join(' ').length > searchCharactersMax) {
-    invalid(errors, `${path}.searches`, searches,
-      `must not have more than ${searchCharactersMax} characters (including spaces) in the search list`);
+    invalid(
+      errors,
+      `${path}.searches`,
+      searches,
+      `must not have more than ${searchCharactersMax} characters (including spaces) in the search list`,
+    );
   }
   for (const [i, domain] of searches.entries()) {
     if (domain === '.') continue;
     // Unlike object names, search domains may contain underscores and end in a dot.
-    const name = domain.replace(/\.$/, '').replace(/(^|\.)_/g, '$1').replaceAll('_', '-');
+    const name = domain
+      .replace(/\.$/, '')
+      .replace(/(^|\.)_/g, '$1')
+      .replaceAll('_', '-');
     invalidEach(errors, `${path}.searches[${i}]`, domain, nameErrors(name, 'subdomain'));
   }
   for (const [i, { name }] of options.entries()) {

@@ -19,7 +19,8 @@ const templateValue = (workload: Workload | null): string | undefined =>
 
 /** For built-in kinds. `old` is null for a create. */
 export function validateFencing(errors: Errors, object: KubeObject, old: KubeObject | null): void {
-  const own = ownValue(object), inTemplate = templateValue(object as Workload);
+  const own = ownValue(object),
+    inTemplate = templateValue(object as Workload);
   if (own !== ownValue(old)) {
     if (object.kind === 'Pod' && old !== null) {
       forbidden(errors, field, "is immutable; change it in the StatefulSet's pod template");

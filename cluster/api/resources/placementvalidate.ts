@@ -1,7 +1,12 @@
 // Validates affinity, topology spread constraints and scheduling gates, with Kubernetes' messages.
 
 import type {
-  NodeAffinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PodAffinity, PodAffinityTerm,
+  NodeAffinity,
+  NodeSelector,
+  NodeSelectorRequirement,
+  NodeSelectorTerm,
+  PodAffinity,
+  PodAffinityTerm,
   TopologySpreadConstraint,
 } from '../../objects/placement-types.ts';
 import type { PodSpec } from '../../objects/types.ts';
@@ -58,8 +63,11 @@ function validateNodeTerm(errors: Errors, term: Loose<NodeSelectorTerm>, path: s
     if (operator !== 'In' && operator !== 'NotIn') {
       invalid(errors, `${at}.operator`, operator, 'not a valid selector operator');
     } else if (values.length !== 1) {
-      required(errors, `${at}.values`,
-        "must be only one value when `operator` is 'In' or 'NotIn' for node field selector");
+      required(
+        errors,
+        `${at}.values`,
+        "must be only one value when `operator` is 'In' or 'NotIn' for node field selector",
+      );
     }
     if (key !== 'metadata.name') invalid(errors, `${at}.key`, key, 'not a valid field selector key');
     else values.forEach((name, j) => invalidEach(errors, `${at}.values[${j}]`, name, nameErrors(name, 'subdomain')));
@@ -67,7 +75,8 @@ function validateNodeTerm(errors: Errors, term: Loose<NodeSelectorTerm>, path: s
 }
 
 function validateNodeExpression(errors: Errors, expression: Loose<NodeSelectorRequirement>, path: string): void {
-  const { key = '', operator = '', values = [] } = expression, at = `${path}.values`;
+  const { key = '', operator = '', values = [] } = expression,
+    at = `${path}.values`;
   if (operator === 'In' || operator === 'NotIn') {
     if (values.length === 0) required(errors, at, "must be specified when `operator` is 'In' or 'NotIn'");
   } else if (operator === 'Exists' || operator === 'DoesNotExist') {
@@ -126,8 +135,12 @@ function validateSpread(errors: Errors, constraint: Loose<TopologySpreadConstrai
     invalid(errors, `${path}.minDomains`, minDomains, 'must be greater than zero');
   }
   if (minDomains !== undefined && whenUnsatisfiable !== 'DoNotSchedule') {
-    invalid(errors, `${path}.minDomains`, minDomains,
-      `can only use minDomains if whenUnsatisfiable=DoNotSchedule, not ${whenUnsatisfiable}`);
+    invalid(
+      errors,
+      `${path}.minDomains`,
+      minDomains,
+      `can only use minDomains if whenUnsatisfiable=DoNotSchedule, not ${whenUnsatisfiable}`,
+    );
   }
   for (const field of ['nodeAffinityPolicy', 'nodeTaintsPolicy'] as const) {
     if (constraint[field] !== undefined) oneOf(errors, `${path}.${field}`, constraint[field], ['Honor', 'Ignore']);

@@ -9,7 +9,10 @@ type Addresses = readonly { readonly ip?: string }[];
 
 interface Addressed {
   readonly status?: {
-    readonly podIP?: string; readonly podIPs?: Addresses; readonly hostIP?: string; readonly hostIPs?: Addresses;
+    readonly podIP?: string;
+    readonly podIPs?: Addresses;
+    readonly hostIP?: string;
+    readonly hostIPs?: Addresses;
   };
   readonly spec?: { readonly podCIDR?: string; readonly podCIDRs?: readonly string[] };
 }
@@ -23,7 +26,10 @@ function merged(one: string | undefined, all: readonly string[] = []): readonly 
 export function validatePodAddresses(errors: Errors, pod: object, old: object): void {
   for (const field of ['podIP', 'hostIP'] as const) {
     const addresses = ({ status }: Addressed): readonly string[] =>
-      merged(status?.[field], status?.[`${field}s`]?.map(({ ip = '' }) => ip));
+      merged(
+        status?.[field],
+        status?.[`${field}s`]?.map(({ ip = '' }) => ip),
+      );
     for (const [i, ip] of addresses(pod).entries()) {
       if (!isIp(ip) && !addresses(old).includes(ip)) invalid(errors, `status.${field}s[${i}]`, ip, ipMessage);
     }

@@ -11,7 +11,11 @@ const probeFields = ['livenessProbe', 'readinessProbe', 'startupProbe'] as const
 const hookFields = ['postStart', 'preStop'] as const;
 const handlerFields = ['exec', 'httpGet', 'tcpSocket', 'grpc', 'sleep'] as const;
 const probeNumbers = [
-  'initialDelaySeconds', 'timeoutSeconds', 'periodSeconds', 'successThreshold', 'failureThreshold',
+  'initialDelaySeconds',
+  'timeoutSeconds',
+  'periodSeconds',
+  'successThreshold',
+  'failureThreshold',
 ] as const;
 
 /** The container's probes and hooks with their defaults. */
@@ -32,8 +36,10 @@ export function defaultLifecycle(container: Loose<Container>): Loose<ContainerLi
 function defaultProbe(probe: Loose<Probe>): Loose<Probe> {
   return {
     ...defaultHandler(probe),
-    timeoutSeconds: probe.timeoutSeconds || 1, periodSeconds: probe.periodSeconds || 10,
-    successThreshold: probe.successThreshold || 1, failureThreshold: probe.failureThreshold || 3,
+    timeoutSeconds: probe.timeoutSeconds || 1,
+    periodSeconds: probe.periodSeconds || 10,
+    successThreshold: probe.successThreshold || 1,
+    failureThreshold: probe.failureThreshold || 3,
   };
 }
 
@@ -41,9 +47,9 @@ function defaultHandler(handler: Loose<Handler>): Loose<Handler> {
   const { httpGet, grpc, sleep } = handler;
   return {
     ...handler,
-    ...httpGet && { httpGet: { ...httpGet, path: httpGet.path || '/', scheme: httpGet.scheme || 'HTTP' } },
-    ...grpc && { grpc: { ...grpc, service: grpc.service ?? '' } },
-    ...sleep && { sleep: { seconds: sleep.seconds ?? 0 } },
+    ...(httpGet && { httpGet: { ...httpGet, path: httpGet.path || '/', scheme: httpGet.scheme || 'HTTP' } }),
+    ...(grpc && { grpc: { ...grpc, service: grpc.service ?? '' } }),
+    ...(sleep && { sleep: { seconds: sleep.seconds ?? 0 } }),
   };
 }
 
@@ -71,13 +77,18 @@ function forbidHandlers(errors: Errors, container: Loose<Container>, path: strin
 
 function validateHandlers(errors: Errors, container: Loose<Container>, path: string, graceSeconds: number): void {
   for (const field of hookFields) {
-    const hook = container.lifecycle?.[field], at = `${path}.lifecycle.${field}`;
+    const hook = container.lifecycle?.[field],
+      at = `${path}.lifecycle.${field}`;
     if (hook === undefined) continue;
     validateHandler(errors, hook, at);
     const seconds = hook.sleep?.seconds;
     if (seconds !== undefined && (seconds < 0 || seconds > graceSeconds)) {
-      invalid(errors, `${at}.sleep`, seconds,
-        `must be non-negative and less than terminationGracePeriodSeconds (${graceSeconds})`);
+      invalid(
+        errors,
+        `${at}.sleep`,
+        seconds,
+        `must be non-negative and less than terminationGracePeriodSeconds (${graceSeconds})`,
+      );
     }
   }
   for (const field of probeFields) {
@@ -89,7 +100,8 @@ function validateHandlers(errors: Errors, container: Loose<Container>, path: str
 function validateProbe(errors: Errors, probe: Loose<Probe>, path: string, isReadiness: boolean): void {
   validateHandler(errors, probe, path);
   for (const field of probeNumbers) nonNegative(errors, `${path}.${field}`, probe[field]);
-  const grace = probe.terminationGracePeriodSeconds, gracePath = `${path}.terminationGracePeriodSeconds`;
+  const grace = probe.terminationGracePeriodSeconds,
+    gracePath = `${path}.terminationGracePeriodSeconds`;
   if (grace !== undefined && grace <= 0) invalid(errors, gracePath, grace, 'must be greater than 0');
   if (grace !== undefined && isReadiness) invalid(errors, gracePath, grace, 'must not be set for readinessProbes');
   if (!isReadiness && probe.successThreshold !== 1) {
@@ -115,5 +127,6 @@ function validateHandler(errors: Errors, handler: Loose<Handler>, path: string):
   for (const field of extra) forbidden(errors, `${path}.${field}`, 'may not specify more than 1 handler type');
 }
 
-const headerNameMessage = "a valid HTTP header must consist of alphanumeric characters or '-' "
-  + "(e.g. 'X-Header-Name', regex used for validation is '[-A-Za-z0-9]+')";
+const headerNameMessage =
+  "a valid HTTP header must consist of alphanumeric characters or '-' " +
+  "(e.g. 'X-Header-Name', regex used for validation is '[-A-Za-z0-9]+')";

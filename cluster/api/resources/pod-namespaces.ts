@@ -7,7 +7,8 @@ import type { Errors, Loose } from './validate.ts';
 
 const segment = '[a-z0-9]([-_a-z0-9]*[a-z0-9])?';
 const nameFormat = `^(${segment}[\\./])*${segment}$`;
-const namePattern = new RegExp(nameFormat), nameLengthMax = 253;
+const namePattern = new RegExp(nameFormat),
+  nameLengthMax = 253;
 const hostFields = { net: 'hostNetwork', ipc: 'hostIPC' } as const;
 
 export function validateNamespaces(errors: Errors, spec: Loose<PodSpec>, path: string): void {
@@ -32,7 +33,8 @@ export function validateNamespaces(errors: Errors, spec: Loose<PodSpec>, path: s
 
 function validateOwnUsers(errors: Errors, spec: Loose<PodSpec>, path: string): void {
   const message = 'when `hostUsers` is false';
-  for (const field of ['hostNetwork', 'hostPID', 'hostIPC'] as const) if (spec[field] === true) forbidden(errors, `${path}.${field}`, message);
+  for (const field of ['hostNetwork', 'hostPID', 'hostIPC'] as const)
+    if (spec[field] === true) forbidden(errors, `${path}.${field}`, message);
   for (const list of ['containers', 'initContainers'] as const) {
     for (const [i, { volumeDevices = [] }] of (spec[list] ?? []).entries()) {
       if (volumeDevices.length > 0) forbidden(errors, `${path}.${list}[${i}].volumeDevices`, message);

@@ -26,11 +26,14 @@ export function resizedSpec(sent: Spec, old: Spec): Spec {
 
 function resized(old: Loose<Container>, { resources = {}, resizePolicy }: Loose<Container>): Loose<Container> {
   const { resizePolicy: _replaced, ...kept } = old;
-  return { ...kept, resources, ...resizePolicy === undefined ? {} : { resizePolicy } };
+  return { ...kept, resources, ...(resizePolicy === undefined ? {} : { resizePolicy }) };
 }
 
 const sameNames = (a: Spec['containers'], b: Spec['containers']): boolean =>
-  sameJson((a ?? []).map(({ name }) => name), (b ?? []).map(({ name }) => name));
+  sameJson(
+    (a ?? []).map(({ name }) => name),
+    (b ?? []).map(({ name }) => name),
+  );
 
 export function validateResize(errors: Errors, spec: Spec, { spec: old = {}, status }: Loose<Pod>): void {
   const changed = lists.find((list) => !sameNames(spec[list], old[list]));
@@ -61,7 +64,8 @@ export function validateResize(errors: Errors, spec: Spec, { spec: old = {}, sta
 function validateChange(errors: Errors, container: Loose<Container>, old: Loose<Container>, path: string): void {
   validateResources(errors, container, path);
   for (const kind of ['requests', 'limits'] as const) {
-    const now = container.resources?.[kind] ?? {}, before = old.resources?.[kind] ?? {};
+    const now = container.resources?.[kind] ?? {},
+      before = old.resources?.[kind] ?? {};
     if (resizable.some((name) => name in before && !(name in now))) {
       forbidden(errors, `${path}.${kind}`, `resource ${kind} cannot be removed`);
     }

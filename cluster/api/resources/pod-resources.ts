@@ -16,7 +16,13 @@ const isSupported = (name: string): boolean => name === 'cpu' || name === 'memor
 export function canonicalPodResources({ resources }: Spec): Pick<Spec, 'resources'> {
   if (resources === undefined) return {};
   const { limits, requests } = resources;
-  return { resources: { ...resources, ...limits && { limits: canonicalList(limits) }, ...requests && { requests: canonicalList(requests) } } };
+  return {
+    resources: {
+      ...resources,
+      ...(limits && { limits: canonicalList(limits) }),
+      ...(requests && { requests: canonicalList(requests) }),
+    },
+  };
 }
 
 /** A pod with limits requests what its containers do, or else its limits. The containers must have their defaults. */
@@ -33,25 +39,39 @@ export function withPodRequests(spec: Spec): Spec {
 }
 
 export function validatePodResources(errors: Errors, spec: Spec, specPath: string): void {
-  const { resources } = spec, path = `${specPath}.resources`;
+  const { resources } = spec,
+    path = `${specPath}.resources`;
   if (resources === undefined) return;
-  if (!isEmpty((resources as { claims?: unknown }).claims)) forbidden(errors, `${path}.claims`, 'claims may not be set for Resources at pod-level');
+  if (!isEmpty((resources as { claims?: unknown }).claims))
+    forbidden(errors, `${path}.claims`, 'claims may not be set for Resources at pod-level');
   for (const kind of ['limits', 'requests'] as const) {
     for (const [name] of sortedEntries(resources[kind])) {
       if (!isSupported(name)) notSupported(errors, `${path}.${kind}[${name}]`, name, ['cpu', 'hugepages-', 'memory']);
     }
   }
   validateResources(errors, { resources }, path);
-  const exceeds = (amount: unknown, most: unknown): boolean => most !== undefined && (compareQuantities(String(amount), String(most)) ?? 0) > 0;
+  const exceeds = (amount: unknown, most: unknown): boolean =>
+    most !== undefined && (compareQuantities(String(amount), String(most)) ?? 0) > 0;
   for (const [name, amount] of containerTotals(spec, 'requests')) {
-    const request = resources.requests?.[name], total = formatQuantity(amount);
+    const request = resources.requests?.[name],
+      total = formatQuantity(amount);
     if (!exceeds(total, request)) continue;
-    invalid(errors, `${path}.requests[${name}]`, request, `must be greater than or equal to aggregate container requests of ${total}`);
+    invalid(
+      errors,
+      `${path}.requests[${name}]`,
+      request,
+      `must be greater than or equal to aggregate container requests of ${total}`,
+    );
   }
   for (const [i, container] of (spec.containers ?? []).entries()) {
     for (const [name, limit] of sortedEntries(container.resources?.limits)) {
       if (!exceeds(limit, resources.limits?.[name])) continue;
-      invalid(errors, `${path}.containers[${i}][${name}].limits`, limit, `must be less than or equal to pod limits of ${resources.limits?.[name]}`);
+      invalid(
+        errors,
+        `${path}.containers[${i}][${name}].limits`,
+        limit,
+        `must be less than or equal to pod limits of ${resources.limits?.[name]}`,
+      );
     }
   }
 }

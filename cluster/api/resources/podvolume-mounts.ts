@@ -7,7 +7,10 @@ import { forbidden, invalid, invalidEach, oneOf, required } from './validate.ts'
 import type { Errors, Loose } from './validate.ts';
 
 export function validateVolumeMounts(
-  errors: Errors, spec: Loose<PodSpec>, list: 'containers' | 'initContainers' | 'ephemeralContainers', path: string,
+  errors: Errors,
+  spec: Loose<PodSpec>,
+  list: 'containers' | 'initContainers' | 'ephemeralContainers',
+  path: string,
 ): void {
   const volumes = new Set(spec.volumes?.map(({ name }) => name));
   for (const [i, container] of (spec[list] ?? []).entries()) {
@@ -19,7 +22,11 @@ export function validateVolumeMounts(
       const { name = '', mountPath = '' } = mount;
       if (name === '') required(errors, `${at}.name`);
       else if (!volumes.has(name)) {
-        errors.push({ reason: 'FieldValueNotFound', field: `${at}.name`, message: `Not found: ${JSON.stringify(name)}` });
+        errors.push({
+          reason: 'FieldValueNotFound',
+          field: `${at}.name`,
+          message: `Not found: ${JSON.stringify(name)}`,
+        });
       }
       if (mountPath === '') required(errors, `${at}.mountPath`);
       else if (mountPaths.has(mountPath)) invalid(errors, `${at}.mountPath`, mountPath, 'must be unique');
@@ -30,22 +37,36 @@ export function validateVolumeMounts(
   }
 }
 
-function validateDevices(errors: Errors, spec: Loose<PodSpec>, { volumeDevices = [], volumeMounts = [] }: Loose<Container>, path: string): void {
+function validateDevices(
+  errors: Errors,
+  spec: Loose<PodSpec>,
+  { volumeDevices = [], volumeMounts = [] }: Loose<Container>,
+  path: string,
+): void {
   for (const [i, { name = '', devicePath = '' }] of volumeDevices.entries()) {
-    const at = `${path}[${i}]`, earlier = volumeDevices.slice(0, i), volume = spec.volumes?.find((each) => each.name === name);
+    const at = `${path}[${i}]`,
+      earlier = volumeDevices.slice(0, i),
+      volume = spec.volumes?.find((each) => each.name === name);
     if (name === '') required(errors, `${at}.name`);
     else if (earlier.some((each) => each.name === name)) invalid(errors, `${at}.name`, name, 'must be unique');
     else if (volume === undefined) {
       errors.push({ reason: 'FieldValueNotFound', field: `${at}.name`, message: `Not found: ${JSON.stringify(name)}` });
     } else if (volume.persistentVolumeClaim === undefined && volume.ephemeral === undefined) {
-      invalid(errors, `${at}.name`, name, 'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode');
-    } else if (volumeMounts.some((each) => each.name === name)) invalid(errors, `${at}.name`, name, 'must not already exist in volumeMounts');
+      invalid(
+        errors,
+        `${at}.name`,
+        name,
+        'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode',
+      );
+    } else if (volumeMounts.some((each) => each.name === name))
+      invalid(errors, `${at}.name`, name, 'must not already exist in volumeMounts');
 
     const wrongPath = (detail: string): void => invalid(errors, `${at}.devicePath`, devicePath, detail);
     if (devicePath === '') required(errors, `${at}.devicePath`);
     else if (earlier.some((each) => each.devicePath === devicePath)) wrongPath('must be unique');
     else if (devicePath.split('/').includes('..')) wrongPath("can not contain backsteps ('..')");
-    else if (volumeMounts.some(({ mountPath }) => mountPath === devicePath)) wrongPath('must not already exist as a path in volumeMounts');
+    else if (volumeMounts.some(({ mountPath }) => mountPath === devicePath))
+      wrongPath('must not already exist as a path in volumeMounts');
   }
 }
 
@@ -65,8 +86,11 @@ function validateOptions(errors: Errors, mount: Loose<VolumeMount>, path: string
   const { mountPropagation = 'None', recursiveReadOnly = 'Disabled' } = mount;
   oneOf(errors, `${path}.mountPropagation`, mountPropagation, ['Bidirectional', 'HostToContainer', 'None']);
   if (mountPropagation === 'Bidirectional' && !privileged) {
-    forbidden(errors, `${path}.mountPropagation`,
-      'Bidirectional mount propagation is available only to privileged containers');
+    forbidden(
+      errors,
+      `${path}.mountPropagation`,
+      'Bidirectional mount propagation is available only to privileged containers',
+    );
   }
   const at = `${path}.recursiveReadOnly`;
   oneOf(errors, at, recursiveReadOnly, ['Disabled', 'Enabled', 'IfPossible']);

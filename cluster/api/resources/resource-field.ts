@@ -6,7 +6,8 @@ import { invalid, notSupported, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
 const supported = ['limits', 'requests'].flatMap((list) =>
-  ['cpu', 'ephemeral-storage', 'memory'].map((name) => `${list}.${name}`));
+  ['cpu', 'ephemeral-storage', 'memory'].map((name) => `${list}.${name}`),
+);
 const byteDivisors = ['1', '1k', '1M', '1G', '1T', '1P', '1E', '1Ki', '1Mi', '1Gi', '1Ti', '1Pi', '1Ei'];
 
 export function validateResourceFieldRef(errors: Errors, ref: Loose<ResourceFieldRef>, path: string): void {
@@ -20,5 +21,10 @@ export function validateResourceFieldRef(errors: Errors, ref: Loose<ResourceFiel
   const divisors = name === 'cpu' ? ['1m', '1'] : byteDivisors;
   if (divisor === '0' || divisors.includes(divisor)) return;
   const values = divisors.join(name === 'cpu' ? ' and ' : ', ');
-  invalid(errors, `${path}.divisor`, resource, `only divisor's values ${values} are supported with the ${name} resource`);
+  invalid(
+    errors,
+    `${path}.divisor`,
+    resource,
+    `only divisor's values ${values} are supported with the ${name} resource`,
+  );
 }

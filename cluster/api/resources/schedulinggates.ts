@@ -23,26 +23,35 @@ export function validateGatedUpdate(errors: Errors, spec: Spec, old: Spec): Spec
   const known = new Set(old.schedulingGates?.map(({ name }) => name));
   for (const [i, { name }] of (spec.schedulingGates ?? []).entries()) {
     if (known.has(name)) continue;
-    forbidden(errors, `spec.schedulingGates[${i}].name`,
-      `only deletion is allowed, but found new scheduling gate '${name ?? ''}'`);
+    forbidden(
+      errors,
+      `spec.schedulingGates[${i}].name`,
+      `only deletion is allowed, but found new scheduling gate '${name ?? ''}'`,
+    );
   }
   const { schedulingGates, nodeSelector } = old;
   if (!isGated(old)) return { ...spec, schedulingGates };
   validatePlacement(errors, spec, 'spec');
   validateLabels(errors, 'spec.nodeSelector', spec.nodeSelector);
   if (Object.entries(nodeSelector ?? {}).some(([key, value]) => spec.nodeSelector?.[key] !== value)) {
-    invalid(errors, 'spec.nodeSelector', spec.nodeSelector ?? null,
-      'only additions to spec.nodeSelector are allowed (no mutations or deletions)');
+    invalid(
+      errors,
+      'spec.nodeSelector',
+      spec.nodeSelector ?? null,
+      'only additions to spec.nodeSelector are allowed (no mutations or deletions)',
+    );
   }
   validateNarrowedAffinity(errors, spec, old);
-  const samePodAffinity = sameJson(spec.affinity?.podAffinity, old.affinity?.podAffinity)
-    && sameJson(spec.affinity?.podAntiAffinity, old.affinity?.podAntiAffinity);
+  const samePodAffinity =
+    sameJson(spec.affinity?.podAffinity, old.affinity?.podAffinity) &&
+    sameJson(spec.affinity?.podAntiAffinity, old.affinity?.podAntiAffinity);
   return { ...spec, schedulingGates, nodeSelector, affinity: samePodAffinity ? old.affinity : spec.affinity };
 }
 
 function validateNarrowedAffinity(errors: Errors, spec: Spec, old: Spec): void {
-  const [terms = [], before = []] = [spec, old]
-    .map(({ affinity }) => affinity?.nodeAffinity?.[requiredField]?.nodeSelectorTerms);
+  const [terms = [], before = []] = [spec, old].map(
+    ({ affinity }) => affinity?.nodeAffinity?.[requiredField]?.nodeSelectorTerms,
+  );
   if (before.length === 0) return;
   const path = `spec.affinity.nodeAffinity.${requiredField}.nodeSelectorTerms`;
   if (terms.length !== before.length) {
@@ -52,8 +61,10 @@ function validateNarrowedAffinity(errors: Errors, spec: Spec, old: Spec): void {
   for (const [i, term] of terms.entries()) {
     const { matchExpressions = [], matchFields = [] } = before[i] ?? {};
     // An empty term matches no node, so adding to it would widen the choice.
-    const narrowed = matchExpressions.length + matchFields.length === 0 ? sameJson(term, before[i])
-      : startsWith(term.matchExpressions, matchExpressions) && startsWith(term.matchFields, matchFields);
+    const narrowed =
+      matchExpressions.length + matchFields.length === 0
+        ? sameJson(term, before[i])
+        : startsWith(term.matchExpressions, matchExpressions) && startsWith(term.matchFields, matchFields);
     if (!narrowed) invalid(errors, `${path}[${i}]`, term, 'only additions are allowed (no mutations or deletions)');
   }
 }

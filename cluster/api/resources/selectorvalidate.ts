@@ -11,16 +11,18 @@ export function validateLabelSelector(errors: Errors, selector: Loose<LabelSelec
     const at = `${path}.matchExpressions[${i}]`;
     const { key = '', operator, values = [] } = expression;
     switch (operator) {
-      case 'In': case 'NotIn':
+      case 'In':
+      case 'NotIn':
         if (values.length > 0) break;
         required(errors, `${at}.values`, "must be specified when `operator` is 'In' or 'NotIn'");
         break;
-      case 'Exists': case 'DoesNotExist':
+      case 'Exists':
+      case 'DoesNotExist':
         if (values.length === 0) break;
-        forbidden(errors, `${at}.values`,
-          "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
+        forbidden(errors, `${at}.values`, "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
         break;
-      default: invalid(errors, `${at}.operator`, operator ?? '', 'not a valid selector operator');
+      default:
+        invalid(errors, `${at}.operator`, operator ?? '', 'not a valid selector operator');
     }
     invalidEach(errors, `${at}.key`, key, labelKeyErrors(key));
     for (const [j, value] of values.entries()) {

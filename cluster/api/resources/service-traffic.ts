@@ -9,22 +9,30 @@ import type { Errors, Loose } from './validate.ts';
 
 type Spec = NonNullable<Loose<Service>['spec']>;
 
-const affinitySecondsMax = 86_400, nodePortMax = 32_767;
-const onlyLoadBalancer = 'may only be used when `type` is \'LoadBalancer\'';
+const affinitySecondsMax = 86_400,
+  nodePortMax = 32_767;
+const onlyLoadBalancer = "may only be used when `type` is 'LoadBalancer'";
 
 export function validateTraffic(errors: Errors, spec: Spec, old: Spec | null): void {
   const timeout = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   if (timeout !== undefined && (timeout <= 0 || timeout > affinitySecondsMax)) {
-    invalid(errors, 'spec.sessionAffinityConfig.clientIP.timeoutSeconds', timeout,
-      `must be greater than 0 and less than ${affinitySecondsMax}`);
+    invalid(
+      errors,
+      'spec.sessionAffinityConfig.clientIP.timeoutSeconds',
+      timeout,
+      `must be greater than 0 and less than ${affinitySecondsMax}`,
+    );
   }
   for (const [i, ip] of (spec.externalIPs ?? []).entries()) {
     const problem = externalIpProblem(ip);
     if (problem !== null) invalid(errors, `spec.externalIPs[${i}]`, ip, problem);
   }
   if (spec.trafficDistribution !== undefined) {
-    oneOf(errors, 'spec.trafficDistribution', spec.trafficDistribution,
-      ['PreferClose', 'PreferSameZone', 'PreferSameNode']);
+    oneOf(errors, 'spec.trafficDistribution', spec.trafficDistribution, [
+      'PreferClose',
+      'PreferSameZone',
+      'PreferSameNode',
+    ]);
   }
   validateLoadBalancer(errors, spec, old);
   validateHealthCheck(errors, spec, old);
@@ -54,8 +62,12 @@ function validateLoadBalancer(errors: Errors, spec: Spec, old: Spec | null): voi
   if (ranges.length > 0 && !balanced) forbidden(errors, 'spec.LoadBalancerSourceRanges', onlyLoadBalancer);
   for (const [i, range] of ranges.entries()) {
     if (parseCidr(range.trim()) !== null) continue;
-    invalid(errors, `spec.LoadBalancerSourceRanges[${i}]`, range,
-      'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)');
+    invalid(
+      errors,
+      `spec.LoadBalancerSourceRanges[${i}]`,
+      range,
+      'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)',
+    );
   }
   const problem = loadBalancerIP ? externalIpProblem(loadBalancerIP) : null;
   if (problem !== null) invalid(errors, 'spec.loadBalancerIP', loadBalancerIP, problem);
@@ -68,12 +80,12 @@ function validateLoadBalancer(errors: Errors, spec: Spec, old: Spec | null): voi
 }
 
 function validateHealthCheck(errors: Errors, spec: Spec, old: Spec | null): void {
-  const port = spec.healthCheckNodePort, path = 'spec.healthCheckNodePort';
+  const port = spec.healthCheckNodePort,
+    path = 'spec.healthCheckNodePort';
   if (!port) return;
   const { healthCheckPortMin } = podNetworkLimits;
   if (!needsHealthCheck(spec)) {
-    invalid(errors, path, port,
-      'may only be set when `type` is \'LoadBalancer\' and `externalTrafficPolicy` is \'Local\'');
+    invalid(errors, path, port, "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'");
   } else if (port < healthCheckPortMin || port > nodePortMax) {
     invalid(errors, path, port, `must be between ${healthCheckPortMin} and ${nodePortMax}, inclusive`);
   } else if (old?.healthCheckNodePort && old.healthCheckNodePort !== port) {

@@ -18,13 +18,17 @@ const uploadNodesMax = 16;
 export function readNewImage(request: ApiRequest): NewImage | Problem {
   const body = bodyOf(request);
   if (isProblem(body)) return body;
-  const given = listAt(body, 'builds'), builds = given.flatMap((each) => readBuild(each) ?? []);
+  const given = listAt(body, 'builds'),
+    builds = given.flatMap((each) => readBuild(each) ?? []);
   if (builds.length === 0 || builds.length < given.length || builds.length > platformsMax) {
-    return badRequest(`an image needs 1 to ${platformsMax} builds, each with a Linux platform, a config and up to ${layersMax} layers`);
+    return badRequest(
+      `an image needs 1 to ${platformsMax} builds, each with a Linux platform, a config and up to ${layersMax} layers`,
+    );
   }
-  if (new Set(builds.map(({ platform }) => platform)).size < builds.length) return badRequest('an image has one build for each platform');
-  const uploadedTo = listAt(body, 'uploadedTo'), isNode = (name: unknown): name is string =>
-    typeof name === 'string' && nameError(name, 'subdomain') === null;
+  if (new Set(builds.map(({ platform }) => platform)).size < builds.length)
+    return badRequest('an image has one build for each platform');
+  const uploadedTo = listAt(body, 'uploadedTo'),
+    isNode = (name: unknown): name is string => typeof name === 'string' && nameError(name, 'subdomain') === null;
   if (uploadedTo.length > uploadNodesMax || !uploadedTo.every(isNode)) {
     return badRequest(`"uploadedTo" must list up to ${uploadNodesMax} names of nodes`);
   }
@@ -35,11 +39,15 @@ export function readBlobList(request: ApiRequest): readonly ImageBlob[] | Proble
   const body = bodyOf(request);
   if (isProblem(body)) return body;
   const countMax = (layersMax + 1) * platformsMax;
-  return readBlobs(at(body, 'blobs'), countMax) ?? badRequest(`"blobs" must list up to ${countMax} sha256 digests with their sizes`);
+  return (
+    readBlobs(at(body, 'blobs'), countMax) ??
+    badRequest(`"blobs" must list up to ${countMax} sha256 digests with their sizes`)
+  );
 }
 
 export function readBlob(value: unknown): ImageBlob | null {
-  const digest = textAt(value, 'digest'), size = numberAt(value, 'size') ?? -1;
+  const digest = textAt(value, 'digest'),
+    size = numberAt(value, 'size') ?? -1;
   return isSha256(digest) && Number.isInteger(size) && size >= 0 && size <= layerBytesMax ? { digest, size } : null;
 }
 
@@ -50,7 +58,9 @@ function readBlobs(value: unknown, countMax: number): ImageBlob[] | null {
 }
 
 function readBuild(value: unknown): Build | null {
-  const platform = textAt(value, 'platform'), config = readBlob(at(value, 'config')), layers = readBlobs(at(value, 'layers'), layersMax);
+  const platform = textAt(value, 'platform'),
+    config = readBlob(at(value, 'config')),
+    layers = readBlobs(at(value, 'layers'), layersMax);
   const isValid = /^linux(\/[\w.]{1,32}){1,2}$/.test(platform) && config !== null && config.size <= documentBytesMax;
   return isValid && layers !== null ? { platform, config, layers } : null;
 }

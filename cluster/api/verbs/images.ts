@@ -5,7 +5,14 @@ import { imageStoreLimits } from '../../limits/image-store.ts';
 import { fullName, hexOfDigest, isSha256, parseImageName, shortName } from '../../objects/image-name.ts';
 import type { ImageName } from '../../objects/image-name.ts';
 import { createOp, deleteOp, newborn, updateOp } from '../../objects/objects.ts';
-import { digestOfBuilds, imageKey, imageTags, storedImages, tagKey, tagObjectName } from '../../objects/stored-images.ts';
+import {
+  digestOfBuilds,
+  imageKey,
+  imageTags,
+  storedImages,
+  tagKey,
+  tagObjectName,
+} from '../../objects/stored-images.ts';
 import type { ImageTag, StoredImage } from '../../objects/stored-images.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import { credentialsHeader, imageApi } from '../../protocol/image-store.ts';
@@ -27,15 +34,25 @@ import { plainJson, respond } from '../output/output.ts';
 import { readBlob, readBlobList, readNewImage } from './image-requests.ts';
 import { imageList, pushStatus } from './image-summaries.ts';
 
-interface Asking { readonly request: ApiRequest; readonly query: Query; readonly state: State; readonly context: ApiContext }
+interface Asking {
+  readonly request: ApiRequest;
+  readonly query: Query;
+  readonly state: State;
+  readonly context: ApiContext;
+}
 type Answer = ApiResult | ApiResponse | Problem;
 
 /** Nodes fetch data from each other without a quorum too. It is verified by digest, so it can't be stale. */
-export const isBetweenNodes = (path: string): boolean => path.startsWith(imageApi) && !path.startsWith(`${imageApi}images`);
+export const isBetweenNodes = (path: string): boolean =>
+  path.startsWith(imageApi) && !path.startsWith(`${imageApi}images`);
 
 /** The request is already authorized. */
 export function imageRequest(asking: Asking): Answer {
-  const { request: { method, path }, query, state } = asking;
+  const {
+    request: { method, path },
+    query,
+    state,
+  } = asking;
   const [resource, name, ...rest] = pathSegments(path)?.slice(3) ?? [];
   if (rest.length > 0) return noSuchPath();
   if (resource === 'images') {
@@ -48,26 +65,36 @@ export function imageRequest(asking: Asking): Answer {
   if (name === undefined || !['blobs', 'offers', 'exports'].includes(resource ?? '')) return noSuchPath();
   if (method !== 'GET') return methodNotAllowed();
   if (resource === 'blobs') return blobTransfer('download', name, query);
-  const credentials = String(asking.request.received?.[credentialsHeader] ?? '').split(',').filter((each) => each !== '');
+  const credentials = String(asking.request.received?.[credentialsHeader] ?? '')
+    .split(',')
+    .filter((each) => each !== '');
   return transfer({ type: resource === 'offers' ? 'offer' : 'export', name, credentials });
 }
 
 /** Only the full spelling is accepted, so that a role's `resourceNames` can't be evaded. */
 function targetOf(repository: string, query: Query): ImageName | Problem {
-  const tag = query.get('tag') ?? null, digest = query.get('digest') ?? null;
+  const tag = query.get('tag') ?? null,
+    digest = query.get('digest') ?? null;
   const name = parseImageName(`${repository}:${tag ?? 'latest'}`);
   if (name?.repository !== repository || name.digest !== null || name.tag !== (tag ?? 'latest')) {
     return badRequest('expected a repository in full, such as docker.io/library/app, and a valid tag');
   }
-  return digest === null || isSha256(digest) ? { repository, tag, digest } : badRequest('a digest is sha256: and 64 hex digits');
+  return digest === null || isSha256(digest)
+    ? { repository, tag, digest }
+    : badRequest('a digest is sha256: and 64 hex digits');
 }
 
 function push(asking: Asking, { repository, tag, digest }: ImageName): Answer {
   const { request, query, state } = asking;
   if (levelOf(state) < featureLevels.nodeHealth) {
-    return problem(409, 'Conflict', `pushing images needs feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`);
+    return problem(
+      409,
+      'Conflict',
+      `pushing images needs feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`,
+    );
   }
-  if (repository.startsWith('shoal.dev/')) return badRequest('names under shoal.dev/ are reserved for built-in images; choose another');
+  if (repository.startsWith('shoal.dev/'))
+    return badRequest('names under shoal.dev/ are reserved for built-in images; choose another');
   if (request.query.startsWith('blob=')) return blobTransfer('upload', query.get('blob') ?? '', query);
   if (query.has('missing')) return missingBlobs(asking);
   if (digest === null) return createImage(asking, repository);
@@ -77,21 +104,27 @@ function push(asking: Asking, { repository, tag, digest }: ImageName): Answer {
 }
 
 function blobTransfer(type: 'upload' | 'download', digest: string, query: Query): Answer {
-  const size = query.get('size') ?? '', blob = readBlob({ digest, size: /^\d+$/.test(size) ? Number(size) : null });
+  const size = query.get('size') ?? '',
+    blob = readBlob({ digest, size: /^\d+$/.test(size) ? Number(size) : null });
   return blob === null ? badRequest('a blob needs a sha256 digest and a size in bytes') : transfer({ type, blob });
 }
 
 function missingBlobs({ request, state }: Asking): Answer {
-  const blobs = readBlobList(request), reachable = reachableNodes(state);
+  const blobs = readBlobList(request),
+    reachable = reachableNodes(state);
   if (isProblem(blobs)) return blobs;
-  return transfer({ type: 'missing', blobs: blobs.filter((blob) => !holdersOf(state, blob).some((node) => reachable.has(node))) });
+  return transfer({
+    type: 'missing',
+    blobs: blobs.filter((blob) => !holdersOf(state, blob).some((node) => reachable.has(node))),
+  });
 }
 
 /** The image has no tag yet, so no pod gets it before it has its copies. */
 function createImage({ request, state, context }: Asking, repository: string): Answer {
   const given = readNewImage(request);
   if (isProblem(given)) return given;
-  const digest = digestOfBuilds(given.builds), stored = get<StoredImage>(state, imageKey(digest));
+  const digest = digestOfBuilds(given.builds),
+    stored = get<StoredImage>(state, imageKey(digest));
   const pushed = { ...given, repository, touchedAt: rfc3339(context.nowWallMs), failures: [] };
   if (stored !== null) {
     // A node verifies the list of layers before it reports a copy.
@@ -102,47 +135,80 @@ function createImage({ request, state, context }: Asking, repository: string): A
     return command([updateOp(storedImages, stored, image)], pushStatus(state, image));
   }
   if (imagesIn(state).length >= imageStoreLimits.imagesMax) return storeIsFull(`${imageStoreLimits.imagesMax} images`);
-  const image: StoredImage = newborn({
-    apiVersion: 'shoal.dev/v1', kind: 'Image', metadata: { name: hexOfDigest(digest) }, digest, ...pushed, assigned: [], copies: [],
-  }, { uid: context.uid(), nowWallMs: context.nowWallMs });
+  const image: StoredImage = newborn(
+    {
+      apiVersion: 'shoal.dev/v1',
+      kind: 'Image',
+      metadata: { name: hexOfDigest(digest) },
+      digest,
+      ...pushed,
+      assigned: [],
+      copies: [],
+    },
+    { uid: context.uid(), nowWallMs: context.nowWallMs },
+  );
   return command([createOp(storedImages, image)], pushStatus(state, image));
 }
 
 function setTag({ request, state, context }: Asking, reference: string, image: StoredImage): Answer {
   if (image.copies.length === 0) return problem(409, 'Conflict', `no node has a copy of ${image.digest} yet`);
-  const stored = get<ImageTag>(state, tagKey(reference)), now = rfc3339(context.nowWallMs);
-  if (stored === null && tagsIn(state).length >= imageStoreLimits.tagsMax) return storeIsFull(`${imageStoreLimits.tagsMax} tags`);
+  const stored = get<ImageTag>(state, tagKey(reference)),
+    now = rfc3339(context.nowWallMs);
+  if (stored === null && tagsIn(state).length >= imageStoreLimits.tagsMax)
+    return storeIsFull(`${imageStoreLimits.tagsMax} tags`);
   const fields = { reference, digest: image.digest, pushedAt: now, pushedBy: request.user.name };
   const birth = { uid: context.uid(), nowWallMs: context.nowWallMs };
-  const tagging = stored !== null ? updateOp(imageTags, stored, { ...stored, ...fields })
-    : createOp(imageTags, newborn({ apiVersion: 'shoal.dev/v1', kind: 'ImageTag', metadata: { name: tagObjectName(reference) }, ...fields }, birth));
-  const replaced = stored === null || stored.digest === image.digest ? null : get<StoredImage>(state, imageKey(stored.digest));
+  const tagging =
+    stored !== null
+      ? updateOp(imageTags, stored, { ...stored, ...fields })
+      : createOp(
+          imageTags,
+          newborn(
+            { apiVersion: 'shoal.dev/v1', kind: 'ImageTag', metadata: { name: tagObjectName(reference) }, ...fields },
+            birth,
+          ),
+        );
+  const replaced =
+    stored === null || stored.digest === image.digest ? null : get<StoredImage>(state, imageKey(stored.digest));
   // Writing the image too makes this conflict with its removal, so that a tag never points at nothing.
-  const touches = [image, ...replaced === null ? [] : [replaced]].map((each) => touch(each, now));
+  const touches = [image, ...(replaced === null ? [] : [replaced])].map((each) => touch(each, now));
   return command([tagging, ...touches], { name: reference, digest: image.digest, replaced: replaced?.digest ?? null });
 }
 
 /** A tag takes its image along unless that has other tags, or a pod names its digest. A digest takes all its tags. */
 function remove({ query, state, context }: Asking, name: ImageName): Answer {
-  const image = name.tag === null && name.digest === null ? null : imageNamed(state, name), shown = shortName(fullName(name));
+  const image = name.tag === null && name.digest === null ? null : imageNamed(state, name),
+    shown = shortName(fullName(name));
   if (image === null) return problem(404, 'NotFound', `image "${shown}" is not in the store; see \`shoal image list\``);
   const tags = tagsIn(state).filter(({ digest }) => digest === image.digest);
   const removed = tags.filter(({ reference }) => name.digest !== null || reference === fullName(name));
   const foreign = removed.find(({ reference }) => parseImageName(reference)?.repository !== name.repository);
-  if (foreign !== undefined) return problem(409, 'Conflict', `${shown} is also tagged ${shortName(foreign.reference)}; remove that tag first`);
+  if (foreign !== undefined)
+    return problem(409, 'Conflict', `${shown} is also tagged ${shortName(foreign.reference)}; remove that tag first`);
   if (tags.length === 0 && image.repository !== name.repository) {
     return problem(404, 'NotFound', `that image was pushed to ${shortName(image.repository)}; remove it by that name`);
   }
-  const uses = usesByPods(state), pinned = uses.filter((use) => use.name.digest === image.digest);
+  const uses = usesByPods(state),
+    pinned = uses.filter((use) => use.name.digest === image.digest);
   const removedNames = new Set(removed.map(({ reference }) => reference));
-  const [broken] = [...uses.filter((use) => removedNames.has(fullName(use.name))), ...name.digest === null ? [] : pinned];
+  const [broken] = [
+    ...uses.filter((use) => removedNames.has(fullName(use.name))),
+    ...(name.digest === null ? [] : pinned),
+  ];
   if (broken !== undefined && !flag(query, 'force')) {
     const { namespace, name: pod } = broken.user.metadata;
-    return problem(409, 'Conflict', `pod ${namespace}/${pod} uses ${shown} and could not restart without it; delete the pod, or use --force`);
+    return problem(
+      409,
+      'Conflict',
+      `pod ${namespace}/${pod} uses ${shown} and could not restart without it; delete the pod, or use --force`,
+    );
   }
   const deletes = removed.length === tags.length && (name.digest !== null || pinned.length === 0);
   const last = deletes ? deleteOp(storedImages, image) : touch(image, rfc3339(context.nowWallMs));
-  return command([...removed.map((tag) => deleteOp(imageTags, tag)), last], { untagged: [...removedNames], deleted: deletes ? image.digest : null });
+  return command([...removed.map((tag) => deleteOp(imageTags, tag)), last], {
+    untagged: [...removedNames],
+    deleted: deletes ? image.digest : null,
+  });
 }
 
 /** The generation grows, because an update that changes nothing would keep the revision. */

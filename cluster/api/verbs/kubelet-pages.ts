@@ -25,7 +25,8 @@ const pages: ReadonlyMap<string, Page> = new Map<string, Page>([
 ]);
 
 export function kubeletPage(asking: Asking, node: Node, path: string): ApiResult | ApiResponse | Problem {
-  const page = pages.get(path.replace(/\/$/, '')), { method } = asking.request;
+  const page = pages.get(path.replace(/\/$/, '')),
+    { method } = asking.request;
   if (page === undefined) return plainText(404, `404 page not found; try ${[...pages.keys()].join(', ')}\n`);
   return method === 'GET' || method === 'HEAD' ? page(asking, node) : methodNotAllowed();
 }
@@ -33,7 +34,8 @@ export function kubeletPage(asking: Asking, node: Node, path: string): ApiResult
 /** Null if the request isn't for a path of the kubelet's port. */
 export function kubeletPortPage(request: Asking['request'], state: Asking['state']): ReturnType<Page> | null {
   const [, name, path = ''] = /^\/api\/v1\/nodes\/([a-z\d.-]+)(\/.+)$/.exec(request.path) ?? [];
-  const node = name !== undefined && isKubeletPath(path) ? get<Node>(state, objectKey(resources.nodes, '', name)) : null;
+  const node =
+    name !== undefined && isKubeletPath(path) ? get<Node>(state, objectKey(resources.nodes, '', name)) : null;
   return node && kubeletPage({ request, state }, node, path);
 }
 

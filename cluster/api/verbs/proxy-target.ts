@@ -32,8 +32,10 @@ export function podBackends(pod: Pod, { secure, name, port }: ProxyTarget): Back
   if (isEnded(pod)) return badRequest(`pod "${name}" has finished and no longer has an address`);
   const { spec, status } = pod;
   const declared = spec.containers.flatMap(({ ports = [] }) => ports);
-  const number = port === '' ? declared[0]?.containerPort ?? (secure ? 443 : 80)
-    : portNumber(port) ?? declared.find((each) => each.name === port)?.containerPort;
+  const number =
+    port === ''
+      ? (declared[0]?.containerPort ?? (secure ? 443 : 80))
+      : (portNumber(port) ?? declared.find((each) => each.name === port)?.containerPort);
   if (number === undefined) return badRequest(`pod "${name}" has no port ${JSON.stringify(port)}`);
   return [{ host: status?.podIP ?? '', port: number }];
 }
@@ -47,18 +49,20 @@ export function nodeBackends({ status }: Node, { port }: ProxyTarget): Backends 
 
 /** Only addresses of the namespace's own pods count: anyone who can write an EndpointSlice can name any address. */
 export function serviceBackends({ metadata, spec }: Service, { name, port }: ProxyTarget, state: State): Backends {
-  const namespace = metadata.namespace ?? '', number = portNumber(port);
+  const namespace = metadata.namespace ?? '',
+    number = portNumber(port);
   const offered = spec.ports?.find((each) => each.port === number && each.protocol !== 'UDP');
   if (number !== undefined && offered === undefined) {
     return unavailable(`no service port ${number} found for service "${name}"`);
   }
-  const portName = offered === undefined ? port : offered.name ?? '';
+  const portName = offered === undefined ? port : (offered.name ?? '');
   const backends: Address[] = [];
   for (const slice of list<EndpointSlice>(state, resources.endpointSlices, namespace)) {
     const targetPort = slice.ports?.find((each) => (each.name ?? '') === portName)?.port;
     if (slice.metadata.labels?.[serviceNameLabel] !== name || targetPort === undefined) continue;
     for (const { addresses, conditions, targetRef } of slice.endpoints ?? []) {
-      if (conditions?.ready === false || targetRef?.name === undefined || !/^[a-z\d.-]+$/.test(targetRef.name)) continue;
+      if (conditions?.ready === false || targetRef?.name === undefined || !/^[a-z\d.-]+$/.test(targetRef.name))
+        continue;
       const pod = get<Pod>(state, objectKey(resources.pods, namespace, targetRef.name));
       const host = pod === null || isEnded(pod) ? undefined : pod.status?.podIP;
       if (host !== undefined && addresses.includes(host)) backends.push({ host, port: targetPort });
@@ -72,15 +76,18 @@ export function serviceBackends({ metadata, spec }: Service, { name, port }: Pro
  * or a cloud's metadata service. Pods of a cluster on loopback (`shoal dev`) do have loopback addresses.
  */
 export function isProxyable(host: string, clusterOnLoopback: boolean): boolean {
-  const octets = host.split('.'), [first = 0, second] = octets.map(Number);
-  if (octets.length !== 4 || !octets.every((octet) => /^(0|[1-9]\d*)$/.test(octet) && Number(octet) < 256)) return false;
+  const octets = host.split('.'),
+    [first = 0, second] = octets.map(Number);
+  if (octets.length !== 4 || !octets.every((octet) => /^(0|[1-9]\d*)$/.test(octet) && Number(octet) < 256))
+    return false;
   if (first === 127) return clusterOnLoopback;
-  const isLinkLocal = first === 169 && second === 254, isMulticast = first >= 224 && first < 240;
+  const isLinkLocal = first === 169 && second === 254,
+    isMulticast = first >= 224 && first < 240;
   return first !== 0 && !isLinkLocal && !isMulticast && host !== '255.255.255.255';
 }
 
 const portNumber = (text: string): number | undefined =>
-  (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535 ? Number(text) : undefined);
+  /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535 ? Number(text) : undefined;
 
 /** Without Retry-After, which would make clients repeat the request silently. */
 const unavailable = (message: string): Problem => problem(503, 'ServiceUnavailable', message, {});

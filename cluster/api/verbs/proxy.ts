@@ -24,7 +24,8 @@ const isKubeletPort = ({ status }: Node, port: string): boolean =>
 
 export function proxy(writing: Writing): ApiResult | ApiResponse | Problem {
   const { request, route, state, context } = writing;
-  const split = splitProxyPath(request.path), target = parseProxyTarget(route.name);
+  const split = splitProxyPath(request.path),
+    target = parseProxyTarget(route.name);
   if (split === null) return noSuchPath();
   if (!methods.includes(request.method)) return methodNotAllowed();
   if (target === null) return badRequest(`invalid ${route.resource.singular} request ${JSON.stringify(route.name)}`);
@@ -44,7 +45,13 @@ export function proxy(writing: Writing): ApiResult | ApiResponse | Problem {
   if (path === '' && ['GET', 'HEAD'].includes(request.method) && request.headers['upgrade'] === undefined) {
     return { status: 301, headers: { location: `${prefix}/${query}` }, body: '' };
   }
-  const forward = { addresses, secure: target.secure, prefix, path: `${path || '/'}${query}`, headers: headersOf(request) };
+  const forward = {
+    addresses,
+    secure: target.secure,
+    prefix,
+    path: `${path || '/'}${query}`,
+    headers: headersOf(request),
+  };
   return { type: 'forward', forward };
 }
 
@@ -56,16 +63,24 @@ function backendsOf(object: KubeObject, target: ProxyTarget, state: State): Back
 function admit(writing: Writing, path: string): Problem | null {
   const kind = `${writing.route.resource.kind}ProxyOptions`;
   const object = { apiVersion: 'v1', kind, path: decodeURIComponent(path), metadata: {} } as unknown as KubeObject;
-  return validate(admission(writing, {
-    operation: 'CONNECT', kind: { group: '', version: 'v1', kind }, name: writing.route.name,
-    object, old: null, dryRun: false,
-  }));
+  return validate(
+    admission(writing, {
+      operation: 'CONNECT',
+      kind: { group: '', version: 'v1', kind },
+      name: writing.route.name,
+      object,
+      old: null,
+      dryRun: false,
+    }),
+  );
 }
 
 function headersOf(request: ApiRequest): ForwardRequest['headers'] {
   const { 'sec-websocket-protocol': offered = '', ...headers } = passedHeaders(request);
   // Browsers send their bearer token as a subprotocol.
-  const protocols = String(offered).split(',').map((each) => each.trim())
+  const protocols = String(offered)
+    .split(',')
+    .map((each) => each.trim())
     .filter((each) => each !== '' && !each.startsWith('base64url.bearer.authorization.k8s.io.'));
   if (protocols.length > 0) headers['sec-websocket-protocol'] = protocols.join(', ');
   return { ...headers, 'x-forwarded-uri': request.path };

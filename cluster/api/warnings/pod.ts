@@ -31,7 +31,10 @@ const obsoleteAnnotations = [
   ['security.alpha.kubernetes.io/sysctls', 'non-functional in v1.11+; use the "sysctls" field instead'],
   ['seccomp.security.alpha.kubernetes.io/pod', useSeccompField],
   ['container.seccomp.security.alpha.kubernetes.io/', useSeccompField],
-  ['container.apparmor.security.beta.kubernetes.io/', 'deprecated since v1.30; use the "appArmorProfile" field instead'],
+  [
+    'container.apparmor.security.beta.kubernetes.io/',
+    'deprecated since v1.30; use the "appArmorProfile" field instead',
+  ],
 ] as const;
 
 const obsoleteLabels: ReadonlyMap<unknown, string> = new Map([
@@ -50,10 +53,14 @@ const labelKeys = [
   `affinity.nodeAffinity.${preferred}[].preference.matchExpressions[].key`,
   'topologySpreadConstraints[].topologyKey',
 ];
-const affinityTerms = ['podAffinity', 'podAntiAffinity']
-  .flatMap((kind) => [`affinity.${kind}.${required}[]`, `affinity.${kind}.${preferred}[].podAffinityTerm`]);
-const volumeItems = ['configMap', 'secret', 'downwardAPI']
-  .flatMap((source) => [`${source}.items[]`, `projected.sources[].${source}.items[]`]);
+const affinityTerms = ['podAffinity', 'podAntiAffinity'].flatMap((kind) => [
+  `affinity.${kind}.${required}[]`,
+  `affinity.${kind}.${preferred}[].podAffinityTerm`,
+]);
+const volumeItems = ['configMap', 'secret', 'downwardAPI'].flatMap((source) => [
+  `${source}.items[]`,
+  `projected.sources[].${source}.items[]`,
+]);
 
 /** The values at these path patterns, each with its concrete path. */
 function find(root: unknown, ...patterns: string[]): [path: string, value: unknown][] {
@@ -91,8 +98,12 @@ function* emptySelectors(spec: unknown): Warnings {
 }
 
 function* repeatedEntries(spec: unknown): Warnings {
-  for (const [list, field] of [['hostAliases[]', 'ip'], ['imagePullSecrets[]', 'name']] as const) {
-    for (const { path, value } of repeated(find(spec, list), field)) yield `${path}.${field}: duplicate ${field} ${value}`;
+  for (const [list, field] of [
+    ['hostAliases[]', 'ip'],
+    ['imagePullSecrets[]', 'name'],
+  ] as const) {
+    for (const { path, value } of repeated(find(spec, list), field))
+      yield `${path}.${field}: duplicate ${field} ${value}`;
   }
   for (const [path, secret] of find(spec, 'imagePullSecrets[]')) {
     if (textAt(secret, 'name') === '') yield `${path}.name: invalid empty name ""`;
@@ -101,7 +112,8 @@ function* repeatedEntries(spec: unknown): Warnings {
 
 function* volumeProblems(spec: unknown): Warnings {
   for (const [path, volume] of find(spec, 'volumes[]')) {
-    for (const { value } of repeated(find(volume, ...volumeItems), 'path')) yield `${path}: overlapping paths: ${value}`;
+    for (const { value } of repeated(find(volume, ...volumeItems), 'path'))
+      yield `${path}: overlapping paths: ${value}`;
     for (const [where, source] of find(volume, 'projected.sources[]')) {
       if (Object.keys(fieldsOf(source)).length === 0) yield `${path}.${where}: has no sources provided`;
     }
@@ -140,7 +152,9 @@ function* portProblems(spec: unknown, specPath: string): Warnings {
     else firsts.set(identity, path);
   }
   for (const { path, value, first } of repeated(ports, 'name')) {
-    yield `${path}: duplicate port name ${value} with ${specPath}${first}, `
-      + `services and probes that select ports by name will use ${specPath}${first}`;
+    yield (
+      `${path}: duplicate port name ${value} with ${specPath}${first}, ` +
+      `services and probes that select ports by name will use ${specPath}${first}`
+    );
   }
 }

@@ -32,13 +32,15 @@ export function objectWarnings(object: KubeObject, old: KubeObject | null): stri
 
 function nameWarnings({ kind, metadata: { name } }: KubeObject): string[] {
   const problems = [
-    ...name.length > 63 ? ['must be no more than 63 characters'] : [],
-    ...name.includes('.') ? ['must not contain dots'] : [],
+    ...(name.length > 63 ? ['must be no more than 63 characters'] : []),
+    ...(name.includes('.') ? ['must not contain dots'] : []),
   ];
   if (problems.length === 0 || kind === 'PodTemplate' || kind === 'DaemonSet') return [];
   const use = kind === 'Pod' ? "the Pod's hostname" : 'Pod names and hostnames';
-  return [`metadata.name: this is used in ${use}, which can result in surprising behavior; `
-    + `a DNS label is recommended: [${problems.join(' ')}]`];
+  return [
+    `metadata.name: this is used in ${use}, which can result in surprising behavior; ` +
+      `a DNS label is recommended: [${problems.join(' ')}]`,
+  ];
 }
 
 function otherWarnings(kind: string, object: KubeObject): string[] {

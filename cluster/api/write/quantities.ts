@@ -15,13 +15,16 @@ function respell(value: Json, model: Json | undefined, schema: Schema | undefine
   if (value === model || model === undefined) return value;
   switch (schema?.type) {
     case 'quantity':
-      return typeof value === 'string' && typeof model === 'string' && compareQuantities(value, model) === 0 ? model : value;
+      return typeof value === 'string' && typeof model === 'string' && compareQuantities(value, model) === 0
+        ? model
+        : value;
     case 'list': {
       if (!Array.isArray(value) || !Array.isArray(model)) return value;
       const items = (value as readonly Json[]).map((item, at) => respell(item, model[at], schema.of));
       return items.every((item, at) => item === value[at]) ? value : items;
     }
-    case 'map': case 'object': {
+    case 'map':
+    case 'object': {
       if (!isObject(value) || !isObject(model)) return value;
       let result = value;
       for (const [name, field] of Object.entries(value)) {
@@ -30,6 +33,7 @@ function respell(value: Json, model: Json | undefined, schema: Schema | undefine
       }
       return result;
     }
-    default: return value;
+    default:
+      return value;
   }
 }

@@ -1,7 +1,8 @@
 // An upper bound on a value's size as JSON. It is far cheaper than encoding, and shows that most objects fit.
 
 /** `\u0000` is the longest form of a character, and no number takes more than 25 bytes. */
-const characterBytesMax = 6, scalarBytesMax = 25;
+const characterBytesMax = 6,
+  scalarBytesMax = 25;
 
 /** Infinity if the value is nested deeper than `levels`. */
 export function jsonBytesBound(value: unknown, levels: number): number {

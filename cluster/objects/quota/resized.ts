@@ -26,7 +26,10 @@ function withHeldResources(pod: KubeObject): KubeObject {
   const statuses = [...listAt(pod, 'status.containerStatuses'), ...listAt(pod, 'status.initContainerStatuses')];
   let differs = false;
   function raised(container: unknown): unknown {
-    const held = at(statuses.find((status) => textAt(status, 'name') === textAt(container, 'name')), 'resources');
+    const held = at(
+      statuses.find((status) => textAt(status, 'name') === textAt(container, 'name')),
+      'resources',
+    );
     const asked = at(container, 'resources');
     if (held === undefined || sameContent(held, asked)) return container;
     differs = true;
@@ -42,5 +45,5 @@ function withHeldResources(pod: KubeObject): KubeObject {
     containers: listAt(pod, 'spec.containers').map(raised),
     initContainers: listAt(pod, 'spec.initContainers').map(raised),
   };
-  return differs ? { ...pod, spec } as KubeObject : pod;
+  return differs ? ({ ...pod, spec } as KubeObject) : pod;
 }

@@ -31,19 +31,31 @@ export interface SaveOptions {
 
 /** One claim at a time, so that the cluster never pauses or slows two applications at once. */
 export async function saveContents(client: Client, options: SaveOptions): Promise<Contents> {
-  const { volumes, tasks } = await listVolumes(client), claims: SavedClaim[] = [];
+  const { volumes, tasks } = await listVolumes(client),
+    claims: SavedClaim[] = [];
   // The state holds what a claim that awaits its restore needs, and a restore carries that on.
-  const restoring = tasks.filter(({ action, phase }) => action === 'restore' && phase !== 'done').map(({ claim }) => `${claim.namespace}/${claim.name}`);
+  const restoring = tasks
+    .filter(({ action, phase }) => action === 'restore' && phase !== 'done')
+    .map(({ claim }) => `${claim.namespace}/${claim.name}`);
   const known = volumes.flatMap(({ claim, temporary }) => (claim === null || temporary ? [] : [claim])).sort();
   const unknown = options.claims.find((claim) => !known.includes(claim));
-  if (unknown !== undefined) throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);
+  if (unknown !== undefined)
+    throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);
   let { repository } = options;
   for (const claim of known) {
     if (restoring.includes(claim) || (options.claims.length > 0 && !options.claims.includes(claim))) continue;
-    const task = await saveClaim(client, { action: 'backup', claim, repository, pauseMsMax: options.pauseMsMax }, options)
-      .catch((error: Error) => options.failed(`can't back up claim ${claim}: ${error.message}`));
+    const task = await saveClaim(
+      client,
+      { action: 'backup', claim, repository, pauseMsMax: options.pauseMsMax },
+      options,
+    ).catch((error: Error) => options.failed(`can't back up claim ${claim}: ${error.message}`));
     if (task === undefined) continue;
-    const { repositoryId = repository.id, snapshot = null, consistency = 'point-in-time', pausedMs = 0 } = task.saved ?? {};
+    const {
+      repositoryId = repository.id,
+      snapshot = null,
+      consistency = 'point-in-time',
+      pausedMs = 0,
+    } = task.saved ?? {};
     const saved = { ...task.claim, snapshot, consistency, pausedMs };
     repository = { ...repository, id: repositoryId };
     claims.push(saved);
@@ -71,7 +83,9 @@ export async function checkContents({ claims, repositoryId }: Contents, reposito
   if (repositoryId === null) return;
   await openRepository(repository);
   for (const { namespace, name, snapshot } of claims) {
-    if (snapshot === null || await hasSnapshot(repository, snapshot.id)) continue;
-    throw new Error(`${withoutCredentials(repository.location)} no longer has snapshot ${snapshot.id.slice(0, 8)} of claim ${namespace}/${name}`);
+    if (snapshot === null || (await hasSnapshot(repository, snapshot.id))) continue;
+    throw new Error(
+      `${withoutCredentials(repository.location)} no longer has snapshot ${snapshot.id.slice(0, 8)} of claim ${namespace}/${name}`,
+    );
   }
 }

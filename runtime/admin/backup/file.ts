@@ -20,13 +20,25 @@ import type { Contents } from './contents.ts';
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-export interface Summary { readonly revision: number; readonly objects: number }
-export interface Backup { readonly createdAt: Date; readonly state: State; readonly contents?: Contents }
+export interface Summary {
+  readonly revision: number;
+  readonly objects: number;
+}
+export interface Backup {
+  readonly createdAt: Date;
+  readonly state: State;
+  readonly contents?: Contents;
+}
 
 const signature = 'shoal-backup ';
-const magic = `${signature}1\n`, magicWithContents = `${signature}2\n`;
-const timeAt = magic.length, saltAt = timeAt + 8, nonceAt = saltAt + 16, headerBytes = nonceAt + 12;
-const tagBytes = 16, checksumBytes = 32;
+const magic = `${signature}1\n`,
+  magicWithContents = `${signature}2\n`;
+const timeAt = magic.length,
+  saltAt = timeAt + 8,
+  nonceAt = saltAt + 16,
+  headerBytes = nonceAt + 12;
+const tagBytes = 16,
+  checksumBytes = 32;
 const algorithm = 'aes-256-gcm';
 const newline = 10;
 
@@ -34,7 +46,10 @@ export const partialSuffix = '.partial';
 
 /** `path` gets the whole backup or stays as it was. Only an earlier backup is ever replaced. */
 export async function writeBackup(
-  path: string, secret: Buffer, download: () => Promise<Chunks>, contents?: Contents,
+  path: string,
+  secret: Buffer,
+  download: () => Promise<Chunks>,
+  contents?: Contents,
 ): Promise<Summary> {
   await checkDestination(path);
   const header = randomBytes(headerBytes);
@@ -45,8 +60,9 @@ export async function writeBackup(
   const summary = { revision: 0, objects: 0 };
   const file = await open(temporary, 'wx', 0o600);
   try {
-    await pipeline(prefixed(contents, counted(await download(), summary)), createGzip(),
-      (compressed) => writeFile(file, withChecksum(encrypted(compressed, key, header))));
+    await pipeline(prefixed(contents, counted(await download(), summary)), createGzip(), (compressed) =>
+      writeFile(file, withChecksum(encrypted(compressed, key, header))),
+    );
     await file.sync();
     await rename(temporary, path);
   } finally {
@@ -59,17 +75,22 @@ export async function writeBackup(
 
 /** Checks everything that a restore relies on. */
 export async function readBackup(path: string, secret: Buffer): Promise<Backup> {
-  if (!await isBackup(path)) throw new Error(`${path} is not a Shoal backup, or its beginning is damaged`);
-  const bytes = await readFile(path), body = bytes.subarray(0, -checksumBytes);
+  if (!(await isBackup(path))) throw new Error(`${path} is not a Shoal backup, or its beginning is damaged`);
+  const bytes = await readFile(path),
+    body = bytes.subarray(0, -checksumBytes);
   const checksum = createHash('sha256').update(body).digest();
   if (body.length < headerBytes + tagBytes || !checksum.equals(bytes.subarray(-checksumBytes))) {
-    throw new Error(`${path} is damaged or truncated: its checksum doesn't match; copy it again, or use another backup`);
+    throw new Error(
+      `${path} is damaged or truncated: its checksum doesn't match; copy it again, or use another backup`,
+    );
   }
   const format = bytes.toString('latin1', 0, timeAt);
-  if (format !== magic && format !== magicWithContents) throw new Error(`${path} has a newer format; upgrade Shoal to read it`);
+  if (format !== magic && format !== magicWithContents)
+    throw new Error(`${path} has a newer format; upgrade Shoal to read it`);
   const header = body.subarray(0, headerBytes);
   const decipher = createDecipheriv(algorithm, await deriveKey(secret, header), header.subarray(nonceAt))
-    .setAAD(header).setAuthTag(body.subarray(-tagBytes));
+    .setAAD(header)
+    .setAuthTag(body.subarray(-tagBytes));
   const compressed = decipher.update(body.subarray(headerBytes, -tagBytes));
   try {
     decipher.final();
@@ -87,7 +108,7 @@ export async function readBackup(path: string, secret: Buffer): Promise<Backup> 
 export async function checkDestination(path: string): Promise<void> {
   const [parent, existing] = await Promise.all([dirname(path), path].map((each) => stat(each).catch(() => null)));
   if (!parent?.isDirectory()) throw new Error(`there is no directory ${dirname(path)}; create it first`);
-  if (!existing || (existing.isFile() && existing.size === 0) || await isBackup(path)) return;
+  if (!existing || (existing.isFile() && existing.size === 0) || (await isBackup(path))) return;
   throw new Error(`${path} exists and is not a backup; choose another file name`);
 }
 
@@ -104,8 +125,9 @@ async function isBackup(path: string): Promise<boolean> {
 /** The key file may hold a passphrase, hence scrypt. These costs take 16 MiB, which a peer can spare. */
 function deriveKey(secret: Buffer, header: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    scrypt(secret, header.subarray(saltAt, nonceAt), 32, { N: 2 ** 14, r: 8, p: 5 },
-      (error, key) => (error === null ? resolve(key) : reject(error)));
+    scrypt(secret, header.subarray(saltAt, nonceAt), 32, { N: 2 ** 14, r: 8, p: 5 }, (error, key) =>
+      error === null ? resolve(key) : reject(error),
+    );
   });
 }
 
@@ -119,7 +141,7 @@ async function* counted(chunks: Chunks, summary: { revision: number; objects: nu
     yield chunk;
   }
   const first = Buffer.concat(start);
-  const head = lines === 0 ? null : JSON.parse(first.toString('utf8', 0, first.indexOf(newline))) as Summary;
+  const head = lines === 0 ? null : (JSON.parse(first.toString('utf8', 0, first.indexOf(newline))) as Summary);
   if (head?.objects !== lines - 1) throw new Error('the peer sent only part of the state; try again');
   summary.revision = head.revision;
   summary.objects = head.objects;

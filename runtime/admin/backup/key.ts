@@ -9,22 +9,29 @@ import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { decodeText } from '../../../cluster/objects/text.ts';
 
 export async function createKeyFile(path: string): Promise<void> {
-  await writeFile(path, `${randomBytes(32).toString('base64')}\n`, { flag: 'wx', mode: 0o600, flush: true })
-    .catch((error: NodeJS.ErrnoException) => {
-      throw error.code === 'EEXIST' ? new Error(`${path} already exists, and backups may need it; choose another name`) : error;
-    });
+  await writeFile(path, `${randomBytes(32).toString('base64')}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch(
+    (error: NodeJS.ErrnoException) => {
+      throw error.code === 'EEXIST'
+        ? new Error(`${path} already exists, and backups may need it; choose another name`)
+        : error;
+    },
+  );
 }
 
 export async function readKeyFile(path: string): Promise<Buffer> {
   const { keyBytesMin, keyFileBytesMax } = backupLimits;
   const bytes = await buffer(createReadStream(path, { end: keyFileBytesMax })).catch((error: NodeJS.ErrnoException) => {
-    throw new Error(`can't read the key file ${path} (${error.code}); \`shoal backup keygen\` creates a key for new backups`);
+    throw new Error(
+      `can't read the key file ${path} (${error.code}); \`shoal backup keygen\` creates a key for new backups`,
+    );
   });
   if (bytes.length > keyFileBytesMax) throw new Error(`${path} is too large to be a key file; check the path`);
   const key = keyIn(bytes);
   if (key.length < keyBytesMin) {
-    throw new Error(`${path} must hold a key of at least ${keyBytesMin} characters, not counting lines that start `
-      + 'with #; `shoal backup keygen` creates one');
+    throw new Error(
+      `${path} must hold a key of at least ${keyBytesMin} characters, not counting lines that start ` +
+        'with #; `shoal backup keygen` creates one',
+    );
   }
   return key;
 }
@@ -33,6 +40,9 @@ export async function readKeyFile(path: string): Promise<Buffer> {
 function keyIn(bytes: Buffer): Buffer {
   const text = decodeText(bytes);
   if (text === null) return bytes;
-  const lines = text.normalize('NFC').split(/[\r\n]/).map((line) => line.trim());
+  const lines = text
+    .normalize('NFC')
+    .split(/[\r\n]/)
+    .map((line) => line.trim());
   return Buffer.from(lines.filter((line) => !line.startsWith('#')).join(''));
 }

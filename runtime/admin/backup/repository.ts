@@ -13,13 +13,18 @@ export interface RepositoryFlags {
 
 /** A node can't know the client's working directory. */
 export const absoluteLocation = (location: string): string =>
-  (/^(?!local:)[a-z][a-z0-9]*:/.test(location) ? location : resolve(location.replace(/^local:/, '')));
+  /^(?!local:)[a-z][a-z0-9]*:/.test(location) ? location : resolve(location.replace(/^local:/, ''));
 
 /** Without a password of its own, the repository has the backup key as its password. */
 export function repositoryAt(location: string, id: string | null, flags: RepositoryFlags, key: Buffer): Repository {
-  const { env } = process, file = flags.repositoryPasswordFile ?? env['RESTIC_PASSWORD_FILE'];
-  const password = file ? readTextFile(file).trim() : env['RESTIC_PASSWORD'] || (decodeText(key) ?? key.toString('hex'));
+  const { env } = process,
+    file = flags.repositoryPasswordFile ?? env['RESTIC_PASSWORD_FILE'];
+  const password = file
+    ? readTextFile(file).trim()
+    : env['RESTIC_PASSWORD'] || (decodeText(key) ?? key.toString('hex'));
   if (password === '') throw new Error(`${file} is empty; it must hold the repository's password`);
-  const variables = Object.entries(env).filter((entry): entry is [string, string] => isRepositoryVariable(entry[0]) && entry[1] !== undefined);
+  const variables = Object.entries(env).filter(
+    (entry): entry is [string, string] => isRepositoryVariable(entry[0]) && entry[1] !== undefined,
+  );
   return { location: absoluteLocation(location), password, environment: Object.fromEntries(variables), id };
 }

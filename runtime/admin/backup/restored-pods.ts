@@ -21,9 +21,11 @@ export function restoredPod(saved: State, pod: Pod): Pod | null {
   const { nodeName, ephemeralContainers: _, ...spec } = pod.spec;
   if (!nodeName) return pod;
   // A pod that names a missing node would be deleted. With a selector it waits for that node to join.
-  const pin = namesItsNode(saved, pod) ? { nodeSelector: { ...spec.nodeSelector, 'kubernetes.io/hostname': nodeName } } : {};
+  const pin = namesItsNode(saved, pod)
+    ? { nodeSelector: { ...spec.nodeSelector, 'kubernetes.io/hostname': nodeName } }
+    : {};
   const added = missingTolerations(saved, pod);
-  const tolerations = added.length === 0 ? {} : { tolerations: [...spec.tolerations ?? [], ...added] };
+  const tolerations = added.length === 0 ? {} : { tolerations: [...(spec.tolerations ?? []), ...added] };
   return { ...pod, spec: { ...spec, ...pin, ...tolerations }, status: { phase: 'Pending', qosClass: qosClass(spec) } };
 }
 
@@ -31,13 +33,13 @@ export function controllerObject(state: State, object: KubeObject): KubeObject |
   const owner = controllerOf(object);
   const resource = owner === null ? null : registryOf(state).byKind(owner.apiVersion, owner.kind);
   if (owner === null || resource === null) return null;
-  const namespace = resource.namespaced ? object.metadata.namespace ?? '' : '';
+  const namespace = resource.namespaced ? (object.metadata.namespace ?? '') : '';
   return get(state, objectKey(nameOfResource(resource), namespace, owner.name));
 }
 
 const namesItsNode = (saved: State, pod: Pod): boolean =>
-  listAt(pod, 'metadata.managedFields').some((entry) => at(entry, 'fieldsV1.f:spec.f:nodeName'))
-  || Boolean(at(controllerObject(saved, pod), 'spec.template.spec.nodeName'));
+  listAt(pod, 'metadata.managedFields').some((entry) => at(entry, 'fieldsV1.f:spec.f:nodeName')) ||
+  Boolean(at(controllerObject(saved, pod), 'spec.template.spec.nodeName'));
 
 /** The taints that a user set. The others describe the condition of the old machine. */
 export const userTaints = (node: Node | null): readonly Taint[] =>
@@ -47,5 +49,5 @@ export const userTaints = (node: Node | null): readonly Taint[] =>
 function missingTolerations(saved: State, { spec }: Pod): readonly Toleration[] {
   return userTaints(get<Node>(saved, objectKey(resources.nodes, '', spec.nodeName ?? '')))
     .filter((taint) => taint.effect === 'NoSchedule' && !spec.tolerations?.some((one) => tolerates(one, taint)))
-    .map(({ key, value, effect }) => ({ key, operator: 'Equal', ...value === undefined ? {} : { value }, effect }));
+    .map(({ key, value, effect }) => ({ key, operator: 'Equal', ...(value === undefined ? {} : { value }), effect }));
 }

@@ -24,16 +24,23 @@ import { isDaemonPod, savedNodes } from './saved-nodes.ts';
 
 /** `fresh`: the new cluster's own objects, such as its keys. They replace any of the same name. */
 export function restoredState(
-  saved: State, fresh: readonly Keyed[], firstNode?: string,
+  saved: State,
+  fresh: readonly Keyed[],
+  firstNode?: string,
   replacements: ReadonlyMap<ObjectKey, KubeObject | null> = new Map(),
 ): State {
   const first = revision(saved.revision + backupLimits.revisionBump);
   const made: Making = {
     ...emptyContents(contentsOf(saved).serviceCidr),
-    revision: first, term: term(1), level: thisRelease.maxLevel, levelIndex: first,
+    revision: first,
+    term: term(1),
+    level: thisRelease.maxLevel,
+    levelIndex: first,
   };
-  const stamped = (object: KubeObject): KubeObject =>
-    ({ ...object, metadata: { ...object.metadata, resourceVersion: String(first) } });
+  const stamped = (object: KubeObject): KubeObject => ({
+    ...object,
+    metadata: { ...object.metadata, resourceVersion: String(first) },
+  });
   for (const { key, object } of everything(saved)) {
     const kept = replacements.has(key) ? null : restored(saved, key, withoutNodeOwners(object));
     if (kept !== null) place(made, key, kept === object ? object : stamped(kept));
@@ -49,22 +56,31 @@ export function restoredState(
 function restored(saved: State, key: ObjectKey, object: KubeObject): KubeObject | null {
   const { resource, namespace, name } = splitKey(key);
   switch (resource) {
-    case resources.nodes: return null;
-    case resources.pods: return isDaemonPod(object as Pod) ? null : restoredPod(saved, object as Pod);
-    case storage.claims: return restoredClaim(saved, object);
-    case resources.leases: return namespace === 'kube-node-lease' ? null : object;
-    case resources.secrets: return namespace === 'kube-system' && (tokenFromSecret(object) ?? workerTokenIn(object)) !== null ? null : object;
+    case resources.nodes:
+      return null;
+    case resources.pods:
+      return isDaemonPod(object as Pod) ? null : restoredPod(saved, object as Pod);
+    case storage.claims:
+      return restoredClaim(saved, object);
+    case resources.leases:
+      return namespace === 'kube-node-lease' ? null : object;
+    case resources.secrets:
+      return namespace === 'kube-system' && (tokenFromSecret(object) ?? workerTokenIn(object)) !== null ? null : object;
     // Pods wait for the new one, and so never start with the old CA.
-    case resources.configMaps: return name === 'kube-root-ca.crt' ? null : object;
-    default: return resource.startsWith('_shoal/') ? null : object;
+    case resources.configMaps:
+      return name === 'kube-root-ca.crt' ? null : object;
+    default:
+      return resource.startsWith('_shoal/') ? null : object;
   }
 }
 
 function restoredClaim(saved: State, claim: KubeObject): KubeObject | null {
   // A replica's ephemeral volume is made anew, so that the replica doesn't wait for its old node.
-  const owner = controllerOf(claim)?.kind === 'Pod' ? controllerObject(saved, claim) as Pod | null : null;
-  const isEphemeral = owner?.spec.volumes?.some((volume) =>
-    at(volume, 'ephemeral') !== undefined && claim.metadata.name === `${owner.metadata.name}-${volume.name}`);
+  const owner = controllerOf(claim)?.kind === 'Pod' ? (controllerObject(saved, claim) as Pod | null) : null;
+  const isEphemeral = owner?.spec.volumes?.some(
+    (volume) =>
+      at(volume, 'ephemeral') !== undefined && claim.metadata.name === `${owner.metadata.name}-${volume.name}`,
+  );
   if (owner !== null && isEphemeral === true && controllerOf(owner) !== null) return null;
   if (!isHeldByPod(saved, claim)) return claim;
   const { deletionTimestamp: _, deletionGracePeriodSeconds: _grace, ...metadata } = claim.metadata;
@@ -73,8 +89,10 @@ function restoredClaim(saved: State, claim: KubeObject): KubeObject | null {
 
 /** The claim was deleted, but lives on for a running pod. Left like that, the restore would erase its volume. */
 export const isHeldByPod = (saved: State, { metadata }: KubeObject): boolean =>
-  metadata.deletionTimestamp !== undefined && list<Pod>(saved, resources.pods, metadata.namespace)
-    .some((pod) => isActive(pod) && Boolean(pod.spec.nodeName) && claimNamesOf(pod).includes(metadata.name));
+  metadata.deletionTimestamp !== undefined &&
+  list<Pod>(saved, resources.pods, metadata.namespace).some(
+    (pod) => isActive(pod) && Boolean(pod.spec.nodeName) && claimNamesOf(pod).includes(metadata.name),
+  );
 
 /** The old Nodes are gone, and the garbage collector would delete what they owned. */
 function withoutNodeOwners(object: KubeObject): KubeObject {

@@ -25,15 +25,22 @@ export interface Schedule {
 }
 
 export function createSchedule({ dir, intervalMs, keep, prefix, hasContents, save, log }: ScheduleOptions): Schedule {
-  let lastSuccessMs = 0, failures = 0, lastError = '', busy = false;
-  const pathAt = (ms: number): string => join(dir, `${prefix}${new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')}.backup`);
+  let lastSuccessMs = 0,
+    failures = 0,
+    lastError = '',
+    busy = false;
+  const pathAt = (ms: number): string =>
+    join(dir, `${prefix}${new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')}.backup`);
   /** A backup from the future was made under a wrong clock, and must not postpone the next one. */
   const isDue = (nowMs: number): boolean => nowMs < lastSuccessMs || nowMs - lastSuccessMs >= intervalMs;
 
   async function run(nowMs: number): Promise<void> {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     const names = (await readdir(dir)).filter((name) => name.startsWith(prefix));
-    const newestFirst = names.map((name) => timeIn(name.slice(prefix.length))).filter((ms) => ms <= nowMs).sort((a, b) => b - a);
+    const newestFirst = names
+      .map((name) => timeIn(name.slice(prefix.length)))
+      .filter((ms) => ms <= nowMs)
+      .sort((a, b) => b - a);
     lastSuccessMs = newestFirst[0] ?? 0;
     if (!isDue(nowMs)) return;
     for (const name of names) if (name.endsWith(partialSuffix)) await rm(join(dir, name), { force: true });
@@ -59,8 +66,12 @@ export function createSchedule({ dir, intervalMs, keep, prefix, hasContents, sav
       busy = false;
     },
     metrics: () => [
-      single('shoal_backup_last_success_timestamp_seconds', 'gauge', 'When the last scheduled backup began; 0 if never.',
-        Math.floor(lastSuccessMs / 1000)),
+      single(
+        'shoal_backup_last_success_timestamp_seconds',
+        'gauge',
+        'When the last scheduled backup began; 0 if never.',
+        Math.floor(lastSuccessMs / 1000),
+      ),
       single('shoal_backup_interval_seconds', 'gauge', 'Time between scheduled backups.', intervalMs / 1000),
       single('shoal_backup_failures_total', 'counter', 'Failed attempts at a scheduled backup.', failures),
     ],

@@ -21,14 +21,17 @@ export function checkDisk(dir: string): Finding {
   try {
     return judgeDisk(dir, statfsSync(existing), medianSyncMs(existing));
   } catch (error) {
-    return fail(`can't write to ${existing} (${(error as NodeJS.ErrnoException).code})`,
-      'make it writable and free some space, or choose another --dir');
+    return fail(
+      `can't write to ${existing} (${(error as NodeJS.ErrnoException).code})`,
+      'make it writable and free some space, or choose another --dir',
+    );
   }
 }
 
 export function judgeDisk(dir: string, { type, bavail, bsize }: StatsFs, syncMs: number): Finding {
-  const freeGiB = bavail * bsize / 2 ** 30;
-  const space = `${freeGiB.toFixed(1)} GiB free in ${dir}`, speed = `fsync takes ${syncMs.toFixed(1)} ms`;
+  const freeGiB = (bavail * bsize) / 2 ** 30;
+  const space = `${freeGiB.toFixed(1)} GiB free in ${dir}`,
+    speed = `fsync takes ${syncMs.toFixed(1)} ms`;
   if (type === tmpfsMagic) return fail(`${dir} is in memory, so a reboot erases it`, 'choose a --dir on a disk');
   if (freeGiB < freeGiBMin) return fail(`only ${space}`, `free at least ${freeGiBMin} GiB, or choose another --dir`);
   if (syncMs > syncMsMax) return warn(`${speed}, and every write waits for it`, 'put --dir on an SSD');

@@ -17,7 +17,8 @@ export async function checkEngine(dir: string, settings: Settings): Promise<Find
   if (usesContainerd(settings)) return checkCri(settings.runtimeEndpoint);
   const found = await findEngine(dockerSockets(dir, engine !== null));
   if ('version' in found) return ok(`Docker ${found.version}`);
-  if (found.isSlow === true) return fail(found.problem, 'check `systemctl status docker` and the machine\'s load, then try again');
+  if (found.isSlow === true)
+    return fail(found.problem, "check `systemctl status docker` and the machine's load, then try again");
   const fix = 'install Docker and run `systemctl enable --now docker`, set DOCKER_HOST, or use --runtime containerd';
   if (runtime === 'docker' || engine !== null) return fail(found.problem, fix);
   return warn(`${found.problem}, so pods would run as processes, without isolation`, fix);

@@ -22,18 +22,31 @@ import { mustBeFree } from '../../host/free-port.ts';
 import { runningPeer } from '../pid.ts';
 
 export async function examine(dir: string, settings: Settings, member: string | undefined): Promise<Finding[]> {
-  const ports = (protocol: string): number[] => neededPorts(settings, false).filter((port) => port.protocol === protocol).map(({ first }) => first);
+  const ports = (protocol: string): number[] =>
+    neededPorts(settings, false)
+      .filter((port) => port.protocol === protocol)
+      .map(({ first }) => first);
   const podRange = await podRangeOf(dir, settings, member !== undefined);
-  const network = isLinuxRoot() ? [
-    checkTools(localHost), checkModules(localHost), checkWireguard(localHost, await backendFor(dir, settings)), checkReplicatedVolumes(dir, localHost),
-    checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }), checkRouteManager(localHost),
-    member === undefined || runningPeer(dir) !== null ? [] : checkPathMtu(localHost, hostOf(member), settings.hostIP),
-  ] : [
-    findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo'),
-  ];
+  const network = isLinuxRoot()
+    ? [
+        checkTools(localHost),
+        checkModules(localHost),
+        checkWireguard(localHost, await backendFor(dir, settings)),
+        checkReplicatedVolumes(dir, localHost),
+        checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }),
+        checkRouteManager(localHost),
+        member === undefined || runningPeer(dir) !== null
+          ? []
+          : checkPathMtu(localHost, hostOf(member), settings.hostIP),
+      ]
+    : [findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo')];
   const findings = await Promise.all([
-    checkEngine(dir, settings), checkCgroups(localHost), ...network, checkPorts(dir, settings),
-    member === undefined ? [] : checkMember(member), checkClock(localHost),
+    checkEngine(dir, settings),
+    checkCgroups(localHost),
+    ...network,
+    checkPorts(dir, settings),
+    member === undefined ? [] : checkMember(member),
+    checkClock(localHost),
   ]);
   // The disk check blocks the event loop, so on a slow disk it would make the others time out.
   return [...findings.flat(), checkDirectory(dir, settings), checkDisk(dir)];
@@ -46,8 +59,10 @@ async function checkPorts(dir: string, { listen, apiHosts, apiPort, role }: Sett
   const ownPorts = running === null ? [] : [portOf(running.listen), running.apiPort];
   async function check(address: string, what: string, flag: string): Promise<Finding> {
     if (ownPorts.includes(portOf(address))) return ok(`${address} is used by this peer`);
-    return mustBeFree(address, what, flag).then(() => ok(`${address} is free`), ({ message }: Error) =>
-      fail(message, `see what uses the port: ss -ltnp sport = ${portOf(address)}`));
+    return mustBeFree(address, what, flag).then(
+      () => ok(`${address} is free`),
+      ({ message }: Error) => fail(message, `see what uses the port: ss -ltnp sport = ${portOf(address)}`),
+    );
   }
 
   const findings = [await check(listen, 'other peers', '--listen')];
@@ -57,13 +72,16 @@ async function checkPorts(dir: string, { listen, apiHosts, apiPort, role }: Sett
 
 async function checkMember(address: string): Promise<Finding> {
   const { ok, fail } = findingsOf('member');
-  const socket = connect(portOf(address), hostOf(address)), signal = AbortSignal.timeout(limits.dialTimeoutMs);
+  const socket = connect(portOf(address), hostOf(address)),
+    signal = AbortSignal.timeout(limits.dialTimeoutMs);
   try {
     await once(socket, 'connect', { signal });
     return ok(`${address} accepts connections`);
   } catch (error) {
-    return fail(`${address} is unreachable (${signal.aborted ? 'timeout' : (error as NodeJS.ErrnoException).code})`,
-      'check that its peer is running, and run `shoal doctor` there to check its firewall');
+    return fail(
+      `${address} is unreachable (${signal.aborted ? 'timeout' : (error as NodeJS.ErrnoException).code})`,
+      'check that its peer is running, and run `shoal doctor` there to check its firewall',
+    );
   } finally {
     socket.destroy();
   }

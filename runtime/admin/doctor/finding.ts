@@ -28,8 +28,10 @@ export const hasFailures = (findings: readonly Finding[]): boolean => findings.s
 
 export function formatFindings(findings: readonly Finding[]): string {
   const paint = { ok: colors.green, warn: colors.yellow, fail: colors.red };
-  return findings.flatMap(({ check, status, message, fix }) => [
-    `${paint[status](status.padEnd(6))}${check.padEnd(10)}${message}`,
-    ...fix === undefined ? [] : [`${' '.repeat(16)}fix: ${fix}`],
-  ]).join('\n');
+  return findings
+    .flatMap(({ check, status, message, fix }) => [
+      `${paint[status](status.padEnd(6))}${check.padEnd(10)}${message}`,
+      ...(fix === undefined ? [] : [`${' '.repeat(16)}fix: ${fix}`]),
+    ])
+    .join('\n');
 }

@@ -12,7 +12,7 @@ export interface Host {
 }
 
 export const localHost: Host = {
-  run: (program, ...args) => runTool(program, args).then(({ ok, output }) => ok ? output : null),
+  run: (program, ...args) => runTool(program, args).then(({ ok, output }) => (ok ? output : null)),
   read(path) {
     try {
       return readFileSync(path, 'utf8');

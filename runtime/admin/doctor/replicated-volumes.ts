@@ -10,18 +10,27 @@ import type { Host } from './host.ts';
 
 const { ok, warn, fail } = findingsOf('volumes');
 
-export async function checkReplicatedVolumes(dir: string, host: Host, problem: string | null = engineProblem()): Promise<Finding> {
+export async function checkReplicatedVolumes(
+  dir: string,
+  host: Host,
+  problem: string | null = engineProblem(),
+): Promise<Finding> {
   if (problem !== null) {
     const [message = '', fix = ''] = problem.split('; ');
     return startedVolumes(dir).length > 0 ? fail(message, fix) : ok(`local only: ${problem}`);
   }
-  const version = /version (\d+)\.(\d+)/.exec(await host.run('qemu-storage-daemon', '--version') ?? '');
+  const version = /version (\d+)\.(\d+)/.exec((await host.run('qemu-storage-daemon', '--version')) ?? '');
   if (version === null) return warn('qemu-storage-daemon does not run', 'reinstall QEMU');
-  const [, major, minor] = version, engine = `QEMU ${major}.${minor}`;
-  if (Number(major) * 100 + Number(minor) < 702) return warn(`replicated volumes need QEMU 7.2, and this is ${engine}`, 'upgrade QEMU');
-  const hasNbd = host.exists('/sys/module/nbd') || await host.run('modprobe', '--dry-run', 'nbd') !== null;
+  const [, major, minor] = version,
+    engine = `QEMU ${major}.${minor}`;
+  if (Number(major) * 100 + Number(minor) < 702)
+    return warn(`replicated volumes need QEMU 7.2, and this is ${engine}`, 'upgrade QEMU');
+  const hasNbd = host.exists('/sys/module/nbd') || (await host.run('modprobe', '--dry-run', 'nbd')) !== null;
   if (!hasNbd && !(host.exists('/dev/fuse') && host.exists('/dev/loop-control'))) {
-    return warn('pods with replicated volumes need the kernel module nbd, or else fuse and loop', 'install the kernel\'s extra modules');
+    return warn(
+      'pods with replicated volumes need the kernel module nbd, or else fuse and loop',
+      "install the kernel's extra modules",
+    );
   }
   const { portFirst, portLast } = volumeEngineLimits;
   return ok(`replicated with ${engine} on ${hasNbd ? '/dev/nbd' : 'FUSE'}, using TCP ports ${portFirst}-${portLast}`);

@@ -11,9 +11,10 @@ const tools = [
 ] as const;
 
 export async function checkTools(host: Host): Promise<Finding[]> {
-  const report = findingsOf('tools'), problems: Finding[] = [];
+  const report = findingsOf('tools'),
+    problems: Finding[] = [];
   for (const { program, flag, from, severity, needs } of tools) {
-    if (await host.run(program, flag) !== null) continue;
+    if ((await host.run(program, flag)) !== null) continue;
     problems.push(report[severity](`${program} is missing; ${needs} need it`, `install the package ${from}`));
   }
   return problems.length > 0 ? problems : [report.ok(tools.map(({ program }) => program).join(', '))];
@@ -22,16 +23,20 @@ export async function checkTools(host: Host): Promise<Finding[]> {
 const modules = ['bridge', 'veth', 'br_netfilter', 'nf_tables', 'nf_conntrack', 'nf_nat', 'vxlan'];
 
 export async function checkModules(host: Host): Promise<Finding> {
-  const { ok, warn, fail } = findingsOf('modules'), missing: string[] = [];
+  const { ok, warn, fail } = findingsOf('modules'),
+    missing: string[] = [];
   for (const name of modules) {
-    if (!host.exists(`/sys/module/${name}`) && await host.run('modprobe', '--dry-run', name) === null) missing.push(name);
+    if (!host.exists(`/sys/module/${name}`) && (await host.run('modprobe', '--dry-run', name)) === null)
+      missing.push(name);
   }
   if (missing.length === 0) return ok(modules.join(', '));
   const release = host.read('/proc/sys/kernel/osrelease')?.trim();
   // Only the index lists the modules that are built in.
   if (!host.exists(`/lib/modules/${release}/modules.dep`)) {
-    return warn(`can't tell whether the kernel has ${missing.join(', ')}, because /lib/modules/${release} has no index`,
-      'reboot if the kernel was upgraded; in a container, load these modules on the host');
+    return warn(
+      `can't tell whether the kernel has ${missing.join(', ')}, because /lib/modules/${release} has no index`,
+      'reboot if the kernel was upgraded; in a container, load these modules on the host',
+    );
   }
   const fix = `install kmod and the kernel's extra modules (on Ubuntu, linux-modules-extra-${release})`;
   if (missing.join() === 'vxlan') return warn('vxlan is missing, so all nodes must share a LAN', fix);
@@ -43,10 +48,14 @@ const controllers = ['cpu', 'memory', 'pids'];
 export function checkCgroups(host: Host): Finding {
   const { ok, warn } = findingsOf('cgroups');
   const unified = host.read('/sys/fs/cgroup/cgroup.controllers')?.split(/\s+/);
-  const missing = controllers.filter((name) => !(unified?.includes(name) ?? host.exists(`/sys/fs/cgroup/${name}/tasks`)));
+  const missing = controllers.filter(
+    (name) => !(unified?.includes(name) ?? host.exists(`/sys/fs/cgroup/${name}/tasks`)),
+  );
   if (missing.length === 0) return ok(`${unified === undefined ? 'v1' : 'v2'} with ${controllers.join(', ')}`);
-  return warn(`no controller for ${missing.join(', ')}, so such limits of pods are not enforced`,
-    'remove cgroup_disable from the kernel command line (on a Raspberry Pi, add cgroup_enable=memory) and reboot');
+  return warn(
+    `no controller for ${missing.join(', ')}, so such limits of pods are not enforced`,
+    'remove cgroup_disable from the kernel command line (on a Raspberry Pi, add cgroup_enable=memory) and reboot',
+  );
 }
 
 export async function checkClock(host: Host): Promise<Finding> {
@@ -54,16 +63,23 @@ export async function checkClock(host: Host): Promise<Finding> {
   const synchronized = await host.run('timedatectl', 'show', '--value', '--property=NTPSynchronized');
   if (synchronized === 'yes') return ok('synchronized');
   const state = synchronized === null ? 'not known to be synchronized' : 'not synchronized';
-  return warn(`${state}; peers whose clocks are an hour apart refuse to connect`,
-    'install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`');
+  return warn(
+    `${state}; peers whose clocks are an hour apart refuse to connect`,
+    'install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`',
+  );
 }
 
 /** By default, systemd-networkd deletes the routes of other programs whenever it restarts. */
 export async function checkRouteManager(host: Host): Promise<Finding[]> {
-  if (await host.run('systemctl', 'is-active', 'systemd-networkd') === null) return [];
-  const { ok, warn } = findingsOf('routes'), config = await host.run('systemd-analyze', 'cat-config', 'systemd/networkd.conf') ?? '';
+  if ((await host.run('systemctl', 'is-active', 'systemd-networkd')) === null) return [];
+  const { ok, warn } = findingsOf('routes'),
+    config = (await host.run('systemd-analyze', 'cat-config', 'systemd/networkd.conf')) ?? '';
   const value = [...config.matchAll(/^\s*ManageForeignRoutes\s*=\s*(\S*)/gm)].at(-1)?.[1] ?? '';
   if (/^(no?|f(alse)?|off|0)$/i.test(value)) return [ok('systemd-networkd leaves the routes to pods alone')];
-  return [warn('a restart of systemd-networkd cuts pods off from other nodes until the peer restores its routes',
-    'set ManageForeignRoutes=no under [Network] in /etc/systemd/networkd.conf')];
+  return [
+    warn(
+      'a restart of systemd-networkd cuts pods off from other nodes until the peer restores its routes',
+      'set ManageForeignRoutes=no under [Network] in /etc/systemd/networkd.conf',
+    ),
+  ];
 }

@@ -14,9 +14,14 @@ export const policyFolder = '/etc/firewalld/policies';
 const mark = '<description>Written by shoal install, and removed by shoal uninstall.</description>';
 
 export function createFirewalld(run: Run, folder: string = policyFolder): FrontEnd {
-  const input = join(folder, 'shoal-input.xml'), forward = join(folder, 'shoal-forward.xml');
-  const read = (path: string): string => existsSync(path) ? readFileSync(path, 'utf8') : '';
-  const isActive = (): Promise<boolean> => run('firewall-cmd', '--state').then(() => true, () => false);
+  const input = join(folder, 'shoal-input.xml'),
+    forward = join(folder, 'shoal-forward.xml');
+  const read = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
+  const isActive = (): Promise<boolean> =>
+    run('firewall-cmd', '--state').then(
+      () => true,
+      () => false,
+    );
 
   return {
     name: 'firewalld',
@@ -28,7 +33,8 @@ export function createFirewalld(run: Run, folder: string = policyFolder): FrontE
         throw new Error(`firewalld must be version 0.9 or newer: ${cause.message}`, { cause });
       });
       const isLoaded = ['shoal-input', 'shoal-forward'].every((name) => loaded.split(/\s+/).includes(name));
-      const fromPods = acceptRule('source', podRange), current = isLoaded ? read(input) : '';
+      const fromPods = acceptRule('source', podRange),
+        current = isLoaded ? read(input) : '';
       const files = new Map([
         [input, policy('HOST', [...ports.map(portRule), fromPods])],
         [forward, policy('ANY', [fromPods, acceptRule('destination', podRange)])],
@@ -36,7 +42,7 @@ export function createFirewalld(run: Run, folder: string = policyFolder): FrontE
       return {
         opens: [
           ...ports.filter((port) => !current.includes(portRule(port))).map(describePort),
-          ...current.includes(`"${podRange}"`) ? [] : [describePods(podRange)],
+          ...(current.includes(`"${podRange}"`) ? [] : [describePods(podRange)]),
         ],
         async apply() {
           if (isLoaded && [...files].every(([path, text]) => read(path) === text)) return;
@@ -49,7 +55,7 @@ export function createFirewalld(run: Run, folder: string = policyFolder): FrontE
     async close() {
       const ours = [input, forward].filter((path) => read(path).includes(mark));
       for (const path of ours) eraseIf(path, (text) => text.includes(mark));
-      if (ours.length > 0 && await isActive()) await run('firewall-cmd', '--reload');
+      if (ours.length > 0 && (await isActive())) await run('firewall-cmd', '--reload');
       return ours.length > 0;
     },
   };

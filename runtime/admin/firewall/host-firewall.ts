@@ -27,17 +27,22 @@ export interface Opening {
 export async function planOpening(needs: FirewallNeeds): Promise<Opening | null> {
   const changes = [];
   for (const frontEnd of frontEnds()) {
-    if (await frontEnd.isActive()) changes.push({ name: frontEnd.name, ...await frontEnd.plan(needs) });
+    if (await frontEnd.isActive()) changes.push({ name: frontEnd.name, ...(await frontEnd.plan(needs)) });
   }
   const steps = changes.map(({ apply }) => apply);
-  return changes.length === 0 ? null : {
-    summary: changes.filter(({ opens }) => opens.length > 0).map(({ name, opens }) => `${name}: ${opens.join(', ')}`),
-    async apply() {
-      for (const step of steps) await step();
-    },
-  };
+  return changes.length === 0
+    ? null
+    : {
+        summary: changes
+          .filter(({ opens }) => opens.length > 0)
+          .map(({ name, opens }) => `${name}: ${opens.join(', ')}`),
+        async apply() {
+          for (const step of steps) await step();
+        },
+      };
 }
 
 export async function closeFirewall(report: (line: string) => void): Promise<void> {
-  for (const frontEnd of frontEnds()) if (await frontEnd.close()) report(`Removed Shoal's rules from ${frontEnd.name}.`);
+  for (const frontEnd of frontEnds())
+    if (await frontEnd.close()) report(`Removed Shoal's rules from ${frontEnd.name}.`);
 }

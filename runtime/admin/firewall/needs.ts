@@ -20,20 +20,31 @@ export interface FirewallNeeds {
 
 /** A running cluster can switch its pod network, so the ports of all tunnels are included. */
 export function neededPorts(
-  { listen, apiPort, runtime, role }: Pick<Settings, 'listen' | 'apiPort' | 'runtime' | 'role'>, storesCopies: boolean = engineProblem() === null,
+  { listen, apiPort, runtime, role }: Pick<Settings, 'listen' | 'apiPort' | 'runtime' | 'role'>,
+  storesCopies: boolean = engineProblem() === null,
 ): Port[] {
-  const port = (protocol: Port['protocol'], purpose: string, first: number, last = first): Port => ({ protocol, first, last, purpose });
+  const port = (protocol: Port['protocol'], purpose: string, first: number, last = first): Port => ({
+    protocol,
+    first,
+    last,
+    purpose,
+  });
   return [
-    ...role === 'worker' ? [] : [port('tcp', 'peers', Number(listen.split(':').at(-1))), port('tcp', 'Kubernetes API', apiPort)],
+    ...(role === 'worker'
+      ? []
+      : [port('tcp', 'peers', Number(listen.split(':').at(-1))), port('tcp', 'Kubernetes API', apiPort)]),
     port('udp', 'VXLAN', vxlanPort),
     port('udp', 'WireGuard', wireguardPort),
-    ...runtime === 'process' ? [port('tcp', 'probes', pathProbePort), port('udp', 'probes', pathProbePort)] : [],
-    ...storesCopies ? [port('tcp', 'replicated volumes', volumeEngineLimits.portFirst, volumeEngineLimits.portLast)] : [],
+    ...(runtime === 'process' ? [port('tcp', 'probes', pathProbePort), port('udp', 'probes', pathProbePort)] : []),
+    ...(storesCopies
+      ? [port('tcp', 'replicated volumes', volumeEngineLimits.portFirst, volumeEngineLimits.portLast)]
+      : []),
   ];
 }
 
 /** Such as `7443` or `10810-10909`. */
-export const numbersOf = ({ first, last }: Port, separator = '-'): string => first === last ? `${first}` : `${first}${separator}${last}`;
+export const numbersOf = ({ first, last }: Port, separator = '-'): string =>
+  first === last ? `${first}` : `${first}${separator}${last}`;
 
 export const describePort = (port: Port): string => `${numbersOf(port)}/${port.protocol} (${port.purpose})`;
 

@@ -23,15 +23,22 @@ export function createUfw(run: Run): FrontEnd {
 
   return {
     name: 'ufw',
-    isActive: () => run('ufw', 'status').then((status) => /^Status: active$/m.test(status), () => false),
+    isActive: () =>
+      run('ufw', 'status').then(
+        (status) => /^Status: active$/m.test(status),
+        () => false,
+      ),
     async plan({ ports, podRange }) {
-      const rules = await readRules(), theirs = rules.filter(({ isOurs }) => !isOurs).map(({ text }) => text);
+      const rules = await readRules(),
+        theirs = rules.filter(({ isOurs }) => !isOurs).map(({ text }) => text);
       // Where the operator has decided, a rule of ours would replace theirs, or admit more than they want.
       const wanted = [
-        ...ports.filter((port) => !theirs.some((text) => namesPort(text, port)))
+        ...ports
+          .filter((port) => !theirs.some((text) => namesPort(text, port)))
           .map((port) => ({ text: `allow ${numbersOf(port, ':')}/${port.protocol}`, description: describePort(port) })),
-        ...theirs.some((text) => /^\w+ (?:log(?:-all)? )?from (\S+)$/.exec(text)?.[1] === podRange) ? []
-          : [{ text: `allow from ${podRange}`, description: describePods(podRange) }],
+        ...(theirs.some((text) => /^\w+ (?:log(?:-all)? )?from (\S+)$/.exec(text)?.[1] === podRange)
+          ? []
+          : [{ text: `allow from ${podRange}`, description: describePods(podRange) }]),
       ];
       const missing = wanted.filter(({ text }) => !rules.some((rule) => rule.text === text));
       return {
@@ -43,7 +50,7 @@ export function createUfw(run: Run): FrontEnd {
       };
     },
     async close() {
-      if (await run('ufw', 'version').catch(() => null) === null) return false;
+      if ((await run('ufw', 'version').catch(() => null)) === null) return false;
       const ours = (await readRules()).filter(({ isOurs }) => isOurs);
       await remove(ours);
       return ours.length > 0;
@@ -54,7 +61,9 @@ export function createUfw(run: Run): FrontEnd {
 /** Whether a rule for incoming traffic lists exactly this port or range, as in `deny 7443` or `allow to any port 80,7443 proto tcp`. */
 function namesPort(rule: string, port: Port): boolean {
   if (/^route |^\w+ out /.test(rule)) return false;
-  const [, numbers = '', protocol = port.protocol] = /^\w+ (?:log(?:-all)? )?([\d,:]+)(?:\/(\w+))?$/.exec(rule)
-    ?? / to \S+ port ([\d,:]+)(?: proto (\w+))?/.exec(rule) ?? [];
+  const [, numbers = '', protocol = port.protocol] =
+    /^\w+ (?:log(?:-all)? )?([\d,:]+)(?:\/(\w+))?$/.exec(rule) ??
+    / to \S+ port ([\d,:]+)(?: proto (\w+))?/.exec(rule) ??
+    [];
   return protocol === port.protocol && numbers.split(',').includes(numbersOf(port, ':'));
 }

@@ -33,8 +33,10 @@ export type PushEvent =
   | { readonly type: 'retrying'; readonly reason: string };
 
 /** Enough attempts, a second apart, to outlast an election. */
-const attemptsMin = 6, retryMs = 1_000;
-const pollMsMin = 100, pollMsMax = 2_000;
+const attemptsMin = 6,
+  retryMs = 1_000;
+const pollMsMin = 100,
+  pollMsMax = 2_000;
 /** The leader needs a moment to replace a node that has failed, and to notice that a source has died. */
 const failurePatienceMs = 3_000;
 /** No node was even assigned in this time, so the leader's controller isn't working. */
@@ -47,7 +49,8 @@ export async function pushImage(endpoint: Endpoint, push: Push): Promise<PushedI
       return await pushThrough(storeClient(endpoint, servers[attempt % servers.length] ?? ''), push);
     } catch (error) {
       if (isDamage(error)) throw new Error(`the archive is damaged: ${(error as Error).message}`);
-      const attemptsMax = error instanceof PeerFailure && error.status === 507 ? servers.length : Math.max(attemptsMin, servers.length);
+      const attemptsMax =
+        error instanceof PeerFailure && error.status === 507 ? servers.length : Math.max(attemptsMin, servers.length);
       if (!(error instanceof PeerFailure) || attempt + 1 >= attemptsMax) throw error;
       push.report({ type: 'retrying', reason: error.message });
       if (attempt + 1 >= servers.length) await sleep(retryMs);
@@ -56,26 +59,39 @@ export async function pushImage(endpoint: Endpoint, push: Push): Promise<PushedI
 }
 
 async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
-  const [first] = push.names, path = repositoryPath(first.repository);
+  const [first] = push.names,
+    path = repositoryPath(first.repository);
   const uploadedTo = await upload(post, path, push);
   const builds = push.builds.map(({ platform, config, layers }) => ({ platform, config, layers }));
   const image = await awaitCopies(post, await post<PushedImage>(path, { builds, uploadedTo } satisfies NewImage), push);
-  for (const { repository, tag } of push.names) await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`);
+  for (const { repository, tag } of push.names)
+    await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`);
   return image;
 }
 
 /** Returns the nodes that took part. */
 async function upload(post: Post, path: string, { builds, read, report }: Push): Promise<string[]> {
   const { node, missing } = await post<MissingBlobs>(`${path}?missing`, { blobs: blobsOf(builds) });
-  const nodes = new Set([node]), totalBytes = bytesOf(missing);
-  let doneBytes = 0, wireBytes = 0;
+  const nodes = new Set([node]),
+    totalBytes = bytesOf(missing);
+  let doneBytes = 0,
+    wireBytes = 0;
   for (const blob of missing) {
-    const data = counted(read(blob), (bytes) => report({ type: 'sending', doneBytes: doneBytes += bytes, totalBytes }));
-    const body = counted(compressed(data), (bytes) => { wireBytes += bytes; });
+    const data = counted(read(blob), (bytes) =>
+      report({ type: 'sending', doneBytes: (doneBytes += bytes), totalBytes }),
+    );
+    const body = counted(compressed(data), (bytes) => {
+      wireBytes += bytes;
+    });
     nodes.add((await post<{ node: string }>(`${path}?blob=${blob.digest}&size=${blob.size}`, body)).node);
   }
   const layers = new Set(builds.flatMap((build) => build.layers.map(({ digest }) => digest)));
-  report({ type: 'sent', layers: missing.filter(({ digest }) => layers.has(digest)).length, ofLayers: layers.size, wireBytes });
+  report({
+    type: 'sent',
+    layers: missing.filter(({ digest }) => layers.has(digest)).length,
+    ofLayers: layers.size,
+    wireBytes,
+  });
   return [...nodes];
 }
 
@@ -86,17 +102,31 @@ async function* counted(chunks: Chunks, count: (bytes: number) => void): AsyncGe
   }
 }
 
-async function awaitCopies(post: Post, created: PushedImage, { names: [name], copiesMin = Infinity, report }: Push): Promise<PushedImage> {
-  let image = created, workingAtMs = performance.now();
-  for (let pollMs = pollMsMin; image.copies.length < Math.min(copiesMin, image.copiesPossible); pollMs = Math.min(pollMs * 1.5, pollMsMax)) {
+async function awaitCopies(
+  post: Post,
+  created: PushedImage,
+  { names: [name], copiesMin = Infinity, report }: Push,
+): Promise<PushedImage> {
+  let image = created,
+    workingAtMs = performance.now();
+  for (
+    let pollMs = pollMsMin;
+    image.copies.length < Math.min(copiesMin, image.copiesPossible);
+    pollMs = Math.min(pollMs * 1.5, pollMsMax)
+  ) {
     report({ type: 'copying', image });
     const { pending, failures, copies, copiesPossible } = image;
     if (pending.some((node) => !failures.some((failure) => failure.node === node))) workingAtMs = performance.now();
     if (performance.now() - workingAtMs > (pending.length > 0 ? failurePatienceMs : idleMsMax)) {
-      const reasons = failures.map(({ node, message }) => `${node}: ${message}`).join('; ') || 'no node is making one; see `shoal status`';
-      const remedy = copies.length === 0 ? 'push again' : `push again, or accept that with --min-copies ${copies.length}`;
-      throw new Error(`${shortName(fullName(name))} was not tagged, because it has only ${copies.length} of ${copiesPossible} copies `
-        + `(${reasons}); ${remedy}`);
+      const reasons =
+        failures.map(({ node, message }) => `${node}: ${message}`).join('; ') ||
+        'no node is making one; see `shoal status`';
+      const remedy =
+        copies.length === 0 ? 'push again' : `push again, or accept that with --min-copies ${copies.length}`;
+      throw new Error(
+        `${shortName(fullName(name))} was not tagged, because it has only ${copies.length} of ${copiesPossible} copies ` +
+          `(${reasons}); ${remedy}`,
+      );
     }
     await sleep(pollMs);
     image = await post<PushedImage>(`${repositoryPath(name.repository)}?digest=${image.digest}`);

@@ -17,14 +17,17 @@ import { indexTar, openScratch, readRange } from '../../engines/images/store/tar
 import { messageOf } from '../../engines/shared/errors.ts';
 import { isDiskFull } from '../../host/room.ts';
 
-export interface Source extends Archive { close(): Promise<void> }
+export interface Source extends Archive {
+  close(): Promise<void>;
+}
 
 /** A program that was built in the current directory often has its image's name, so a file's name alone decides nothing. */
 export async function isArchive(argument: string): Promise<boolean> {
   if (argument === '-' || /^(\.{0,2}\/|~)|\.(tar|tgz|gz|zst|xz|bz2)$/.test(argument)) return true;
   if (statSync(argument, { throwIfNoEntry: false })?.isFile() !== true) return false;
   if (parseImageName(argument) === null) return true;
-  const file = await open(argument), head = await buffer(readRange(file, 0, 512)).finally(() => file.close());
+  const file = await open(argument),
+    head = await buffer(readRange(file, 0, 512)).finally(() => file.close());
   return compressionOf(head) !== 'none' || head.toString('latin1', 257, 262) === 'ustar';
 }
 
@@ -34,7 +37,8 @@ export async function openArchive(path: string, onRead: (bytes: number) => void)
   if (path === '-' && process.stdin.isTTY) throw new Error('standard input is a terminal; pipe an archive into it');
   const stats = path === '-' ? null : statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) throw new Error(`${path} does not exist`);
-  if (stats?.isDirectory()) throw new Error(`${path} is a directory; to push an OCI layout, run \`tar -cC ${path} . | shoal image push -\``);
+  if (stats?.isDirectory())
+    throw new Error(`${path} is a directory; to push an OCI layout, run \`tar -cC ${path} . | shoal image push -\``);
   const file = path === '-' ? null : await open(path);
   try {
     if (file !== null && stats?.isFile() && isPlain(await buffer(readRange(file, 0, 6)))) return await indexed(file);
@@ -55,7 +59,7 @@ export async function openFromDocker(image: string, onRead: (bytes: number) => v
 
 async function indexed(file: FileHandle): Promise<Source> {
   try {
-    return { ...await readArchive(await indexTar(file)), close: () => file.close() };
+    return { ...(await readArchive(await indexTar(file))), close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
@@ -71,7 +75,7 @@ async function spool(data: Chunks, onRead: (bytes: number) => void): Promise<Fil
   try {
     for await (const chunk of data) {
       await file.writeFile(chunk);
-      onRead(bytes += chunk.length);
+      onRead((bytes += chunk.length));
     }
     return file;
   } catch (error) {
@@ -110,12 +114,20 @@ async function unpacked(stream: Chunks): Promise<Chunks> {
 /** Docker's own client knows the user's contexts, including those over SSH. Without it, the local socket is used. */
 async function* dockerSave(image: string): AsyncGenerator<Buffer> {
   const child = spawn('docker', ['image', 'save', '--', image], { stdio: ['ignore', 'pipe', 'pipe'] });
-  if (!await once(child, 'spawn').then(() => true, () => false)) return yield* saveThroughSocket(image);
-  const complaint = text(child.stderr), exited = once(child, 'close');
+  if (
+    !(await once(child, 'spawn').then(
+      () => true,
+      () => false,
+    ))
+  )
+    return yield* saveThroughSocket(image);
+  const complaint = text(child.stderr),
+    exited = once(child, 'close');
   try {
     yield* child.stdout;
     const [code] = await exited;
-    if (code !== 0) throw new Error((await complaint).trim().replace(/^Error response from daemon: /, '') || 'docker save failed');
+    if (code !== 0)
+      throw new Error((await complaint).trim().replace(/^Error response from daemon: /, '') || 'docker save failed');
   } finally {
     child.kill();
   }
@@ -123,9 +135,14 @@ async function* dockerSave(image: string): AsyncGenerator<Buffer> {
 
 async function* saveThroughSocket(image: string): AsyncGenerator<Buffer> {
   const { findEngine, otherSockets } = await import('../../engines/docker/discovery.ts');
-  const found = await findEngine([undefined, ...process.env['DOCKER_HOST'] ? [] : otherSockets(process.env, homedir())]);
+  const found = await findEngine([
+    undefined,
+    ...(process.env['DOCKER_HOST'] ? [] : otherSockets(process.env, homedir())),
+  ]);
   if ('problem' in found) throw new Error(`${found.problem}; start Docker, or push an archive`);
-  yield* await dockerClient(found.socket === undefined ? {} : { socketPath: found.socket }).getImage(image).get() as Chunks;
+  yield* (await dockerClient(found.socket === undefined ? {} : { socketPath: found.socket })
+    .getImage(image)
+    .get()) as Chunks;
 }
 
 function explain(error: unknown): string {
@@ -133,5 +150,7 @@ function explain(error: unknown): string {
   if (isDiskFull(error)) return `${scratchDirectory()} has no room for a temporary copy; set TMPDIR to a larger disk`;
   if (/unexpected end of/i.test(message)) return 'it is incomplete, or not a tar archive';
   if (/invalid tar header/i.test(message)) return 'it is damaged, or not a tar archive';
-  return /no such image|reference does not exist/i.test(message) ? 'it has no such image; see `docker images`' : message;
+  return /no such image|reference does not exist/i.test(message)
+    ? 'it has no such image; see `docker images`'
+    : message;
 }

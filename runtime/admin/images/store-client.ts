@@ -17,36 +17,52 @@ export class PeerFailure extends Error {
 export type Post = <T>(path: string, body?: object | Chunks) => Promise<T>;
 
 export function storeClient(endpoint: Endpoint, server: string): Post {
-  const { host } = new URL(server), { connectMs, silenceMsMax } = imageStoreLimits;
-  return <T>(path: string, body: object | Chunks = {}) => new Promise<T>((resolve, reject) => {
-    const isStream = Symbol.asyncIterator in body;
-    const headers = { 'accept': 'application/json', 'content-type': isStream ? 'application/zstd' : 'application/json' };
-    // `timeout` applies until the socket connects, and `setTimeout` from then on.
-    const outgoing = openRequest(endpoint, server, path, { method: 'POST', headers, agent: false, timeout: connectMs });
-    const lost = ({ message }: Error): void => reject(new PeerFailure(`${host}: ${message}`));
-    // With `Connection: close`, a peer that refuses an upload would hang up before its answer is read.
-    outgoing.setHeader('connection', 'keep-alive');
-    outgoing.setTimeout(silenceMsMax).on('timeout', () => outgoing.destroy(new Error('timed out'))).on('error', lost);
-    outgoing.on('response', (response) => {
-      text(response).then((answer) => resolve(decode(response.statusCode ?? 0, answer) as T), lost).catch(reject)
-        .finally(() => outgoing.destroy());
-    });
-    if (!isStream) return void outgoing.end(JSON.stringify(body));
-    async function* ownErrorsFirst(): AsyncGenerator<Buffer> {
-      try {
-        yield* body as Chunks;
-      } catch (error) {
-        if (!outgoing.destroyed) reject(error);
-        throw error;
+  const { host } = new URL(server),
+    { connectMs, silenceMsMax } = imageStoreLimits;
+  return <T>(path: string, body: object | Chunks = {}) =>
+    new Promise<T>((resolve, reject) => {
+      const isStream = Symbol.asyncIterator in body;
+      const headers = {
+        accept: 'application/json',
+        'content-type': isStream ? 'application/zstd' : 'application/json',
+      };
+      // `timeout` applies until the socket connects, and `setTimeout` from then on.
+      const outgoing = openRequest(endpoint, server, path, {
+        method: 'POST',
+        headers,
+        agent: false,
+        timeout: connectMs,
+      });
+      const lost = ({ message }: Error): void => reject(new PeerFailure(`${host}: ${message}`));
+      // With `Connection: close`, a peer that refuses an upload would hang up before its answer is read.
+      outgoing.setHeader('connection', 'keep-alive');
+      outgoing
+        .setTimeout(silenceMsMax)
+        .on('timeout', () => outgoing.destroy(new Error('timed out')))
+        .on('error', lost);
+      outgoing.on('response', (response) => {
+        text(response)
+          .then((answer) => resolve(decode(response.statusCode ?? 0, answer) as T), lost)
+          .catch(reject)
+          .finally(() => outgoing.destroy());
+      });
+      if (!isStream) return void outgoing.end(JSON.stringify(body));
+      async function* ownErrorsFirst(): AsyncGenerator<Buffer> {
+        try {
+          yield* body as Chunks;
+        } catch (error) {
+          if (!outgoing.destroyed) reject(error);
+          throw error;
+        }
       }
-    }
-    pipeline(ownErrorsFirst(), outgoing).catch(() => undefined);
-  });
+      pipeline(ownErrorsFirst(), outgoing).catch(() => undefined);
+    });
 }
 
 function decode(status: number, answer: string): unknown {
   if (status === 200) return JSON.parse(answer);
-  if (status === 401) throw new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
+  if (status === 401)
+    throw new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
   const message = messageIn(answer) ?? `HTTP status ${status}`;
   if (status === 404 && message.includes('could not find the requested resource')) {
     throw new Error('this cluster has no image store; it needs Shoal 0.3.0 or later');

@@ -60,25 +60,42 @@ interface Session {
 /** The caller closes the connections. */
 export async function addMachines(destinations: readonly string[], options: AddOptions): Promise<Added> {
   const { print, timing = addLimits } = options;
-  const saved = readSavedCluster(options.kubeconfig, options.cluster), machines = await surveyAll(destinations, options);
+  const saved = readSavedCluster(options.kubeconfig, options.cluster),
+    machines = await surveyAll(destinations, options);
   const cluster = accessCluster(() => [...session.local, ...remoteRoutes(machines)], timing.pollMs, print);
   const session: Session = { options, timing, machines, cluster, saved, local: await localRoutes(saved, options) };
   refuseMixedClusters(session);
   const steps = await planAll(session);
 
-  const changes = steps.map(({ machine, plan }) => ({ machine, lines: describePlan(machine.survey, plan, options.cluster, options.worker) }));
-  for (const { machine: { connection, survey }, lines } of changes) {
-    print(lines.length === 0 ? `${connection.destination} is up to date, with Shoal ${survey.shoal?.version}.`
-      : [`On ${connection.destination}:`, ...lines].join('\n  - '));
+  const changes = steps.map(({ machine, plan }) => ({
+    machine,
+    lines: describePlan(machine.survey, plan, options.cluster, options.worker),
+  }));
+  for (const {
+    machine: { connection, survey },
+    lines,
+  } of changes) {
+    print(
+      lines.length === 0
+        ? `${connection.destination} is up to date, with Shoal ${survey.shoal?.version}.`
+        : [`On ${connection.destination}:`, ...lines].join('\n  - '),
+    );
   }
   if (changes.some(({ lines }) => lines.length > 0)) await options.confirm();
   await saveKubeconfig(session, true);
 
   for (const [index, { machine, plan }] of steps.entries()) {
-    const rest = steps.slice(index + 1).filter((step) => step.plan.peer !== 'keep').map((step) => step.machine.connection.destination);
-    await on(machine.connection.destination, () => carryOut(session, machine, plan), rest.length > 0 ? `\nNot changed: ${rest.join(', ')}.` : '');
+    const rest = steps
+      .slice(index + 1)
+      .filter((step) => step.plan.peer !== 'keep')
+      .map((step) => step.machine.connection.destination);
+    await on(
+      machine.connection.destination,
+      () => carryOut(session, machine, plan),
+      rest.length > 0 ? `\nNot changed: ${rest.join(', ')}.` : '',
+    );
   }
-  return { ...await saveKubeconfig(session, false), status: await cluster.status() };
+  return { ...(await saveKubeconfig(session, false)), status: await cluster.status() };
 }
 
 async function on<T>(destination: string, work: () => T | Promise<T>, more = ''): Promise<T> {
@@ -98,7 +115,9 @@ async function surveyAll(destinations: readonly string[], { connect, dir, print 
     const survey = await on(destination, () => surveyMachine(connection, dir, report));
     const twin = machines.find((other) => other.survey.identity === survey.identity);
     if (twin !== undefined) throw new Error(`${twin.connection.destination} and ${destination} are the same machine`);
-    report(`${survey.system} on ${survey.arch}, ${survey.shoal === null ? 'without Shoal' : `with Shoal ${survey.shoal.version}`}`);
+    report(
+      `${survey.system} on ${survey.arch}, ${survey.shoal === null ? 'without Shoal' : `with Shoal ${survey.shoal.version}`}`,
+    );
     machines.push({ connection, report, survey });
   }
   return machines;
@@ -111,44 +130,72 @@ function memberOf({ survey, connection }: Machine): Member | null {
   return { access: parseMemberKubeconfig(kubeconfig, settings.hostIP), hostname: connection.hostname };
 }
 
-const remoteRoutes = (machines: readonly Machine[]): Route[] => machines
-  .filter((machine) => memberOf(machine) !== null && machine.survey.shoal !== null)
-  .map(({ connection, survey: { shoal, dir } }) => (args) =>
-    connection.run([shoal?.path ?? '', ...args, '--kubeconfig', `${dir}/kubeconfig`].map(quote).join(' ')));
+const remoteRoutes = (machines: readonly Machine[]): Route[] =>
+  machines
+    .filter((machine) => memberOf(machine) !== null && machine.survey.shoal !== null)
+    .map(
+      ({ connection, survey: { shoal, dir } }) =>
+        (args) =>
+          connection.run([shoal?.path ?? '', ...args, '--kubeconfig', `${dir}/kubeconfig`].map(quote).join(' ')),
+    );
 
 async function localRoutes(saved: SavedCluster | null, { kubeconfig, runLocally }: AddOptions): Promise<Route[]> {
-  const distinct = [...saved?.servers ?? []].filter(([, { url }], index, all) => all.findIndex(([, other]) => other.url === url) === index);
-  const contexts = await Promise.all(distinct.map(async ([context, server]) =>
-    server.hasProxy === true || await answers(server, saved?.ca ?? '') ? [context] : []));
-  return contexts.flat().map((context) => (args) => runLocally([...args, '--kubeconfig', kubeconfig, '--context', context]));
+  const distinct = [...(saved?.servers ?? [])].filter(
+    ([, { url }], index, all) => all.findIndex(([, other]) => other.url === url) === index,
+  );
+  const contexts = await Promise.all(
+    distinct.map(async ([context, server]) =>
+      server.hasProxy === true || (await answers(server, saved?.ca ?? '')) ? [context] : [],
+    ),
+  );
+  return contexts
+    .flat()
+    .map((context) => (args) => runLocally([...args, '--kubeconfig', kubeconfig, '--context', context]));
 }
 
 function refuseMixedClusters({ machines, saved, local, options }: Session): void {
-  const members = machines.map((machine) => ({ destination: machine.connection.destination, member: memberOf(machine) }))
-    .flatMap(({ destination, member }) => member === null ? [] : [{ destination, ...member.access }]);
+  const members = machines
+    .map((machine) => ({ destination: machine.connection.destination, member: memberOf(machine) }))
+    .flatMap(({ destination, member }) => (member === null ? [] : [{ destination, ...member.access }]));
   const [first] = members;
   if (first === undefined) return;
   const stranger = members.find(({ ca }) => !sharesAuthority(ca, first.ca));
-  if (stranger !== undefined) throw new Error(`${first.destination} and ${stranger.destination} are members of different clusters`);
+  if (stranger !== undefined)
+    throw new Error(`${first.destination} and ${stranger.destination} are members of different clusters`);
   // After `shoal certs rotate`, the saved cluster has the same members, and its CA works no more.
-  if (saved === null || sharesAuthority(saved.ca, first.ca) || (local.length === 0 && saved.servers.has(`${options.cluster}/${first.name}`))) return;
-  throw new Error(`${first.destination} is a member of another cluster than "${options.cluster}" in ${options.kubeconfig}; `
-    + 'give that cluster a name of its own with --cluster');
+  if (
+    saved === null ||
+    sharesAuthority(saved.ca, first.ca) ||
+    (local.length === 0 && saved.servers.has(`${options.cluster}/${first.name}`))
+  )
+    return;
+  throw new Error(
+    `${first.destination} is a member of another cluster than "${options.cluster}" in ${options.kubeconfig}; ` +
+      'give that cluster a name of its own with --cluster',
+  );
 }
 
 async function planAll({ machines, cluster, saved, options }: Session): Promise<{ machine: Machine; plan: Plan }[]> {
-  const hasMember = machines.some((machine) => memberOf(machine) !== null), isNew = saved === null && !hasMember;
+  const hasMember = machines.some((machine) => memberOf(machine) !== null),
+    isNew = saved === null && !hasMember;
   const status = isNew ? null : await cluster.status();
   if (status === null && !isNew && !hasMember) {
-    throw new Error(`the cluster "${options.cluster}" in ${options.kubeconfig} does not answer: ${cluster.lastFailure()}\n`
-      + 'Name one of its members too, to reach it over ssh. To create another cluster, give it a name with --cluster. '
-      + `If this one is gone, run \`kubectl config delete-context ${options.cluster}\`.`);
+    throw new Error(
+      `the cluster "${options.cluster}" in ${options.kubeconfig} does not answer: ${cluster.lastFailure()}\n` +
+        'Name one of its members too, to reach it over ssh. To create another cluster, give it a name with --cluster. ' +
+        `If this one is gone, run \`kubectl config delete-context ${options.cluster}\`.`,
+    );
   }
   const steps = [];
   for (const machine of machines) {
-    const { survey } = machine, node = survey.settings?.name ?? '';
+    const { survey } = machine,
+      node = survey.settings?.name ?? '';
     const plan = await on(machine.connection.destination, () => {
-      if (hasJoined(survey) && survey.isWorker && (isNew || status?.workers?.some(({ name }) => name === node) === false)) {
+      if (
+        hasJoined(survey) &&
+        survey.isWorker &&
+        (isNew || status?.workers?.some(({ name }) => name === node) === false)
+      ) {
         throw new Error('it is a worker of another cluster; name that with --cluster, or one of its members too');
       }
       return planMachine(survey, options, isNew && machine === machines[0], status);
@@ -159,43 +206,67 @@ async function planAll({ machines, cluster, saved, options }: Session): Promise<
 }
 
 async function carryOut(session: Session, machine: Machine, plan: Plan): Promise<void> {
-  const { options, cluster, timing } = session, { connection, report, survey } = machine;
+  const { options, cluster, timing } = session,
+    { connection, report, survey } = machine;
   await installPackages(connection, plan, report);
   if (plan.peer !== 'keep') {
     // Upgrading the Debian package restarts the peer too, so this comes first.
     if (plan.peer === 'restart' && survey.isServing) await awaitOthers(session, survey.settings?.name ?? '');
     const address = plan.peer === 'join' ? await joinAddress(session, connection) : null;
     await installRelease(connection, plan, report);
-    const command = [plan.release === null ? survey.shoal?.path ?? '' : installPaths[plan.release.format], 'install', '--brief',
-      plan.firewall === null ? '--no-open-firewall' : '--open-firewall', ...options.peerArguments];
-    report(address !== null ? `joining through ${address}` : plan.peer === 'create' ? 'creating the cluster' : 'restarting the peer');
+    const command = [
+      plan.release === null ? (survey.shoal?.path ?? '') : installPaths[plan.release.format],
+      'install',
+      '--brief',
+      plan.firewall === null ? '--no-open-firewall' : '--open-firewall',
+      ...options.peerArguments,
+    ];
+    report(
+      address !== null
+        ? `joining through ${address}`
+        : plan.peer === 'create'
+          ? 'creating the cluster'
+          : 'restarting the peer',
+    );
     const relay = (line: string): void => report(`  ${line}`);
     if (address === null) await installService(connection, command, null, relay);
-    else await cluster.withToken(options.worker, (token) => installService(connection, command, { address, token }, relay));
+    else
+      await cluster.withToken(options.worker, (token) =>
+        installService(connection, command, { address, token }, relay),
+      );
     machine.survey = await surveyMachine(connection, options.dir, report);
     // A later failure must not leave a new cluster without a kubeconfig.
     if (plan.peer === 'create') await saveKubeconfig(session, true);
   }
-  const node = machine.survey.settings?.name ?? '', version = machine.survey.shoal?.version;
-  const problem = await cluster.awaitHealthy((status) => problemOf(status, node, version),
-    plan.peer === 'restart' ? timing.settleMs : 0, timing.healthyTimeoutMs);
+  const node = machine.survey.settings?.name ?? '',
+    version = machine.survey.shoal?.version;
+  const problem = await cluster.awaitHealthy(
+    (status) => problemOf(status, node, version),
+    plan.peer === 'restart' ? timing.settleMs : 0,
+    timing.healthyTimeoutMs,
+  );
   if (problem !== null) throw new Error(`it did not become healthy: ${problem}. See \`journalctl -u shoal\` there.`);
   if (plan.peer !== 'keep') report(`${node} is healthy`);
 }
 
 async function awaitOthers({ cluster, timing }: Session, node: string): Promise<void> {
   // Where nobody answers, this peer included, a restart can do no harm.
-  if (await cluster.status() === null) return;
+  if ((await cluster.status()) === null) return;
   const obstacle = await cluster.awaitHealthy((status) => obstacleTo(status, node), 0, timing.settleMs);
   if (obstacle !== null) throw new Error(`not restarting it while another member is unhealthy: ${obstacle}.`);
 }
 
 async function joinAddress({ cluster, machines, saved, options }: Session, newcomer: Connection): Promise<string> {
   const status = await cluster.status();
-  if (status?.quorum !== true) throw new Error(`the cluster can't admit it: ${status === null ? cluster.lastFailure() : 'it has no quorum'}`);
+  if (status?.quorum !== true)
+    throw new Error(`the cluster can't admit it: ${status === null ? cluster.lastFailure() : 'it has no quorum'}`);
   const hosts = new Map([
-    ...[...saved?.servers ?? []].map(([context, { url }]) => [context.slice(options.cluster.length + 1), new URL(url).hostname] as const),
-    ...machines.flatMap((machine) => memberOf(machine) ?? []).map(({ access, hostname }) => [access.name, hostname] as const),
+    ...[...(saved?.servers ?? [])].map(
+      ([context, { url }]) => [context.slice(options.cluster.length + 1), new URL(url).hostname] as const,
+    ),
+    ...machines
+      .flatMap((machine) => memberOf(machine) ?? [])
+      .map(({ access, hostname }) => [access.name, hostname] as const),
   ]);
   return chooseJoinAddress(newcomer, joinCandidates(status, hosts));
 }
@@ -203,12 +274,16 @@ async function joinAddress({ cluster, machines, saved, options }: Session, newco
 /** A member's credential is revoked when it leaves, so a newcomer's doesn't replace the saved one. */
 async function saveKubeconfig(session: Session, renews: boolean): Promise<Omit<Added, 'status'>> {
   const { machines, saved, options } = session;
-  const { kubeconfig, cluster } = options, members = machines.flatMap((machine) => memberOf(machine) ?? []), [first] = members;
+  const { kubeconfig, cluster } = options,
+    members = machines.flatMap((machine) => memberOf(machine) ?? []),
+    [first] = members;
   if (first === undefined) return { isCurrentContext: saved?.isCurrent === true, unreachable: null };
-  const { ca, user } = first.access, servers = await chooseServers(cluster, members, saved), main = servers.get(cluster);
+  const { ca, user } = first.access,
+    servers = await chooseServers(cluster, members, saved),
+    main = servers.get(cluster);
   const isCurrentContext = saveCluster(kubeconfig, cluster, { ca, servers, user: renews ? user : null });
   session.saved = readSavedCluster(kubeconfig, cluster);
   session.local = await localRoutes(session.saved, options);
-  const works = main === undefined || saved?.servers.get(cluster)?.hasProxy === true || await answers(main, ca);
+  const works = main === undefined || saved?.servers.get(cluster)?.hasProxy === true || (await answers(main, ca));
   return { isCurrentContext, unreachable: works ? null : main.url };
 }

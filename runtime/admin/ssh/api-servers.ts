@@ -29,52 +29,91 @@ const apiName = 'kubernetes';
 
 /** Takes only addresses and certificates: a kubeconfig can also name programs to run. */
 export function parseMemberKubeconfig(text: string, hostIP: string): MemberAccess {
-  const config: unknown = parse(text, { schema: 'failsafe' }), clusters = listAt(config, 'clusters');
-  const user = at(listAt(config, 'users')[0], 'user'), urlOf = (entry: unknown): string => textAt(at(entry, 'cluster'), 'server');
+  const config: unknown = parse(text, { schema: 'failsafe' }),
+    clusters = listAt(config, 'clusters');
+  const user = at(listAt(config, 'users')[0], 'user'),
+    urlOf = (entry: unknown): string => textAt(at(entry, 'cluster'), 'server');
   return {
     ca: textAt(at(clusters[0], 'cluster'), 'certificate-authority-data'),
     user: { cert: textAt(user, 'client-certificate-data'), key: textAt(user, 'client-key-data') },
     name: textAt(config, 'current-context'),
-    urls: new Map(clusters.map((entry) => [textAt(entry, 'name'), urlOf(entry).replace(/\/\/(127\.0\.0\.1|localhost):/, `//${hostIP}:`)])),
+    urls: new Map(
+      clusters.map((entry) => [
+        textAt(entry, 'name'),
+        urlOf(entry).replace(/\/\/(127\.0\.0\.1|localhost):/, `//${hostIP}:`),
+      ]),
+    ),
   };
 }
 
 /** A CA that is being rotated is a bundle of two. */
 export function sharesAuthority(a: string, b: string): boolean {
-  const certificates = (ca: string): string[] => Buffer.from(ca, 'base64').toString().match(/-----BEGIN[^]+?-----END/g) ?? [];
+  const certificates = (ca: string): string[] =>
+    Buffer.from(ca, 'base64')
+      .toString()
+      .match(/-----BEGIN[^]+?-----END/g) ?? [];
   return certificates(a).some((pem) => certificates(b).includes(pem));
 }
 
 /** `members` is not empty. A context keeps its server for as long as that answers. */
 export async function chooseServers(
-  cluster: string, members: readonly Member[], saved: SavedCluster | null, isUp: typeof answers = answers,
+  cluster: string,
+  members: readonly Member[],
+  saved: SavedCluster | null,
+  isUp: typeof answers = answers,
 ): Promise<Map<string, Server>> {
-  const ca = members[0]?.access.ca ?? '', urls = new Map(members.flatMap(({ access }) => [...access.urls]));
+  const ca = members[0]?.access.ca ?? '',
+    urls = new Map(members.flatMap(({ access }) => [...access.urls]));
   const probes = new Map<string, Promise<boolean>>();
   function probe(server: Server): Promise<boolean> {
-    const key = `${server.url} ${server.tlsName}`, result = probes.get(key) ?? isUp(server, ca);
+    const key = `${server.url} ${server.tlsName}`,
+      result = probes.get(key) ?? isUp(server, ca);
     probes.set(key, result);
     return result;
   }
   async function firstUp(candidates: readonly (Server | undefined)[], fallback: Server): Promise<Server> {
-    const known = candidates.filter((server) => server !== undefined), up = await Promise.all(known.map(probe));
+    const known = candidates.filter((server) => server !== undefined),
+      up = await Promise.all(known.map(probe));
     return known[up.indexOf(true)] ?? fallback;
   }
-  const servers = new Map(await Promise.all([...urls].map(async ([node, url]) => {
-    const context = `${cluster}/${node}`, kept = saved?.servers.get(context), host = members.find(({ access }) => access.name === node)?.hostname;
-    const bySsh = host ? { url: `https://${isIPv6(host) ? `[${host}]` : host}:${new URL(url).port || 443}`, tlsName: apiName } : undefined;
-    return [context, await firstUp([kept, { url }, bySsh], kept ?? { url })] as const;
-  })));
+  const servers = new Map(
+    await Promise.all(
+      [...urls].map(async ([node, url]) => {
+        const context = `${cluster}/${node}`,
+          kept = saved?.servers.get(context),
+          host = members.find(({ access }) => access.name === node)?.hostname;
+        const bySsh = host
+          ? { url: `https://${isIPv6(host) ? `[${host}]` : host}:${new URL(url).port || 443}`, tlsName: apiName }
+          : undefined;
+        return [context, await firstUp([kept, { url }, bySsh], kept ?? { url })] as const;
+      }),
+    ),
+  );
   const current = [...servers.values()].find(({ url }) => url === saved?.servers.get(cluster)?.url);
   const first = servers.get(`${cluster}/${members[0]?.access.name}`) ?? { url: '' };
-  return new Map([[cluster, await firstUp([servers.get(`${cluster}/virtual-ip`), current, first, ...servers.values()], current ?? first)], ...servers]);
+  return new Map([
+    [
+      cluster,
+      await firstUp([servers.get(`${cluster}/virtual-ip`), current, first, ...servers.values()], current ?? first),
+    ],
+    ...servers,
+  ]);
 }
 
 /** Whether a member of the cluster with this CA is there. */
 export async function answers({ url, tlsName }: Server, ca: string): Promise<boolean> {
   const { hostname, port } = new URL(url);
-  const socket = connect({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443), ca: Buffer.from(ca, 'base64'), servername: tlsName });
+  const socket = connect({
+    host: hostname.replace(/^\[|\]$/g, ''),
+    port: Number(port || 443),
+    ca: Buffer.from(ca, 'base64'),
+    servername: tlsName,
+  });
   socket.on('error', () => undefined);
   return once(socket, 'secureConnect', { signal: AbortSignal.timeout(limits.dialTimeoutMs) })
-    .then(() => true, () => false).finally(() => socket.destroy());
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }

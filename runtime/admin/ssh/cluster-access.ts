@@ -15,12 +15,20 @@ export interface ClusterAccess {
   /** The token is revoked afterwards. */
   withToken(isWorker: boolean, use: (token: string) => Promise<void>): Promise<void>;
   /** Resolves with null once `problem` has found none for `stableMs`, or with the last one after `timeoutMs`. */
-  awaitHealthy(problem: (status: ClusterStatus) => string | null, stableMs: number, timeoutMs: number): Promise<string | null>;
+  awaitHealthy(
+    problem: (status: ClusterStatus) => string | null,
+    stableMs: number,
+    timeoutMs: number,
+  ): Promise<string | null>;
   /** Why the last member that was asked didn't answer. */
   lastFailure(): string;
 }
 
-export function accessCluster(routes: () => readonly Route[], pollMs: number, report: (line: string) => void): ClusterAccess {
+export function accessCluster(
+  routes: () => readonly Route[],
+  pollMs: number,
+  report: (line: string) => void,
+): ClusterAccess {
   let failure = 'no member can be reached from here';
   async function ask(): Promise<{ route: Route; status: ClusterStatus } | null> {
     let found = null;
@@ -39,22 +47,29 @@ export function accessCluster(routes: () => readonly Route[], pollMs: number, re
     status: async () => (await ask())?.status ?? null,
     lastFailure: () => failure,
     async withToken(isWorker, use) {
-      const { route } = await ask() ?? {};
+      const { route } = (await ask()) ?? {};
       if (route === undefined) throw new Error(`cannot create a join token: ${failure}`);
-      const token = (await route(['token', 'create', '--ttl', `${addLimits.tokenTtlMinutes}m`, ...isWorker ? ['--worker'] : []])).trim();
+      const token = (
+        await route(['token', 'create', '--ttl', `${addLimits.tokenTtlMinutes}m`, ...(isWorker ? ['--worker'] : [])])
+      ).trim();
       try {
         await use(token);
       } finally {
         // The ID is the public part.
         await route(['token', 'delete', token.split('.')[0] ?? '']).catch(({ message }: Error) =>
-          report(`the join token could not be revoked, and expires within ${addLimits.tokenTtlMinutes} minutes: ${message}`));
+          report(
+            `the join token could not be revoked, and expires within ${addLimits.tokenTtlMinutes} minutes: ${message}`,
+          ),
+        );
       }
     },
     async awaitHealthy(problem, stableMs, timeoutMs) {
       const deadlineMs = performance.now() + timeoutMs;
       let reported: string | null = null;
       for (let healthySinceMs = Infinity; ; await sleep(pollMs)) {
-        const answer = await ask(), found = answer === null ? failure : problem(answer.status), nowMs = performance.now();
+        const answer = await ask(),
+          found = answer === null ? failure : problem(answer.status),
+          nowMs = performance.now();
         if (found !== null && reported === null) report(`Waiting, because ${found}.`);
         reported ??= found;
         healthySinceMs = found === null ? Math.min(healthySinceMs, nowMs) : Infinity;

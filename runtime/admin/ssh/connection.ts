@@ -29,7 +29,8 @@ export interface ConnectionOptions {
 const marker = '-- shoal --';
 const sshFailed = 255;
 
-export const quote = (word: string): string => /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll('\'', '\'"\'"\'')}'`;
+export const quote = (word: string): string =>
+  /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\"'\"'")}'`;
 
 /** Returns ssh's arguments for `[user@]host[:port]` or an ssh:// URL, or null if it is neither. */
 export function parseDestination(text: string): string[] | null {
@@ -37,21 +38,36 @@ export function parseDestination(text: string): string[] | null {
     /^(?:ssh:\/\/)?(\w[\w.@\\+$-]*@)?(?:\[([\da-f:.]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?$/i.exec(text) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || Number(port ?? 22) < 1 || Number(port ?? 22) > 65_535) return null;
-  return [...port === undefined ? [] : ['-p', port], '--', user + host];
+  return [...(port === undefined ? [] : ['-p', port]), '--', user + host];
 }
 
-export async function connect(destination: string, { sshArguments, sudoPassword }: ConnectionOptions): Promise<Connection> {
+export async function connect(
+  destination: string,
+  { sshArguments, sudoPassword }: ConnectionOptions,
+): Promise<Connection> {
   const target = parseDestination(destination);
-  if (target === null) throw new Error(`${JSON.stringify(destination)} is not a machine; expected user@host or user@host:port`);
+  if (target === null)
+    throw new Error(`${JSON.stringify(destination)} is not a machine; expected user@host or user@host:port`);
   // A socket's path must be short, which $TMPDIR may not be.
   const folder = mkdtempSync('/tmp/shoal-ssh-');
   // One shared connection, so that ssh asks for a passphrase once. Of two values for an option, ssh takes the first.
-  const options = [`ControlPath=${join(folder, 'socket')}`, 'ControlMaster=auto', 'ControlPersist=900', 'RemoteCommand=none',
-    'ClearAllForwardings=yes', 'ConnectTimeout=30', 'ServerAliveInterval=15', 'ServerAliveCountMax=8'];
+  const options = [
+    `ControlPath=${join(folder, 'socket')}`,
+    'ControlMaster=auto',
+    'ControlPersist=900',
+    'RemoteCommand=none',
+    'ClearAllForwardings=yes',
+    'ConnectTimeout=30',
+    'ServerAliveInterval=15',
+    'ServerAliveCountMax=8',
+  ];
   const common = [...sshArguments, '-T', ...options.flatMap((option) => ['-o', option])];
-  const ssh = (command: string, given?: ProgramOptions): Promise<ProgramResult> => runProgram('ssh', [...common, ...target, command], given);
+  const ssh = (command: string, given?: ProgramOptions): Promise<ProgramResult> =>
+    runProgram('ssh', [...common, ...target, command], given);
   function close(): void {
-    spawnSync('ssh', ['-o', `ControlPath=${join(folder, 'socket')}`, '-O', 'exit', ...target ?? []], { stdio: 'ignore' });
+    spawnSync('ssh', ['-o', `ControlPath=${join(folder, 'socket')}`, '-O', 'exit', ...(target ?? [])], {
+      stdio: 'ignore',
+    });
     eraseFolder(folder, [{ name: /^socket/, holds: 'file' }]);
   }
 
@@ -59,7 +75,10 @@ export async function connect(destination: string, { sshArguments, sudoPassword 
     // The shared connection outlives this ssh and may keep its standard error, so that is not a pipe.
     const login = spawnSync('ssh', [...common, ...target, 'true'], { stdio: ['ignore', 'ignore', 'inherit'] });
     if (login.error !== undefined) throw new Error(`cannot run ssh (${login.error.message}); install OpenSSH's client`);
-    if (login.status !== 0) throw new Error(`cannot log in; check that \`ssh ${[...sshArguments, ...target].filter((word) => word !== '--').join(' ')}\` works`);
+    if (login.status !== 0)
+      throw new Error(
+        `cannot log in; check that \`ssh ${[...sshArguments, ...target].filter((word) => word !== '--').join(' ')}\` works`,
+      );
     const hostname = /^hostname (.+)$/m.exec((await runProgram('ssh', [...common, '-G', ...target])).output)?.[1] ?? '';
     const root = await becomeRoot(ssh, (attempt) => sudoPassword(destination, attempt));
     return { destination, hostname, close, run: (script, given = {}) => runScript(ssh, root, script, given) };
@@ -80,28 +99,39 @@ interface Root {
 
 async function becomeRoot(ssh: Ssh, passwordFor: (attempt: number) => Promise<string | null>): Promise<Root> {
   // With -k, sudo never relies on an earlier password. It would otherwise leave ours unread, for the script to find.
-  const { output, errors } = await ssh(`sh -c ${quote('if [ "$(id -u)" = 0 ]; then echo root; elif ! command -v sudo >/dev/null; '
-    + 'then echo missing; elif sudo -kn sh -c true; then echo free; else echo password; fi')}`);
+  const { output, errors } = await ssh(
+    `sh -c ${quote(
+      'if [ "$(id -u)" = 0 ]; then echo root; elif ! command -v sudo >/dev/null; ' +
+        'then echo missing; elif sudo -kn sh -c true; then echo free; else echo password; fi',
+    )}`,
+  );
   const access = output.split('\n').at(-1);
   if (access === 'root') return { prefix: '', password: '' };
   if (access === 'free') return { prefix: 'sudo -n ', password: '' };
   if (access === 'missing') throw new Error('sudo is not installed; log in as root, or install it');
   if (access !== 'password') throw new Error(`cannot run a shell: ${errors || output}`);
 
-  const prefix = 'sudo -kS -p \'\' ';
+  const prefix = "sudo -kS -p '' ";
   let refusal = 'sudo needs a password; run this in a terminal, pass --sudo-password-file, or log in as root';
   for (let attempt = 1; attempt <= addLimits.passwordAttempts; attempt++) {
     const given = await passwordFor(attempt);
     if (given === null) break;
-    const password = `${given}\n`, answer = await ssh(`LC_ALL=C ${prefix}sh -c true`, { input: [password] });
+    const password = `${given}\n`,
+      answer = await ssh(`LC_ALL=C ${prefix}sh -c true`, { input: [password] });
     if (answer.code === 0) return { prefix, password };
-    if (!/try again|incorrect password|authentication failed/i.test(answer.errors)) throw new Error(`sudo refused: ${answer.errors}`);
+    if (!/try again|incorrect password|authentication failed/i.test(answer.errors))
+      throw new Error(`sudo refused: ${answer.errors}`);
     refusal = 'sudo did not accept the password';
   }
   throw new Error(refusal);
 }
 
-async function runScript(ssh: Ssh, root: Root, script: string, { input = [], onLine }: ProgramOptions): Promise<string> {
+async function runScript(
+  ssh: Ssh,
+  root: Root,
+  script: string,
+  { input = [], onLine }: ProgramOptions,
+): Promise<string> {
   const whole = `echo ${quote(marker)}; set -e; cd /; export PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"\n${script}`;
   let hasBegun = false;
   const { code, output, errors } = await ssh(`${root.prefix}sh -c ${quote(whole)}`, {
@@ -115,8 +145,9 @@ async function runScript(ssh: Ssh, root: Root, script: string, { input = [], onL
     },
   });
   if (code === 0) return output.slice(output.indexOf(marker) + marker.length + 1);
-  if (code === sshFailed || code === null) throw new Error(`the connection was lost${errors === '' ? '' : `: ${errors}`}`);
+  if (code === sshFailed || code === null)
+    throw new Error(`the connection was lost${errors === '' ? '' : `: ${errors}`}`);
   // Whoever follows the lines has seen all but needs the last as the reason.
-  const reason = onLine === undefined ? errors : errors.split('\n').at(-1) ?? '';
+  const reason = onLine === undefined ? errors : (errors.split('\n').at(-1) ?? '');
   throw new Error(reason.replace(/^shoal: /, '') || `a command failed with exit code ${code}`);
 }

@@ -33,18 +33,28 @@ export const hasJoined = ({ settings }: Survey): boolean => settings?.membership
 
 /** `status` is that of the cluster, if it answers. Throws if the machine can't be set up. */
 export function planMachine(survey: Survey, wanted: Wanted, isFirst: boolean, status: ClusterStatus | null): Plan {
-  const { settings, shoal } = survey, release = chooseRelease(survey, wanted.releases);
+  const { settings, shoal } = survey,
+    release = chooseRelease(survey, wanted.releases);
   const packages = missingPackages(survey.has, wanted.runtime ?? runtimeOf(survey));
   const firewall = wanted.openFirewall ? survey.firewall : null;
-  if (isFirst && wanted.worker) throw new Error('a worker needs a cluster to join; add a member first, or name one too');
+  if (isFirst && wanted.worker)
+    throw new Error('a worker needs a cluster to join; add a member first, or name one too');
   if (isFirst && settings !== null && (settings.membership !== 'none' || settings.join !== null)) {
-    throw new Error('it belongs or belonged to a cluster; name a member of that cluster too, or run `shoal uninstall` there first');
+    throw new Error(
+      'it belongs or belonged to a cluster; name a member of that cluster too, or run `shoal uninstall` there first',
+    );
   }
   if (!hasJoined(survey)) return { packages, release, firewall, peer: isFirst ? 'create' : 'join' };
   // An interrupted upgrade can leave the old release running from the new one's files.
-  const running = [...status?.members ?? [], ...status?.workers ?? []].find(({ name }) => name === settings?.name)?.version ?? shoal?.version;
-  const restarts = release !== null || running !== shoal?.version || !survey.isServing || wanted.peerArguments.length > 0
-    || (firewall !== null && !survey.isFirewallOpen);
+  const running =
+    [...(status?.members ?? []), ...(status?.workers ?? [])].find(({ name }) => name === settings?.name)?.version ??
+    shoal?.version;
+  const restarts =
+    release !== null ||
+    running !== shoal?.version ||
+    !survey.isServing ||
+    wanted.peerArguments.length > 0 ||
+    (firewall !== null && !survey.isFirewallOpen);
   return { packages, release, firewall: restarts ? firewall : null, peer: restarts ? 'restart' : 'keep' };
 }
 
@@ -58,12 +68,21 @@ function runtimeOf(survey: Survey): string {
 function chooseRelease({ arch, has, shoal }: Survey, releases: readonly ReleaseFile[]): ReleaseFile | null {
   const version = releases[0]?.version;
   if (shoal !== null && compareVersions(shoal.version, version ?? oldestVersion) >= 0) return null;
-  const formats = shoal?.path === installPaths.deb ? ['deb']
-    : shoal?.path === installPaths.archive || !has.has('apt-get') ? ['archive'] : ['deb', 'archive'];
+  const formats =
+    shoal?.path === installPaths.deb
+      ? ['deb']
+      : shoal?.path === installPaths.archive || !has.has('apt-get')
+        ? ['archive']
+        : ['deb', 'archive'];
   const [found] = formats.flatMap((format) => releases.filter((file) => file.arch === arch && file.format === format));
   if (found !== undefined) return found;
-  const name = formats[0] === 'deb' ? `shoal_${version ?? 'VERSION'}_${arch}.deb` : `shoal-${version ?? 'VERSION'}-linux-${arch}.tar.gz`;
-  throw new Error(`it needs ${name}; build that with \`npm run release -- --arch ${arch}\`, or name its folder with --release`);
+  const name =
+    formats[0] === 'deb'
+      ? `shoal_${version ?? 'VERSION'}_${arch}.deb`
+      : `shoal-${version ?? 'VERSION'}-linux-${arch}.tar.gz`;
+  throw new Error(
+    `it needs ${name}; build that with \`npm run release -- --arch ${arch}\`, or name its folder with --release`,
+  );
 }
 
 /**
@@ -73,22 +92,32 @@ function chooseRelease({ arch, has, shoal }: Survey, releases: readonly ReleaseF
 export function rankOf({ settings, isServing }: Survey, { peer }: Plan, status: ClusterStatus | null): number {
   if (peer === 'create') return 0;
   if (peer === 'join') return 5;
-  const node = settings?.name ?? '', member = status?.members.find(({ name }) => name === node);
+  const node = settings?.name ?? '',
+    member = status?.members.find(({ name }) => name === node);
   if (!isServing || status === null || problemOf(status, node) !== null) return 1;
   return member === undefined ? 4 : member.leader ? 3 : 2;
 }
 
-export function describePlan({ shoal }: Survey, { packages, release, firewall, peer }: Plan, cluster: string, isWorker: boolean): string[] {
+export function describePlan(
+  { shoal }: Survey,
+  { packages, release, firewall, peer }: Plan,
+  cluster: string,
+  isWorker: boolean,
+): string[] {
   const last = {
-    create: [`create the cluster "${cluster}"`], join: [`join "${cluster}" as a ${isWorker ? 'worker' : 'member'}`],
-    restart: ['restart its peer; its pods keep running'], keep: [],
+    create: [`create the cluster "${cluster}"`],
+    join: [`join "${cluster}" as a ${isWorker ? 'worker' : 'member'}`],
+    restart: ['restart its peer; its pods keep running'],
+    keep: [],
   }[peer];
   return [
-    ...packages === null ? [] : [`install ${packages.names.join(', ')}`],
-    ...release === null ? [] : [
-      `${shoal === null ? 'install Shoal' : `upgrade Shoal ${shoal.version} to`} ${release.version} from ${release.path.replace(`${process.cwd()}/`, '')}`,
-    ],
-    ...firewall === null ? [] : [`allow Shoal's ports and its pods' traffic in ${firewall}`],
+    ...(packages === null ? [] : [`install ${packages.names.join(', ')}`]),
+    ...(release === null
+      ? []
+      : [
+          `${shoal === null ? 'install Shoal' : `upgrade Shoal ${shoal.version} to`} ${release.version} from ${release.path.replace(`${process.cwd()}/`, '')}`,
+        ]),
+    ...(firewall === null ? [] : [`allow Shoal's ports and its pods' traffic in ${firewall}`]),
     ...last,
   ];
 }

@@ -33,20 +33,34 @@ export async function installRelease(machine: Connection, { release }: Plan, rep
 
 /** Runs `shoal install`, which returns once the node is Ready. */
 export async function installService(
-  machine: Connection, command: readonly string[], through: { address: string; token: string } | null, report: Report,
+  machine: Connection,
+  command: readonly string[],
+  through: { address: string; token: string } | null,
+  report: Report,
 ): Promise<void> {
-  const words = [...command, ...through === null ? [] : ['--token-file', '-', through.address]];
-  await machine.run(locked(words.map(quote).join(' ')), { input: through === null ? [] : [through.token], onLine: report });
+  const words = [...command, ...(through === null ? [] : ['--token-file', '-', through.address])];
+  await machine.run(locked(words.map(quote).join(' ')), {
+    input: through === null ? [] : [through.token],
+    onLine: report,
+  });
 }
 
 /** A member's own addresses, then the one by which this computer knows it, which matters across networks. */
 export function joinCandidates({ members, name: asked }: ClusterStatus, hosts: ReadonlyMap<string, string>): string[] {
-  const alive = members.filter(({ liveness }) => liveness === 'alive').toSorted((a, b) => Number(b.name === asked) - Number(a.name === asked));
+  const alive = members
+    .filter(({ liveness }) => liveness === 'alive')
+    .toSorted((a, b) => Number(b.name === asked) - Number(a.name === asked));
   const all = alive.flatMap(({ name, addresses }) => {
-    const direct = addresses.filter((address) => /^[\d.]+:\d+$/.test(address)), host = hosts.get(name) ?? '';
-    return [...direct, .../^[\w.-]+$/.test(host) ? direct.slice(0, 1).map((address) => address.replace(/^.*:/, `${host}:`)) : []];
+    const direct = addresses.filter((address) => /^[\d.]+:\d+$/.test(address)),
+      host = hosts.get(name) ?? '';
+    return [
+      ...direct,
+      ...(/^[\w.-]+$/.test(host) ? direct.slice(0, 1).map((address) => address.replace(/^.*:/, `${host}:`)) : []),
+    ];
   });
-  return [...new Set(all)].filter((address) => !isLoopback(hostOf(address)) && hostOf(address) !== 'localhost').slice(0, joinCandidatesMax);
+  return [...new Set(all)]
+    .filter((address) => !isLoopback(hostOf(address)) && hostOf(address) !== 'localhost')
+    .slice(0, joinCandidatesMax);
 }
 
 /** The first that accepts a connection from the machine. */
@@ -55,6 +69,8 @@ export async function chooseJoinAddress(machine: Connection, candidates: readonl
     if timeout 5 bash -c ': </dev/tcp/$0/$1' "\${address%:*}" "\${address##*:}" 2>/dev/null; then echo "$address"; break; fi
   done`);
   if (candidates.includes(found)) return found;
-  throw new Error(`it can't connect to a member at ${candidates.join(' or ') || 'any address'}; `
-    + 'allow that port in the firewalls and security groups in between');
+  throw new Error(
+    `it can't connect to a member at ${candidates.join(' or ') || 'any address'}; ` +
+      'allow that port in the firewalls and security groups in between',
+  );
 }

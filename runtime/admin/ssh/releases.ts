@@ -22,9 +22,14 @@ export function findReleases(given: string | undefined): ReleaseFile[] {
   if (given !== undefined && !existsSync(given)) throw new Error(`--release ${given} does not exist`);
   const found = given !== undefined ? filesAt(given) : [...['release', '.'].flatMap(filesAt), ...ownInstallation()];
   if (given !== undefined && found.length === 0) {
-    throw new Error(`--release ${given} has no file named like shoal_VERSION_ARCH.deb or shoal-VERSION-linux-ARCH.tar.gz`);
+    throw new Error(
+      `--release ${given} has no file named like shoal_VERSION_ARCH.deb or shoal-VERSION-linux-ARCH.tar.gz`,
+    );
   }
-  const newest = found.map(({ version }) => version).toSorted(compareVersions).at(-1);
+  const newest = found
+    .map(({ version }) => version)
+    .toSorted(compareVersions)
+    .at(-1);
   return found.filter(({ version }) => version === newest);
 }
 
@@ -34,9 +39,13 @@ function filesAt(path: string): ReleaseFile[] {
   if (!existsSync(path)) return [];
   const paths = statSync(path).isDirectory() ? readdirSync(path).map((name) => resolve(path, name)) : [resolve(path)];
   return paths.flatMap((file) => {
-    const [, version, arch] = /^shoal_(\d+\.\d+\.\d+)_(\w+)\.deb$/.exec(basename(file))
-      ?? /^shoal-(\d+\.\d+\.\d+)-linux-(\w+)\.tar\.gz$/.exec(basename(file)) ?? [];
-    return version === undefined || arch === undefined ? [] : [{ version, arch, format: file.endsWith('.deb') ? 'deb' : 'archive', path: file }];
+    const [, version, arch] =
+      /^shoal_(\d+\.\d+\.\d+)_(\w+)\.deb$/.exec(basename(file)) ??
+      /^shoal-(\d+\.\d+\.\d+)-linux-(\w+)\.tar\.gz$/.exec(basename(file)) ??
+      [];
+    return version === undefined || arch === undefined
+      ? []
+      : [{ version, arch, format: file.endsWith('.deb') ? 'deb' : 'archive', path: file }];
   });
 }
 
@@ -56,13 +65,17 @@ export interface Contents {
 /** Rejects if a SHA256SUMS beside the file disagrees with it. */
 export async function openRelease({ path }: ReleaseFile): Promise<Contents> {
   if (statSync(path).isDirectory()) {
-    const pack = () => spawn('tar', ['-C', dirname(path), '-czf', '-', basename(path)], { stdio: ['ignore', 'pipe', 'inherit'] }).stdout;
+    const pack = () =>
+      spawn('tar', ['-C', dirname(path), '-czf', '-', basename(path)], { stdio: ['ignore', 'pipe', 'inherit'] }).stdout;
     return { sha256: null, read: pack };
   }
-  const hash = createHash('sha256'), sums = join(dirname(path), 'SHA256SUMS');
+  const hash = createHash('sha256'),
+    sums = join(dirname(path), 'SHA256SUMS');
   await pipeline(createReadStream(path), hash);
-  const sha256 = hash.digest('hex'), lines = existsSync(sums) ? readTextFile(sums).matchAll(/^([\da-f]{64}) [ *](.+?)\s*$/gim) : [];
+  const sha256 = hash.digest('hex'),
+    lines = existsSync(sums) ? readTextFile(sums).matchAll(/^([\da-f]{64}) [ *](.+?)\s*$/gim) : [];
   const listed = [...lines].find(([, , name]) => name === basename(path))?.[1]?.toLowerCase();
-  if (listed !== undefined && listed !== sha256) throw new Error(`${path} does not match its checksum in ${sums}; build or copy it again`);
+  if (listed !== undefined && listed !== sha256)
+    throw new Error(`${path} does not match its checksum in ${sums}; build or copy it again`);
   return { sha256, read: () => createReadStream(path) };
 }

@@ -20,7 +20,11 @@ export interface ProgramResult {
   readonly errors: string;
 }
 
-export async function runProgram(program: string, args: readonly string[], { input = [], onLine }: ProgramOptions = {}): Promise<ProgramResult> {
+export async function runProgram(
+  program: string,
+  args: readonly string[],
+  { input = [], onLine }: ProgramOptions = {},
+): Promise<ProgramResult> {
   const child = spawn(program, args);
   async function collect(stream: Readable): Promise<string> {
     let text = '';
@@ -34,6 +38,11 @@ export async function runProgram(program: string, args: readonly string[], { inp
   const fed = pipeline(input, child.stdin).catch((error: NodeJS.ErrnoException) => {
     if (!/^(EPIPE|ECONNRESET|ERR_STREAM_\w+)$/.test(error.code ?? '')) throw error;
   });
-  const [[code], output, errors] = await Promise.all([once(child, 'close'), collect(child.stdout), collect(child.stderr), fed]);
+  const [[code], output, errors] = await Promise.all([
+    once(child, 'close'),
+    collect(child.stdout),
+    collect(child.stderr),
+    fed,
+  ]);
   return { code: code as number | null, output, errors };
 }

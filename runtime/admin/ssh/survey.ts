@@ -62,28 +62,42 @@ for file in settings.json kubeconfig; do [ ! -f "$dir/$file" ] || say $file "$(b
 `;
 
 /** Rejects if Shoal can't be installed there. `dir` is where to look for a peer if no service names one. */
-export async function surveyMachine(machine: Connection, dir: string | undefined, report: (line: string) => void): Promise<Survey> {
-  return parseSurvey(await machine.run(script(dir), { onLine: (line) => line.startsWith('waiting') ? report(line) : undefined }));
+export async function surveyMachine(
+  machine: Connection,
+  dir: string | undefined,
+  report: (line: string) => void,
+): Promise<Survey> {
+  return parseSurvey(
+    await machine.run(script(dir), { onLine: (line) => (line.startsWith('waiting') ? report(line) : undefined) }),
+  );
 }
 
 export function parseSurvey(output: string): Survey {
   const pairs = [...output.matchAll(/^([\w.]+)=(.*)$/gm)].map(([, key = '', value = '']) => [key, value] as const);
-  const facts = new Map(pairs), fact = (key: string): string => facts.get(key) ?? '';
-  const file = (name: string): string | null => facts.has(name) ? Buffer.from(fact(name), 'base64').toString() : null;
+  const facts = new Map(pairs),
+    fact = (key: string): string => facts.get(key) ?? '';
+  const file = (name: string): string | null => (facts.has(name) ? Buffer.from(fact(name), 'base64').toString() : null);
   const arch = ({ x86_64: 'amd64', aarch64: 'arm64' } as const)[fact('machine')];
   const [major = 0, minor = 0] = /^glibc (\d+)\.(\d+)/.exec(fact('libc'))?.slice(1).map(Number) ?? [];
   if (fact('kernel') !== 'Linux') throw new Error(`it runs ${fact('kernel')}, and a node needs Linux`);
   if (arch === undefined) throw new Error(`its processor is ${fact('machine')}, and a node needs x86_64 or aarch64`);
-  if (major * 100 + minor < 228) throw new Error(`a release needs glibc 2.28 or newer, and it has ${fact('libc') || 'another C library'}`);
-  if (!facts.has('systemd')) throw new Error('it does not run systemd; install a release there, and have its init system run `shoal start`');
+  if (major * 100 + minor < 228)
+    throw new Error(`a release needs glibc 2.28 or newer, and it has ${fact('libc') || 'another C library'}`);
+  if (!facts.has('systemd'))
+    throw new Error('it does not run systemd; install a release there, and have its init system run `shoal start`');
   const settings = JSON.parse(file('settings.json') ?? 'null') as Settings | null;
   return {
-    arch, system: fact('system') || 'Linux', identity: fact('identity'), dir: fact('dir'),
+    arch,
+    system: fact('system') || 'Linux',
+    identity: fact('identity'),
+    dir: fact('dir'),
     has: new Set(pairs.filter(([key]) => key === 'has').map(([, value]) => value)),
-    firewall: facts.get('firewall') ?? null, isFirewallOpen: facts.has('opened'),
+    firewall: facts.get('firewall') ?? null,
+    isFirewallOpen: facts.has('opened'),
     shoal: facts.has('shoal') ? { path: fact('shoal'), version: fact('version').replace(/^v/, '') } : null,
     isServing: facts.has('serving'),
-    settings, isWorker: settings?.role === 'worker',
+    settings,
+    isWorker: settings?.role === 'worker',
     kubeconfig: file('kubeconfig'),
   };
 }

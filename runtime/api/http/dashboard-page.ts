@@ -14,13 +14,17 @@ export function serveDashboardPage(exchange: Exchange, path: string): void {
   if (path === root) return exchange.answer({ status: 302, headers: { location: 'dashboard/' }, body: '' });
   const timer = setTimeout(exchange.destroy, limits.answerSilenceMsMax).unref();
   exchange.onClose(() => clearTimeout(timer));
-  findAsset(path.slice(root.length + 1)).then((asset) => {
-    if (asset === null) return exchange.answer(problemResponse(noSuchPath()));
-    // All responses share one buffer, so slow anonymous clients can't pile up copies of it.
-    exchange.begin(200, asset.headers);
-    exchange.write(asset.body);
-    exchange.end();
-  }).catch(() => {
-    exchange.answer(failure(500, 'InternalError', 'cannot load the dashboard; reinstall Shoal, or run `npm ci` in a checkout'));
-  });
+  findAsset(path.slice(root.length + 1))
+    .then((asset) => {
+      if (asset === null) return exchange.answer(problemResponse(noSuchPath()));
+      // All responses share one buffer, so slow anonymous clients can't pile up copies of it.
+      exchange.begin(200, asset.headers);
+      exchange.write(asset.body);
+      exchange.end();
+    })
+    .catch(() => {
+      exchange.answer(
+        failure(500, 'InternalError', 'cannot load the dashboard; reinstall Shoal, or run `npm ci` in a checkout'),
+      );
+    });
 }

@@ -28,7 +28,7 @@ export function createIdleConnections(idleMs: number): IdleConnections {
     },
     use(socket) {
       let key = keys.get(socket);
-      if (key === undefined) keys.set(socket, key = keyOf(socket));
+      if (key === undefined) keys.set(socket, (key = keyOf(socket)));
       const connection = connections.get(key);
       if (connection === undefined) return () => {};
       connection.requests += 1;

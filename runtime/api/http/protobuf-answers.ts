@@ -15,21 +15,33 @@ type Head = Pick<ApiResponse, 'status' | 'headers'>;
 /** Returns the exchange itself if its client takes text too, or asks for what Kubernetes doesn't have in protobuf. */
 export function withProtobufAnswers(exchange: Exchange): Exchange {
   const { accept = '' } = exchange.headers;
-  if (!accept.includes(protobufType) || /json|yaml|\*/.test(accept) || !hasMessages(exchange.target, accept)) return exchange;
-  const headers = { ...exchange.headers, 'accept': accept.replaceAll(protobufType, 'application/json'), 'accept-encoding': 'identity' };
-  return { ...exchange, headers, ...isWatch(exchange.target) ? events(exchange) : documents(exchange) };
+  if (!accept.includes(protobufType) || /json|yaml|\*/.test(accept) || !hasMessages(exchange.target, accept))
+    return exchange;
+  const headers = {
+    ...exchange.headers,
+    accept: accept.replaceAll(protobufType, 'application/json'),
+    'accept-encoding': 'identity',
+  };
+  return { ...exchange, headers, ...(isWatch(exchange.target) ? events(exchange) : documents(exchange)) };
 }
 
 /** Decided before the request runs, so that no write succeeds only to be refused for its answer. */
 function hasMessages(target: string, accept: string): boolean {
-  const [path = ''] = target.split('?'), [, root, group, , resource] = path.split('/');
+  const [path = ''] = target.split('?'),
+    [, root, group, , resource] = path.split('/');
   if (accept.includes('as=Table') || /\/(pods|services|nodes)\/[^/]+\/(proxy|log)(\/|$)/.test(path)) return false;
-  return root === 'api' || (root === 'apis'
-    && (!resource || accept.includes('as=PartialObjectMetadata') || groupVersionsOfTables().some((each) => each.group === group)));
+  return (
+    root === 'api' ||
+    (root === 'apis' &&
+      (!resource ||
+        accept.includes('as=PartialObjectMetadata') ||
+        groupVersionsOfTables().some((each) => each.group === group)))
+  );
 }
 
 function isWatch(target: string): boolean {
-  const [path = '', text = ''] = target.split('?'), query = parseQuery(text);
+  const [path = '', text = ''] = target.split('?'),
+    query = parseQuery(text);
   return /^\/(api|apis\/[^/]+)\/[^/]+\/watch\//.test(path) || (!isProblem(query) && flag(query, 'watch'));
 }
 
@@ -37,7 +49,9 @@ const isJson = ({ headers }: Head): boolean => headers['content-type']?.startsWi
 
 /** A message begins with its length, so a list is collected before it is sent. */
 function documents(exchange: Exchange): Pick<Exchange, 'answer' | 'begin' | 'write' | 'end'> {
-  let head: Head | null = null, parts: Buffer[] = [], bytes = 0;
+  let head: Head | null = null,
+    parts: Buffer[] = [],
+    bytes = 0;
 
   async function send({ status, headers }: Head, text: string): Promise<void> {
     const writing = writeProtobuf(JSON.parse(text));
@@ -55,7 +69,14 @@ function documents(exchange: Exchange): Pick<Exchange, 'answer' | 'begin' | 'wri
   function answer(response: ApiResponse): void {
     if (!isJson(response) || response.body === '') return exchange.answer(response);
     send(response, response.body).catch((error: unknown) =>
-      exchange.answer(failure(500, 'InternalError', `Internal error occurred: cannot write this answer as protobuf: ${String(error)}`)));
+      exchange.answer(
+        failure(
+          500,
+          'InternalError',
+          `Internal error occurred: cannot write this answer as protobuf: ${String(error)}`,
+        ),
+      ),
+    );
   }
 
   return {
@@ -73,8 +94,15 @@ function documents(exchange: Exchange): Pick<Exchange, 'answer' | 'begin' | 'wri
     },
     end() {
       if (head === null) return exchange.end();
-      answer(bytes <= protobufLimits.listBytesMax ? { ...head, body: Buffer.concat(parts).toString() }
-        : failure(406, 'NotAcceptable', 'this list is too large for protobuf; page it with `limit`, or accept application/json'));
+      answer(
+        bytes <= protobufLimits.listBytesMax
+          ? { ...head, body: Buffer.concat(parts).toString() }
+          : failure(
+              406,
+              'NotAcceptable',
+              'this list is too large for protobuf; page it with `limit`, or accept application/json',
+            ),
+      );
     },
   };
 }

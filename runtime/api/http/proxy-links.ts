@@ -22,21 +22,37 @@ export function rewriteLink(link: string, { prefix, backendHost, clientHost }: L
   return `${keepsOrigin ? origin : ''}${path.startsWith(prefix) ? '' : prefix}${path}`;
 }
 
-const tagsByLinkAttribute: ReadonlyMap<string, readonly string[]> = new Map(Object.entries({
-  action: ['form'], background: ['body'], cite: ['blockquote', 'del', 'ins', 'q'], classid: ['object'],
-  codebase: ['applet', 'object'], data: ['object'], formaction: ['button', 'input'],
-  href: ['a', 'area', 'base', 'link'], icon: ['command'], longdesc: ['frame', 'iframe', 'img'], manifest: ['html'],
-  poster: ['video'], profile: ['head'], usemap: ['img', 'input', 'object'],
-  src: ['audio', 'embed', 'frame', 'iframe', 'img', 'input', 'script', 'source', 'video'],
-}));
+const tagsByLinkAttribute: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    action: ['form'],
+    background: ['body'],
+    cite: ['blockquote', 'del', 'ins', 'q'],
+    classid: ['object'],
+    codebase: ['applet', 'object'],
+    data: ['object'],
+    formaction: ['button', 'input'],
+    href: ['a', 'area', 'base', 'link'],
+    icon: ['command'],
+    longdesc: ['frame', 'iframe', 'img'],
+    manifest: ['html'],
+    poster: ['video'],
+    profile: ['head'],
+    usemap: ['img', 'input', 'object'],
+    src: ['audio', 'embed', 'frame', 'iframe', 'img', 'input', 'script', 'source', 'video'],
+  }),
+);
 
 /** Changes the links and no other byte. Reading as Latin-1 keeps any ASCII-based encoding intact. */
 export function htmlRewriter(context: LinkContext): Transform {
   // The tokenizer's positions count from the start of the page. `held` starts at `released`.
-  let held = '', released = 0, output = '';
-  let tag = '', isLink = false, value: { start: number; end: number } | null = null;
+  let held = '',
+    released = 0,
+    output = '';
+  let tag = '',
+    isLink = false,
+    value: { start: number; end: number } | null = null;
   const nameAt = (start: number, end: number): string =>
-    (start < released ? '' : held.slice(start - released, end - released).toLowerCase());
+    start < released ? '' : held.slice(start - released, end - released).toLowerCase();
   const ignore = (): void => undefined;
 
   function release(end: number, change = (text: string): string => text): void {
@@ -47,25 +63,38 @@ export function htmlRewriter(context: LinkContext): Transform {
     released += text.length;
   }
 
-  const tokenizer = new Tokenizer({ decodeEntities: false }, {
-    onopentagname(start, end) { tag = nameAt(start, end); },
-    onattribname(start, end) { isLink = tagsByLinkAttribute.get(nameAt(start, end))?.includes(tag) ?? false; },
-    onattribdata(start, end) { value = { start: value?.start ?? start, end }; },
-    onattribend() {
-      if (isLink && value !== null && value.start >= released) {
-        release(value.start);
-        release(value.end, (link) => rewriteLink(link, context));
-      }
-      value = null;
+  const tokenizer = new Tokenizer(
+    { decodeEntities: false },
+    {
+      onopentagname(start, end) {
+        tag = nameAt(start, end);
+      },
+      onattribname(start, end) {
+        isLink = tagsByLinkAttribute.get(nameAt(start, end))?.includes(tag) ?? false;
+      },
+      onattribdata(start, end) {
+        value = { start: value?.start ?? start, end };
+      },
+      onattribend() {
+        if (isLink && value !== null && value.start >= released) {
+          release(value.start);
+          release(value.end, (link) => rewriteLink(link, context));
+        }
+        value = null;
+      },
+      ontext: (_, end) => release(end),
+      onopentagend: (end) => release(end + 1),
+      onclosetag: (_, end) => release(end + 1),
+      onselfclosingtag: (end) => release(end + 1),
+      oncomment: (_, end) => release(end + 1),
+      onattribentity: ignore,
+      ontextentity: ignore,
+      oncdata: ignore,
+      ondeclaration: ignore,
+      onprocessinginstruction: ignore,
+      onend: ignore,
     },
-    ontext: (_, end) => release(end),
-    onopentagend: (end) => release(end + 1),
-    onclosetag: (_, end) => release(end + 1),
-    onselfclosingtag: (end) => release(end + 1),
-    oncomment: (_, end) => release(end + 1),
-    onattribentity: ignore, ontextentity: ignore, oncdata: ignore, ondeclaration: ignore,
-    onprocessinginstruction: ignore, onend: ignore,
-  });
+  );
 
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {

@@ -58,40 +58,55 @@ export function forward(client: Exchange, request: ForwardRequest, onStatus: (st
 }
 
 function connect(client: Exchange, request: ForwardRequest, address: OutboundAddress, host: string): ClientRequest {
-  const headers = { ...request.headers, host } as OutgoingHttpHeaders, length = client.headers['content-length'];
+  const headers = { ...request.headers, host } as OutgoingHttpHeaders,
+    length = client.headers['content-length'];
   if (client.hijack !== undefined) Object.assign(headers, { connection: 'Upgrade', upgrade: client.headers.upgrade });
   else if (length !== undefined) headers['content-length'] = length;
   const options = {
-    ...address, method: client.method, path: request.path, headers, agent: false, timeout: proxyLimits.connectMs,
+    ...address,
+    method: client.method,
+    path: request.path,
+    headers,
+    agent: false,
+    timeout: proxyLimits.connectMs,
   };
   // As in Kubernetes, the certificate is not checked: no authority vouches for pod addresses.
-  const backend = request.secure ? httpsRequest({ ...options, rejectUnauthorized: false, servername: '' })
+  const backend = request.secure
+    ? httpsRequest({ ...options, rejectUnauthorized: false, servername: '' })
     : httpRequest(options);
   // This takes over from the connect timeout once the connection is open.
   return backend.setTimeout(limits.streamIdleMs);
 }
 
 function sendBody(client: Exchange, backend: ClientRequest): void {
-  client.onBody((part) => {
-    if (backend.destroyed) return;
-    // Node would send the body of a GET or DELETE without any framing.
-    if (!backend.headersSent && !backend.hasHeader('content-length')) backend.setHeader('transfer-encoding', 'chunked');
-    if (!backend.write(part)) client.body?.pause();
-  }, () => backend.end());
+  client.onBody(
+    (part) => {
+      if (backend.destroyed) return;
+      // Node would send the body of a GET or DELETE without any framing.
+      if (!backend.headersSent && !backend.hasHeader('content-length'))
+        backend.setHeader('transfer-encoding', 'chunked');
+      if (!backend.write(part)) client.body?.pause();
+    },
+    () => backend.end(),
+  );
   for (const event of ['drain', 'close']) backend.on(event, () => client.body?.resume());
 }
 
 const decoders: ReadonlyMap<string, () => Transform[]> = new Map<string, () => Transform[]>([
-  ['identity', () => []], ['gzip', () => [createUnzip()]], ['deflate', () => [createUnzip()]],
+  ['identity', () => []],
+  ['gzip', () => [createUnzip()]],
+  ['deflate', () => [createUnzip()]],
   ['br', () => [createBrotliDecompress()]],
 ]);
 
 function relayResponse(client: Exchange, response: IncomingMessage, links: LinkContext): void {
   // Set-Cookie is a list. Node sends it as separate headers again.
-  const headers = { ...answeredHeaders(response.headers as Record<string, string>) }, status = response.statusCode ?? 0;
+  const headers = { ...answeredHeaders(response.headers as Record<string, string>) },
+    status = response.statusCode ?? 0;
   const { location, 'content-type': type = '', 'content-encoding': encoding = 'identity' } = headers;
   const hasBody = client.method !== 'HEAD' && ![204, 205, 304].includes(status) && headers['content-length'] !== '0';
-  const decode = decoders.get(encoding), stages: Transform[] = [];
+  const decode = decoders.get(encoding),
+    stages: Transform[] = [];
   if (location !== undefined) {
     headers['location'] = rewriteLink(location, links);
   } else if (hasBody && status !== 206 && /^text\/html\s*(;|$)/i.test(type) && decode !== undefined) {
@@ -129,7 +144,10 @@ function tunnel(client: Exchange, response: IncomingMessage, backend: Socket, he
   backend.write(client.hijack?.() ?? '');
   socket.write(headText(101, response.headers), 'latin1');
   socket.write(head);
-  socket.pipe(backend).on('end', () => client.end()).pipe(socket, { end: false });
+  socket
+    .pipe(backend)
+    .on('end', () => client.end())
+    .pipe(socket, { end: false });
 }
 
 function headText(status: number, headers: OutgoingHttpHeaders): string {

@@ -21,7 +21,11 @@ export function owningPeer({ subject }: X509Certificate): string | null {
   return /^OU=shoal:peer:(\w+)$/m.exec(subject)?.[1] ?? null;
 }
 
-export function revocationsOf(trust: TrustedCertificates, peers: readonly string[], tokenKeys: readonly string[]): Revocations {
+export function revocationsOf(
+  trust: TrustedCertificates,
+  peers: readonly string[],
+  tokenKeys: readonly string[],
+): Revocations {
   const authorities = clientAuthorities(trust).map((pem) => new X509Certificate(pem));
   const wasRotated = trust.crossSigned.length > 0;
   return {

@@ -5,7 +5,9 @@ import type { TLSSocket } from 'node:tls';
 import { limits } from '../../../cluster/limits.ts';
 
 export function tendSession(
-  session: ServerHttp2Session, isAuthenticated: (socket: TLSSocket) => boolean, pingIntervalMs: number,
+  session: ServerHttp2Session,
+  isAuthenticated: (socket: TLSSocket) => boolean,
+  pingIntervalMs: number,
 ): void {
   // Only authenticated clients may have megabytes in flight.
   session.on('stream', function widen() {
@@ -23,7 +25,9 @@ export function tendSession(
       return;
     }
     answered = false;
-    session.ping((error) => { answered = error === null; });
+    session.ping((error) => {
+      answered = error === null;
+    });
   }, pingIntervalMs).unref();
   session.once('close', () => clearInterval(timer));
 }

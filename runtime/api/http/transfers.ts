@@ -11,7 +11,8 @@ export type ServeTransfer = (transfer: ImageTransfer, client: TransferClient) =>
 
 /** `onStatus` reports the status that the client gets. */
 export function transferClient(exchange: Exchange, onStatus: (status: number) => void): TransferClient {
-  const gone = new AbortController(), { signal } = gone;
+  const gone = new AbortController(),
+    { signal } = gone;
   exchange.onClose(() => gone.abort());
   return {
     signal,
@@ -46,9 +47,12 @@ export function transferClient(exchange: Exchange, onStatus: (status: number) =>
 /** Once the reader gives up, the rest is discarded, so that the client gets to read the answer. */
 function bodyOf(exchange: Exchange, signal: AbortSignal): Readable {
   const body = new PassThrough({ signal }).on('error', () => undefined);
-  exchange.onBody((part) => {
-    if (!body.destroyed && !body.write(part)) exchange.body?.pause();
-  }, () => body.end());
+  exchange.onBody(
+    (part) => {
+      if (!body.destroyed && !body.write(part)) exchange.body?.pause();
+    },
+    () => body.end(),
+  );
   for (const event of ['drain', 'close']) body.on(event, () => exchange.body?.resume());
   return body;
 }

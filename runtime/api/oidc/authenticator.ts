@@ -17,7 +17,7 @@ import { createSignIn } from './sign-in.ts';
 export function createAuthenticator(settings: OidcSettings, log: (line: string) => void): TokenIssuer {
   const { issuerUrl, clientId, caFile, clientSecretFile, signingAlgs = ['RS256'] } = settings;
   const secret = clientSecretFile === undefined ? null : readTextFile(clientSecretFile).trim();
-  const agent = new Agent({ ...caFile === undefined ? {} : { ca: readAuthorities(caFile) }, proxyEnv: process.env });
+  const agent = new Agent({ ...(caFile === undefined ? {} : { ca: readAuthorities(caFile) }), proxyEnv: process.env });
   const issuer = watchIssuer(issuerUrl, agent, log);
   const loggedAtMs = new Map<string, number>();
 
@@ -25,7 +25,10 @@ export function createAuthenticator(settings: OidcSettings, log: (line: string) 
     const keys = issuer.current()?.keys;
     if (keys === undefined) throw new errors.JWKSNoMatchingKey("the provider's keys could not be fetched");
     const options = {
-      issuer: issuerUrl, audience: clientId, algorithms: [...signingAlgs], requiredClaims: ['exp'],
+      issuer: issuerUrl,
+      audience: clientId,
+      algorithms: [...signingAlgs],
+      requiredClaims: ['exp'],
       clockTolerance: oidcLimits.clockSkewSeconds,
     };
     const { payload } = await jwtVerify(token, keys, options).catch(async (error: unknown) => {
@@ -43,7 +46,8 @@ export function createAuthenticator(settings: OidcSettings, log: (line: string) 
 
   async function verify(token: string): Promise<UserInfo> {
     const claims = await claimsOf(token).catch(async (error: unknown) => {
-      const mayBeNewKey = error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed;
+      const mayBeNewKey =
+        error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed;
       if (!mayBeNewKey) throw error;
       await issuer.refresh();
       return claimsOf(token);

@@ -9,7 +9,8 @@ type Claims = Readonly<Record<string, unknown>>;
 export function userOf(claims: Claims, settings: OidcSettings): UserInfo {
   const { issuerUrl, usernameClaim = 'sub', groupsPrefix = '', requiredClaims = {} } = settings;
   const name = own(claims, usernameClaim);
-  if (typeof name !== 'string' || name === '') throw new Error(`the claim "${usernameClaim}" is missing or is not text`);
+  if (typeof name !== 'string' || name === '')
+    throw new Error(`the claim "${usernameClaim}" is missing or is not text`);
   if (usernameClaim === 'email' && (own(claims, 'email_verified') ?? true) !== true) {
     throw new Error('the email address is not verified');
   }
@@ -21,7 +22,9 @@ export function userOf(claims: Claims, settings: OidcSettings): UserInfo {
   return {
     name: prefix === '-' ? name : prefix + name,
     groups: [...groupsOf(claims, settings.groupsClaim).map((group) => groupsPrefix + group), 'system:authenticated'],
-    ...typeof id === 'string' && id !== '' ? { extra: { 'authentication.kubernetes.io/credential-id': [`JTI=${id}`] } } : {},
+    ...(typeof id === 'string' && id !== ''
+      ? { extra: { 'authentication.kubernetes.io/credential-id': [`JTI=${id}`] } }
+      : {}),
   };
 }
 
@@ -29,11 +32,14 @@ function groupsOf(claims: Claims, claim: string | undefined): readonly string[] 
   if (claim === undefined) return [];
   const value = own(claims, claim);
   if (value === undefined && own(own(claims, '_claim_names') ?? {}, claim) !== undefined) {
-    throw new Error(`the claim "${claim}" is distributed, which is not supported; have the provider put it in the token`);
+    throw new Error(
+      `the claim "${claim}" is distributed, which is not supported; have the provider put it in the token`,
+    );
   }
   const groups: unknown[] = [value ?? []].flat();
   if (groups.every((group) => typeof group === 'string')) return groups;
   throw new Error(`the claim "${claim}" is neither text nor a list of texts`);
 }
 
-const own = (claims: object, name: string): unknown => Object.hasOwn(claims, name) ? (claims as Claims)[name] : undefined;
+const own = (claims: object, name: string): unknown =>
+  Object.hasOwn(claims, name) ? (claims as Claims)[name] : undefined;

@@ -6,7 +6,10 @@ import { oidcLimits } from '../../../cluster/limits/oidc.ts';
 import { fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
 import type { Fields } from '../../../cluster/objects/fields.ts';
 
-export interface Form { readonly fields: Readonly<Record<string, string>>; readonly authorization?: string }
+export interface Form {
+  readonly fields: Readonly<Record<string, string>>;
+  readonly authorization?: string;
+}
 
 /** A GET, or a POST of the form. Rejects unless the answer is a 200 with JSON. */
 export async function fetchJson(url: string, agent: Agent, form?: Form): Promise<Fields> {
@@ -17,20 +20,30 @@ export async function fetchJson(url: string, agent: Agent, form?: Form): Promise
   const body = parse(text);
   if (status === 200 && body !== null) return body;
   const reason = textAt(body, 'error_description') || textAt(body, 'error');
-  throw new Error(`${url} answered ${status === 200 ? 'with something other than JSON' : `${status} ${reason}`.trim()}`);
+  throw new Error(
+    `${url} answered ${status === 200 ? 'with something other than JSON' : `${status} ${reason}`.trim()}`,
+  );
 }
 
 function exchange(url: string, agent: Agent, form?: Form): Promise<{ status: number; text: string }> {
   const headers = {
     accept: 'application/json',
-    ...form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' },
-    ...form?.authorization === undefined ? {} : { authorization: form.authorization },
+    ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
+    ...(form?.authorization === undefined ? {} : { authorization: form.authorization }),
   };
   return new Promise((resolve, reject) => {
-    const options = { agent, headers, method: form ? 'POST' : 'GET', signal: AbortSignal.timeout(oidcLimits.requestMs) };
+    const options = {
+      agent,
+      headers,
+      method: form ? 'POST' : 'GET',
+      signal: AbortSignal.timeout(oidcLimits.requestMs),
+    };
     const outgoing = request(url, options, (response) => {
       let text = '';
-      response.setEncoding('utf8').on('error', reject).on('end', () => resolve({ status: response.statusCode ?? 0, text }));
+      response
+        .setEncoding('utf8')
+        .on('error', reject)
+        .on('end', () => resolve({ status: response.statusCode ?? 0, text }));
       response.on('data', (part: string) => {
         text += part;
         if (text.length > oidcLimits.responseBytesMax) response.destroy(new Error('the answer is too large'));

@@ -9,7 +9,10 @@ import { textAt } from '../../../cluster/objects/fields.ts';
 import type { Fields } from '../../../cluster/objects/fields.ts';
 import { fetchJson } from './fetch-json.ts';
 
-export interface Provider { readonly document: Fields; readonly keys: JWTVerifyGetKey }
+export interface Provider {
+  readonly document: Fields;
+  readonly keys: JWTVerifyGetKey;
+}
 
 export interface Issuer {
   /** Null until the provider has answered once. */
@@ -20,15 +23,19 @@ export interface Issuer {
 }
 
 export function watchIssuer(url: string, agent: Agent, log: (line: string) => void): Issuer {
-  let provider: Provider | null = null, pending: Promise<void> | null = null;
-  let fetchedAtMs = -Infinity, waiters = 0, problem = '';
+  let provider: Provider | null = null,
+    pending: Promise<void> | null = null;
+  let fetchedAtMs = -Infinity,
+    waiters = 0,
+    problem = '';
 
   async function load(): Promise<void> {
     await sleep(Math.max(0, fetchedAtMs + oidcLimits.cooldownMs - performance.now()));
     try {
       const document = await fetchJson(`${url.replace(/\/$/, '')}/.well-known/openid-configuration`, agent);
       const named = textAt(document, 'issuer');
-      if (named !== url) throw new Error(`it calls itself ${JSON.stringify(named)}; --oidc-issuer-url must be exactly that`);
+      if (named !== url)
+        throw new Error(`it calls itself ${JSON.stringify(named)}; --oidc-issuer-url must be exactly that`);
       const keys = await fetchJson(textAt(document, 'jwks_uri'), agent);
       provider = { document, keys: createLocalJWKSet(keys as unknown as JSONWebKeySet) };
       if (problem !== '') log(`the OpenID provider ${url} answers again`);

@@ -21,15 +21,24 @@ export interface SignInParts {
 
 /** Answers a GET with where to sign in, and a POST of `{code, verifier, redirectUri}` with an ID token. */
 export function createSignIn(parts: SignInParts): (method: string, body: Uint8Array | null) => Promise<ApiResponse> {
-  const { settings: { clientId, groupsClaim }, secret, issuer, agent } = parts;
+  const {
+    settings: { clientId, groupsClaim },
+    secret,
+    issuer,
+    agent,
+  } = parts;
   let exchanges = 0;
 
   async function redeem(endpoint: string, asked: unknown): Promise<ApiResponse> {
     const fields = {
-      grant_type: 'authorization_code', client_id: clientId, code: textAt(asked, 'code'),
-      code_verifier: textAt(asked, 'verifier'), redirect_uri: textAt(asked, 'redirectUri'),
+      grant_type: 'authorization_code',
+      client_id: clientId,
+      code: textAt(asked, 'code'),
+      code_verifier: textAt(asked, 'verifier'),
+      redirect_uri: textAt(asked, 'redirectUri'),
     };
-    if (Object.values(fields).includes('')) return failure(400, 'BadRequest', 'expected code, verifier and redirectUri');
+    if (Object.values(fields).includes(''))
+      return failure(400, 'BadRequest', 'expected code, verifier and redirectUri');
     const credentials = btoa(`${encodeURIComponent(clientId)}:${encodeURIComponent(secret ?? '')}`);
     const form = secret === null ? { fields } : { fields, authorization: `Basic ${credentials}` };
     const token = textAt(await fetchJson(endpoint, agent, form), 'id_token');
@@ -43,10 +52,13 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
     if (document === undefined) return failure(503, 'ServiceUnavailable', 'this peer cannot reach the OpenID provider');
     if (method !== 'POST') {
       const offered = textsAt(document, 'scopes_supported');
-      const scope = [...new Set(['openid', ...['email', 'profile', groupsClaim].filter((each) => offered.includes(each ?? ''))])];
+      const scope = [
+        ...new Set(['openid', ...['email', 'profile', groupsClaim].filter((each) => offered.includes(each ?? ''))]),
+      ];
       return json({ endpoint: textAt(document, 'authorization_endpoint'), clientId, scope: scope.join(' ') });
     }
-    if (exchanges >= oidcLimits.exchangesMax) return failure(429, 'TooManyRequests', 'too many sign-ins at once; try again');
+    if (exchanges >= oidcLimits.exchangesMax)
+      return failure(429, 'TooManyRequests', 'too many sign-ins at once; try again');
     exchanges += 1;
     try {
       return await redeem(textAt(document, 'token_endpoint'), JSON.parse(new TextDecoder().decode(body ?? undefined)));
@@ -58,5 +70,8 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
   };
 }
 
-const json = (value: object): ApiResponse =>
-  ({ status: 200, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body: JSON.stringify(value) });
+const json = (value: object): ApiResponse => ({
+  status: 200,
+  headers: { 'content-type': 'application/json', 'cache-control': 'no-store' },
+  body: JSON.stringify(value),
+});

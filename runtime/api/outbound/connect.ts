@@ -14,7 +14,11 @@ import type { Environment } from './proxy-settings.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** Rejects with Node's error codes. `signal` closes the connection. */
-export async function openConnection(request: OutboundRequest, env: Environment, signal: AbortSignal): Promise<TLSSocket> {
+export async function openConnection(
+  request: OutboundRequest,
+  env: Environment,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   const { address, serverName, caBundle, identity, unverified } = request;
   const proxy = isInCluster(request) ? null : proxyFor(address, env);
   const ca = caBundle === null ? null : Buffer.from(caBundle, 'base64').toString();
@@ -22,10 +26,13 @@ export async function openConnection(request: OutboundRequest, env: Environment,
   let socket: TLSSocket | undefined;
   try {
     socket = connect({
-      ...address, ...identity, ...tunnel === null ? {} : { socket: tunnel },
-      ...ca === null ? {} : { ca, allowPartialTrustChain: true },
+      ...address,
+      ...identity,
+      ...(tunnel === null ? {} : { socket: tunnel }),
+      ...(ca === null ? {} : { ca, allowPartialTrustChain: true }),
       // SNI can't carry an IP address. The certificate is then checked against the host.
-      servername: isIP(serverName) === 0 ? serverName : '', rejectUnauthorized: false,
+      servername: isIP(serverName) === 0 ? serverName : '',
+      rejectUnauthorized: false,
     }).setNoDelay();
     await once(socket, 'secureConnect', { signal });
     const code = socket.authorized || unverified === true ? null : secondOpinion(socket, serverName, ca);
@@ -44,7 +51,9 @@ function isInCluster({ address: { host }, serverName }: OutboundRequest): boolea
 }
 
 const codes: Readonly<Record<Exclude<Verdict, 'trusted'>, string>> = {
-  'expired': 'CERT_HAS_EXPIRED', 'wrong-usage': 'INVALID_PURPOSE', 'unknown-authority': 'CERT_UNTRUSTED',
+  expired: 'CERT_HAS_EXPIRED',
+  'wrong-usage': 'INVALID_PURPOSE',
+  'unknown-authority': 'CERT_UNTRUSTED',
 };
 
 /** For a server that OpenSSL refused: null if Kubernetes would accept it, or else an error code. */
@@ -53,10 +62,17 @@ function secondOpinion(socket: TLSSocket, serverName: string, bundle: string | n
   if (bundle === null || leaf === undefined) return String(socket.authorizationError);
   const intermediates: X509Certificate[] = [];
   for (let next = leaf.issuerCertificate; next !== undefined; next = next.issuerCertificate) intermediates.push(next);
-  const verdict = verifyChain(leaf, { anchors: certificatesIn(bundle), intermediates, usage: 'server', nowMs: Date.now() });
+  const verdict = verifyChain(leaf, {
+    anchors: certificatesIn(bundle),
+    intermediates,
+    usage: 'server',
+    nowMs: Date.now(),
+  });
   if (verdict !== 'trusted') return codes[verdict];
-  const name = isIP(serverName) === 0 ? leaf.checkHost(serverName, { subject: 'never', partialWildcards: false })
-    : leaf.checkIP(serverName);
+  const name =
+    isIP(serverName) === 0
+      ? leaf.checkHost(serverName, { subject: 'never', partialWildcards: false })
+      : leaf.checkIP(serverName);
   return name === undefined ? 'ERR_TLS_CERT_ALTNAME_INVALID' : null;
 }
 

@@ -11,9 +11,15 @@ const schemes = ['http:', 'https:', 'socks5:', 'socks5h:'];
 export function proxyFor(address: OutboundAddress, env: Environment): URL | null {
   const proxy = env['HTTPS_PROXY'] || env['https_proxy'];
   if (!proxy) return null;
-  const exceptions = (env['NO_PROXY'] || env['no_proxy'] || '').toLowerCase().split(',').map((entry) => entry.trim());
+  const exceptions = (env['NO_PROXY'] || env['no_proxy'] || '')
+    .toLowerCase()
+    .split(',')
+    .map((entry) => entry.trim());
   const host = address.host.toLowerCase();
-  if (host === 'localhost' || ['127.0.0.0/8', '::1', ...exceptions].some((entry) => matches(entry, host, address.port))) {
+  if (
+    host === 'localhost' ||
+    ['127.0.0.0/8', '::1', ...exceptions].some((entry) => matches(entry, host, address.port))
+  ) {
     return null;
   }
   const url = URL.parse(proxy.includes('://') ? proxy : `http://${proxy}`);

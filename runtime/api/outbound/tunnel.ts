@@ -22,15 +22,25 @@ export async function openTunnel(proxy: URL, target: OutboundAddress, signal: Ab
 const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, '$1');
 
 async function httpTunnel(proxy: URL, { host, port }: OutboundAddress, signal: AbortSignal): Promise<Socket> {
-  const authority = `${isIPv6(host) ? `[${host}]` : host}:${port}`, isSecure = proxy.protocol === 'https:';
+  const authority = `${isIPv6(host) ? `[${host}]` : host}:${port}`,
+    isSecure = proxy.protocol === 'https:';
   const login = Buffer.from(`${unescape(proxy.username)}:${unescape(proxy.password)}`).toString('base64');
   const request = (isSecure ? httpsRequest : httpRequest)({
-    method: 'CONNECT', host: hostOf(proxy), port: proxy.port || (isSecure ? 443 : 80), path: authority, agent: false, signal,
+    method: 'CONNECT',
+    host: hostOf(proxy),
+    port: proxy.port || (isSecure ? 443 : 80),
+    path: authority,
+    agent: false,
+    signal,
     // Node would take the name in the Host header for the proxy's own.
     servername: isIPv4(hostOf(proxy)) || isIPv6(hostOf(proxy)) ? '' : hostOf(proxy),
-    headers: { host: authority, connection: 'keep-alive', ...proxy.username === '' ? {} : { 'proxy-authorization': `Basic ${login}` } },
+    headers: {
+      host: authority,
+      connection: 'keep-alive',
+      ...(proxy.username === '' ? {} : { 'proxy-authorization': `Basic ${login}` }),
+    },
   }).end();
-  const [{ statusCode, statusMessage }, socket] = await once(request, 'connect') as [IncomingMessage, Socket];
+  const [{ statusCode, statusMessage }, socket] = (await once(request, 'connect')) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;
   socket.destroy();
   throw new Error(`it answered ${statusCode} ${statusMessage}`);
@@ -50,11 +60,17 @@ async function socksTunnel(proxy: URL, { host, port }: OutboundAddress, signal: 
     const [version, method] = await exchange([socks.version, methods.length, ...methods], 2);
     if (version !== socks.version) throw new Error('it is not a SOCKS5 proxy');
     if (method === socks.password) {
-      const [, refused] = await exchange([1, ...counted(unescape(proxy.username)), ...counted(unescape(proxy.password))], 2);
+      const [, refused] = await exchange(
+        [1, ...counted(unescape(proxy.username)), ...counted(unescape(proxy.password))],
+        2,
+      );
       if (refused !== 0) throw new Error('it refused the user name or password');
     } else if (method !== socks.noLogin) throw new Error('it requires a login');
     const address = isIPv4(host) ? [socks.ipv4, ...host.split('.').map(Number)] : [socks.name, ...counted(host)];
-    const [, failure, , type, first = 0] = await exchange([socks.version, socks.connect, 0, ...address, port >> 8, port & 0xff], 5);
+    const [, failure, , type, first = 0] = await exchange(
+      [socks.version, socks.connect, 0, ...address, port >> 8, port & 0xff],
+      5,
+    );
     if (failure !== 0) throw new Error(`it could not connect (SOCKS reply ${failure})`);
     // The rest of the proxy's own address, and its port.
     await read(socket, (type === socks.ipv4 ? 3 : type === socks.ipv6 ? 15 : first) + 2);

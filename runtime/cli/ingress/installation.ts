@@ -8,7 +8,13 @@ import type { DaemonSet } from '../../../cluster/objects/workloads.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import {
-  clusterScoped, defaultClassAnnotation, ingressClass, ingressDaemonSet, ingressManifest, ingressService, managedByLabel,
+  clusterScoped,
+  defaultClassAnnotation,
+  ingressClass,
+  ingressDaemonSet,
+  ingressManifest,
+  ingressService,
+  managedByLabel,
 } from './manifest.ts';
 import type { ManifestOptions } from './manifest.ts';
 
@@ -25,8 +31,9 @@ export async function install(client: Client, options: Omit<ManifestOptions, 'is
     if (!isOurs(found)) throw new Error(`${what} belongs to another installation; use that one, or remove it first`);
     if (found.metadata.deletionTimestamp !== undefined) throw new Error(`${what} is being deleted; try again later`);
   }
-  const isDefault = (await client.list(ingressClass)).items
-    .every((other) => isOurs(other) || other.metadata.annotations?.[defaultClassAnnotation] !== 'true');
+  const isDefault = (await client.list(ingressClass)).items.every(
+    (other) => isOurs(other) || other.metadata.annotations?.[defaultClassAnnotation] !== 'true',
+  );
   for (const object of ingressManifest({ ...options, isDefault })) await client.apply(object);
   return isDefault;
 }
@@ -45,12 +52,14 @@ export async function uninstall(client: Client): Promise<boolean> {
 
 export async function addressesOf(client: Client): Promise<string[]> {
   const service = await client.get<Service>(ingressService);
-  return (service?.status?.loadBalancer?.ingress ?? []).map((entry) => textAt(entry, 'ip') || textAt(entry, 'hostname'));
+  return (service?.status?.loadBalancer?.ingress ?? []).map(
+    (entry) => textAt(entry, 'ip') || textAt(entry, 'hostname'),
+  );
 }
 
 /** Why Ingresses are not yet served on every ready node, or null if they are. */
 export async function obstacleOf(client: Client): Promise<string | null> {
-  const { status } = await client.get<Service>(ingressService) ?? {};
+  const { status } = (await client.get<Service>(ingressService)) ?? {};
   if ((status?.loadBalancer?.ingress ?? []).length === 0) {
     return conditionOf(status?.conditions, 'shoal.dev/LoadBalancerReady')?.message ?? 'the Service has no address';
   }
@@ -63,13 +72,19 @@ export async function obstacleOf(client: Client): Promise<string | null> {
   const unready = pods.find((pod) => !isReady(pod));
   if (unready !== undefined) return `pod ${unready.metadata.name} is not ready: ${reasonOf(unready)}`;
   if (pods.length === 0) return 'the DaemonSet has no pods';
-  const isUpdated = observedGeneration === set?.metadata.generation
-    && updatedNumberScheduled >= Math.min(pods.length, desiredNumberScheduled);
+  const isUpdated =
+    observedGeneration === set?.metadata.generation &&
+    updatedNumberScheduled >= Math.min(pods.length, desiredNumberScheduled);
   return isUpdated ? null : 'the pods are being updated';
 }
 
 function reasonOf({ status }: Pod): string {
   const waiting = status?.containerStatuses?.[0]?.state?.waiting;
-  return status?.message || waiting?.message || waiting?.reason
-    || conditionOf(status?.conditions, 'PodScheduled')?.message || 'starting';
+  return (
+    status?.message ||
+    waiting?.message ||
+    waiting?.reason ||
+    conditionOf(status?.conditions, 'PodScheduled')?.message ||
+    'starting'
+  );
 }

@@ -16,7 +16,9 @@ export interface ManifestOptions {
 
 type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
 
-const namespace = 'shoal-ingress', name = 'traefik', rbac = 'rbac.authorization.k8s.io';
+const namespace = 'shoal-ingress',
+  name = 'traefik',
+  rbac = 'rbac.authorization.k8s.io';
 const labels = { 'app.kubernetes.io/name': name, [managedByLabel]: 'shoal' };
 const metadata = { name, namespace, labels };
 const clusterWide = { name: namespace, labels };
@@ -63,7 +65,10 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
         // Keeps the client's address, and lists only the nodes whose proxy is ready.
         externalTrafficPolicy: 'Local',
         selector: labels,
-        ports: [{ name: 'web', port: 80, targetPort: 'web' }, { name: 'websecure', port: 443, targetPort: 'websecure' }],
+        ports: [
+          { name: 'web', port: 80, targetPort: 'web' },
+          { name: 'websecure', port: 443, targetPort: 'websecure' },
+        ],
       },
     },
     {
@@ -73,7 +78,11 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
         updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
         template: {
           metadata: { labels },
-          spec: { serviceAccountName: name, priorityClassName: 'system-cluster-critical', containers: [container(options)] },
+          spec: {
+            serviceAccountName: name,
+            priorityClassName: 'system-cluster-critical',
+            containers: [container(options)],
+          },
         },
       },
     },
@@ -83,7 +92,8 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
 function container({ image, isDefault, extraArgs }: ManifestOptions): object {
   const httpGet = { path: '/ping', port: 'traefik' };
   return {
-    name, image,
+    name,
+    image,
     args: [
       '--global.checknewversion=false',
       '--global.sendanonymoususage=false',
@@ -92,7 +102,7 @@ function container({ image, isDefault, extraArgs }: ManifestOptions): object {
       '--entrypoints.websecure.http.tls=true',
       `--providers.kubernetesingress.ingressendpoint.publishedservice=${namespace}/${name}`,
       // Without this, Traefik also serves the Ingresses that have no class.
-      ...isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`],
+      ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),
       ...extraArgs,
     ],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
@@ -102,8 +112,13 @@ function container({ image, isDefault, extraArgs }: ManifestOptions): object {
     lifecycle: { preStop: { sleep: { seconds: 3 } } },
     resources: { requests: { cpu: '50m', memory: '64Mi' } },
     securityContext: {
-      runAsUser: 65532, runAsGroup: 65532, runAsNonRoot: true, readOnlyRootFilesystem: true,
-      allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, seccompProfile: { type: 'RuntimeDefault' },
+      runAsUser: 65532,
+      runAsGroup: 65532,
+      runAsNonRoot: true,
+      readOnlyRootFilesystem: true,
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+      seccompProfile: { type: 'RuntimeDefault' },
     },
   };
 }

@@ -23,12 +23,22 @@ import { TimelinePage } from './pages/timeline.tsx';
 import { Banner, Empty, Loaded, Prose } from './parts/notices.tsx';
 
 const pages = new Map<string, FunctionComponent<PageProps>>([
-  ['', ClusterPage], ['nodes', NodePage], ['applications', ApplicationsPage], ['pods', PodPage],
-  ['network', NetworkPage], ['storage', StoragePage], ['timeline', TimelinePage], ['controllers', ControllersPage],
+  ['', ClusterPage],
+  ['nodes', NodePage],
+  ['applications', ApplicationsPage],
+  ['pods', PodPage],
+  ['network', NetworkPage],
+  ['storage', StoragePage],
+  ['timeline', TimelinePage],
+  ['controllers', ControllersPage],
   ['rehearsal', RehearsalPage],
 ]);
 
-const NotFoundPage = (): VNode => <Empty title="No such page"><a href="#/">Go to the cluster map</a></Empty>;
+const NotFoundPage = (): VNode => (
+  <Empty title="No such page">
+    <a href="#/">Go to the cluster map</a>
+  </Empty>
+);
 
 export function App(): VNode {
   const route = useRoute();
@@ -55,7 +65,9 @@ export function App(): VNode {
   const Page = pages.get(section) ?? NotFoundPage;
   return (
     <>
-      <button class="skip" onClick={() => main.current?.focus()}>Skip to content</button>
+      <button class="skip" onClick={() => main.current?.focus()}>
+        Skip to content
+      </button>
       <Header section={section} view={view} isStale={isStale} />
       <main ref={main} tabIndex={-1}>
         {view !== null && (isStale ? <StaleBanner ageMs={ageMs} error={error} /> : <Warnings view={view} />)}
@@ -94,8 +106,8 @@ function Warnings({ view }: { view: View }): VNode {
     <>
       {!view.quorum && (
         <Banner tone="bad" title={`${view.peer} has no quorum`}>
-          It refuses writes, and you see the last state that it knows{age}. If this outlasts an election,
-          bring the missing voters back, or run <code>shoal recover</code> if they are gone for good.
+          It refuses writes, and you see the last state that it knows{age}. If this outlasts an election, bring the
+          missing voters back, or run <code>shoal recover</code> if they are gone for good.
         </Banner>
       )}
       {view.quorum && view.staleMs !== undefined && (

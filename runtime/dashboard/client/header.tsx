@@ -7,23 +7,35 @@ import { Status } from './parts/layout.tsx';
 
 /** The first section of each is the one that it links to. */
 const navigation = {
-  Cluster: ['', 'nodes'], Applications: ['applications', 'pods'], Network: ['network'], Storage: ['storage'],
-  Timeline: ['timeline'], Controllers: ['controllers'], Rehearsal: ['rehearsal'],
+  Cluster: ['', 'nodes'],
+  Applications: ['applications', 'pods'],
+  Network: ['network'],
+  Storage: ['storage'],
+  Timeline: ['timeline'],
+  Controllers: ['controllers'],
+  Rehearsal: ['rehearsal'],
 };
 
 export function Header({ section, view, isStale }: { section: string; view: View | null; isStale: boolean }): VNode {
   return (
     <header class="top">
-      <span class="brand"><img src="icon.svg" alt="" />Shoal</span>
+      <span class="brand">
+        <img src="icon.svg" alt="" />
+        Shoal
+      </span>
       <nav class="tabs" aria-label="Main">
         {Object.entries(navigation).map(([label, sections]) => (
-          <a key={label} href={`#/${sections[0]}`} aria-current={sections.includes(section) && 'page'}>{label}</a>
+          <a key={label} href={`#/${sections[0]}`} aria-current={sections.includes(section) && 'page'}>
+            {label}
+          </a>
         ))}
       </nav>
       {view !== null && (
         <>
           <Status tone={isStale ? 'warn' : 'good'} status={isStale ? 'Reconnecting' : `Live from ${view.peer}`} />
-          <span class="user muted" title={`Signed in as ${view.user}`}>{view.user}</span>
+          <span class="user muted" title={`Signed in as ${view.user}`}>
+            {view.user}
+          </span>
         </>
       )}
       <ThemePicker />

@@ -29,8 +29,14 @@ export function limitPids(parent: string, id: string, limit: string): void {
 export async function cgroupDetails(parent: string, id: string): Promise<UsageDetails> {
   const read = (controller: string, file: string): Promise<string> =>
     readFile(join(cgroupDir(controller, parent, id), `${controller}.${file}`), 'utf8').catch(() => '');
-  const [cpu, memory, threads] = await Promise.all([read('cpu', 'stat'), read('memory', 'stat'), read('pids', 'current')]);
-  const stat = new Map([...`${cpu}${memory}`.matchAll(/^(\w+) (\d+)$/gm)].map(([, name, value]) => [name, Number(value)]));
+  const [cpu, memory, threads] = await Promise.all([
+    read('cpu', 'stat'),
+    read('memory', 'stat'),
+    read('pids', 'current'),
+  ]);
+  const stat = new Map(
+    [...`${cpu}${memory}`.matchAll(/^(\w+) (\d+)$/gm)].map(([, name, value]) => [name, Number(value)]),
+  );
   const throttledNs = stat.get('throttled_time');
   return {
     cpuUserUs: stat.get('user_usec'),

@@ -29,7 +29,10 @@ export interface CriClient {
   readonly socket: string;
   /** Rejects with a `CriError`. */
   call<Name extends keyof Methods>(
-    method: Name, request: Encodable<Methods[Name][0]>, timeoutMs?: number, signal?: AbortSignal,
+    method: Name,
+    request: Encodable<Methods[Name][0]>,
+    timeoutMs?: number,
+    signal?: AbortSignal,
   ): Promise<Decoded<Methods[Name][1]>>;
   /** Calls back until the stream breaks, and then resolves with the reason. */
   subscribe(topics: readonly string[], onEvent: (event: TaskEvent) => void): Promise<string>;
@@ -39,11 +42,18 @@ export interface CriClient {
 
 export { GrpcError as CriError, hasCode };
 
-const runtime = { name: 'runtime.v1.RuntimeService', methods }, images = { name: 'runtime.v1.ImageService', methods };
-const events = { name: 'containerd.services.events.v1.Events', methods: { Subscribe: [subscription, eventEnvelope, 'stream'] } } as const;
+const runtime = { name: 'runtime.v1.RuntimeService', methods },
+  images = { name: 'runtime.v1.ImageService', methods };
+const events = {
+  name: 'containerd.services.events.v1.Events',
+  methods: { Subscribe: [subscription, eventEnvelope, 'stream'] },
+} as const;
 
 export function connectCri(socket: string = defaultSocket): CriClient {
-  const client = connectGrpc(socket, { messageBytesMax: containerdLimits.replyBytesMax, reconnectMs: containerdLimits.reconnectMs });
+  const client = connectGrpc(socket, {
+    messageBytesMax: containerdLimits.replyBytesMax,
+    reconnectMs: containerdLimits.reconnectMs,
+  });
   return {
     socket,
     call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs, signal = undefined) =>
@@ -72,7 +82,7 @@ export async function nullIfGone<Reply>(call: Promise<Reply>): Promise<Reply | n
 export async function settles(hasSettled: () => Promise<boolean>): Promise<boolean> {
   const { settlePollMsMin, settlePollMsMax, settleTimeoutMs } = containerdLimits;
   const deadline = performance.now() + settleTimeoutMs;
-  for (let pollMs: number = settlePollMsMin; !await hasSettled(); pollMs = Math.min(2 * pollMs, settlePollMsMax)) {
+  for (let pollMs: number = settlePollMsMin; !(await hasSettled()); pollMs = Math.min(2 * pollMs, settlePollMsMax)) {
     if (performance.now() > deadline) return false;
     await sleep(pollMs);
   }

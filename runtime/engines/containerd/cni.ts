@@ -57,13 +57,17 @@ const pluginPath = ({ cniBinDirs: [dir = ''] }: DaemonConfig): string => join(di
 export function cniProblems({ cniBinDirs, cniConfDir, needsLoopbackPlugin }: DaemonConfig): string[] {
   const problems = [];
   if (needsLoopbackPlugin && !cniBinDirs.some((dir) => existsSync(join(dir, 'loopback')))) {
-    problems.push(`containerd needs the CNI plugin "loopback" in ${cniBinDirs.join(' or ')}; install the package `
-      + 'containernetworking-plugins, and link the plugin there if it is in /usr/lib/cni or /usr/libexec/cni');
+    problems.push(
+      `containerd needs the CNI plugin "loopback" in ${cniBinDirs.join(' or ')}; install the package ` +
+        'containernetworking-plugins, and link the plugin there if it is in /usr/lib/cni or /usr/libexec/cni',
+    );
   }
   const files = existsSync(cniConfDir) ? readdirSync(cniConfDir) : [];
   const earlier = files.find((file) => /\.(conf|conflist|json)$/.test(file) && file < configFile);
   if (earlier !== undefined) {
-    problems.push(`containerd would use ${join(cniConfDir, earlier)} instead of Shoal's pod network; move that file away`);
+    problems.push(
+      `containerd would use ${join(cniConfDir, earlier)} instead of Shoal's pod network; move that file away`,
+    );
   }
   return problems;
 }
@@ -76,7 +80,7 @@ export async function ensureCni(cri: CriClient, config: DaemonConfig): Promise<v
   install(pluginPath(config), plugin, 0o755);
   install(configPath, network, 0o644);
   const isLoaded = ({ networks }: DaemonConfig): boolean => networks.includes(name);
-  if (isLoaded(config) || await settles(() => readDaemonConfig(cri).then(isLoaded))) return;
+  if (isLoaded(config) || (await settles(() => readDaemonConfig(cri).then(isLoaded)))) return;
   throw new Error(`containerd has not loaded ${configPath}; check its log, and restart it`);
 }
 
@@ -86,11 +90,18 @@ export function removeCni(config: DaemonConfig): void {
 }
 
 /** Lets the plugin connect this pod while `runSandbox` runs. */
-export async function withLink<Result>(bridge: Bridge, { uid, ip }: Lease, runSandbox: () => Promise<Result>): Promise<Result> {
+export async function withLink<Result>(
+  bridge: Bridge,
+  { uid, ip }: Lease,
+  runSandbox: () => Promise<Result>,
+): Promise<Result> {
   const { subnet, mtu } = bridge;
   const request = join(requestDir, encodeURIComponent(uid));
   mkdirSync(requestDir, { recursive: true, mode: 0o700 });
-  writeFileSync(request, `${bridge.name} ${vethName(ip)} ${mtu} ${macOf(ip)} ${ip}/${subnet.prefix} ${firstAddress(subnet)}\n`);
+  writeFileSync(
+    request,
+    `${bridge.name} ${vethName(ip)} ${mtu} ${macOf(ip)} ${ip}/${subnet.prefix} ${firstAddress(subnet)}\n`,
+  );
   try {
     return await runSandbox();
   } finally {

@@ -12,59 +12,101 @@ import type { HostCgroups } from '../shared/host-cgroups.ts';
 
 /** Unlike Docker, containerd protects none of the kernel's files unless its client lists them. */
 const maskedPaths = [
-  '/proc/acpi', '/proc/asound', '/proc/interrupts', '/proc/kcore', '/proc/keys', '/proc/latency_stats', '/proc/sched_debug',
-  '/proc/scsi', '/proc/timer_list', '/proc/timer_stats', '/sys/devices/virtual/powercap', '/sys/firmware',
+  '/proc/acpi',
+  '/proc/asound',
+  '/proc/interrupts',
+  '/proc/kcore',
+  '/proc/keys',
+  '/proc/latency_stats',
+  '/proc/sched_debug',
+  '/proc/scsi',
+  '/proc/timer_list',
+  '/proc/timer_stats',
+  '/sys/devices/virtual/powercap',
+  '/sys/firmware',
 ];
 const readOnlyPaths = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
 export function containerConfig(
-  spec: ContainerSpec, image: Image, cgroups: HostCgroups = hostCgroups(), users?: UserNamespace,
+  spec: ContainerSpec,
+  image: Image,
+  cgroups: HostCgroups = hostCgroups(),
+  users?: UserNamespace,
 ): ContainerConfig {
   const { name, attempt, command, args, workingDir, env, stdin, stdinOnce, tty, devices, mounts = [] } = spec;
   return {
-    metadata: { name, attempt }, image: { name: image.id }, command, args, workingDir, env, stdin, stdinOnce, tty, devices,
-    annotations: spec.annotations, cdiDevices: spec.cdiDevices?.map((device) => ({ name: device })),
+    metadata: { name, attempt },
+    image: { name: image.id },
+    command,
+    args,
+    workingDir,
+    env,
+    stdin,
+    stdinOnce,
+    tty,
+    devices,
+    annotations: spec.annotations,
+    cdiDevices: spec.cdiDevices?.map((device) => ({ name: device })),
     // With ID-mapped mounts, files keep their owners on the host, whichever range the pod has.
-    mounts: mounts.map((mount) =>
-      ({ ...mount, propagation: propagationMode[mount.propagation ?? 'None'], ...users && { uids: users.uids, gids: users.gids } })),
+    mounts: mounts.map((mount) => ({
+      ...mount,
+      propagation: propagationMode[mount.propagation ?? 'None'],
+      ...(users && { uids: users.uids, gids: users.gids }),
+    })),
     linux: {
       resources: {
         ...resourcesOf(spec, cgroups),
         oomScoreAdj: allowedScore(spec.oomScoreAdj),
         cgroupFiles: cgroupFilesOf(spec, cgroups),
       },
-      security: { ...securityOf(spec), ...userOf(spec, image), namespaces: { ...namespacesOf(spec), ...users && { users } } },
+      security: {
+        ...securityOf(spec),
+        ...userOf(spec, image),
+        namespaces: { ...namespacesOf(spec), ...(users && { users }) },
+      },
     },
   };
 }
 
 /** Leaves out what the host has no controller for, as Docker does. With it, runc would not start the container. */
 export function resourcesOf(
-  { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes }: ContainerResources, { missing }: HostCgroups = hostCgroups(),
+  { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes }: ContainerResources,
+  { missing }: HostCgroups = hostCgroups(),
 ): Resources {
   return {
     // In an update, a quota of 0 would keep the old one.
-    ...!missing.includes('cpu') && { cpuShares: cpuShares(cpuRequestMilli), cpuPeriodUs, cpuQuotaUs: cpuQuotaUs(cpuLimitMilli) || -1 },
-    ...!missing.includes('memory') && { memoryBytes: memoryLimitBytes, memoryAndSwapBytes: canLimitSwap() ? memoryLimitBytes : 0 },
+    ...(!missing.includes('cpu') && {
+      cpuShares: cpuShares(cpuRequestMilli),
+      cpuPeriodUs,
+      cpuQuotaUs: cpuQuotaUs(cpuLimitMilli) || -1,
+    }),
+    ...(!missing.includes('memory') && {
+      memoryBytes: memoryLimitBytes,
+      memoryAndSwapBytes: canLimitSwap() ? memoryLimitBytes : 0,
+    }),
   };
 }
 
 function cgroupFilesOf({ pidsLimit }: ContainerSpec, { isV2, missing }: HostCgroups): Record<string, string> {
   if (!isV2) return {};
   return {
-    ...pidsLimit !== undefined && !missing.includes('pids') && { 'pids.max': String(pidsLimit) },
+    ...(pidsLimit !== undefined && !missing.includes('pids') && { 'pids.max': String(pidsLimit) }),
     // An OOM kill ends the whole container, which would otherwise stay Running without one of its workers.
-    ...!missing.includes('memory') && { 'memory.oom.group': '1' },
+    ...(!missing.includes('memory') && { 'memory.oom.group': '1' }),
   };
 }
 
 function securityOf({ security = {} }: ContainerSpec): Security {
-  const { capabilities, privileged, readOnlyRoot, groups, noNewPrivileges, unconfined, seccompProfile, appArmor } = security;
+  const { capabilities, privileged, readOnlyRoot, groups, noNewPrivileges, unconfined, seccompProfile, appArmor } =
+    security;
   const names = (list: readonly string[] = []): string[] => list.map((name) => name.replace(/^CAP_/i, ''));
   return {
-    privileged, readOnlyRoot, groups, noNewPrivileges,
+    privileged,
+    readOnlyRoot,
+    groups,
+    noNewPrivileges,
     capabilities: { add: names(capabilities?.add), drop: names(capabilities?.drop) },
-    ...privileged ? {} : { maskedPaths, readOnlyPaths },
+    ...(privileged ? {} : { maskedPaths, readOnlyPaths }),
     seccomp: profile(unconfined === true, seccompProfile),
     seLinux: security.seLinux,
     // Without a profile, containerd applies its default where the host has AppArmor.
@@ -82,7 +124,7 @@ function userOf(spec: ContainerSpec, image: Image): Security {
   const { user = image.user?.value, group } = spec.security ?? {};
   verifyNonRoot(spec, String(image.user?.value ?? image.userName));
   return {
-    ...user === undefined && image.userName !== '' ? { userName: image.userName } : { user: { value: user ?? 0 } },
+    ...(user === undefined && image.userName !== '' ? { userName: image.userName } : { user: { value: user ?? 0 } }),
     group: group === undefined ? undefined : { value: group },
   };
 }
@@ -91,5 +133,7 @@ function namespacesOf({ hostPID, hostIPC, processesOf, sandbox }: ContainerSpec)
   const ipc = hostIPC ? namespaceMode.node : namespaceMode.pod;
   if (hostPID) return { ipc, pid: namespaceMode.node };
   if (processesOf === undefined) return { ipc, pid: namespaceMode.container };
-  return processesOf === sandbox ? { ipc, pid: namespaceMode.pod } : { ipc, pid: namespaceMode.target, target: processesOf };
+  return processesOf === sandbox
+    ? { ipc, pid: namespaceMode.pod }
+    : { ipc, pid: namespaceMode.target, target: processesOf };
 }

@@ -32,8 +32,10 @@ const ownLog = 'log';
 const dirOf = ({ labels, logPath }: Container): string => labels[label.dir] ?? dirname(logPath);
 
 /** What a container has on disk outside containerd. */
-export const filesOf = (container: Container): string[] =>
-  [dirOf(container), ...basename(container.logPath) === ownLog ? [] : [container.logPath, `${container.logPath}.1`]];
+export const filesOf = (container: Container): string[] => [
+  dirOf(container),
+  ...(basename(container.logPath) === ownLog ? [] : [container.logPath, `${container.logPath}.1`]),
+];
 
 export class Containers {
   readonly #cri: CriClient;
@@ -53,7 +55,9 @@ export class Containers {
   async list(): Promise<ContainerFact[]> {
     const ids = await this.#idsWith({ [label.owner]: this.#owner });
     const containers = await Promise.all(ids.map((id) => nullIfGone(this.get(id))));
-    const facts = await Promise.all(containers.filter((container) => container !== null).map((container) => this.#published(container)));
+    const facts = await Promise.all(
+      containers.filter((container) => container !== null).map((container) => this.#published(container)),
+    );
     this.#podLogs?.sweep(facts);
     return facts;
   }
@@ -67,23 +71,32 @@ export class Containers {
 
   async create(spec: ContainerSpec, local: LocalImage = { name: spec.image }): Promise<string> {
     const identity = {
-      ...podLabels(this.#owner, 'container', spec.pod, spec.attempt), [label.container]: spec.name, [label.sandbox]: spec.sandbox,
+      ...podLabels(this.#owner, 'container', spec.pod, spec.attempt),
+      [label.container]: spec.name,
+      [label.sandbox]: spec.sandbox,
     };
     const [[existing], sandbox, image] = await Promise.all([
-      this.#idsWith(identity), this.#sandboxes.get(spec.sandbox), findImage(this.#cri, local.name),
+      this.#idsWith(identity),
+      this.#sandboxes.get(spec.sandbox),
+      findImage(this.#cri, local.name),
     ]);
     if (existing !== undefined) return existing;
     if (image === null) throw new Error(`No such image: ${spec.image}`);
     const dir = join(this.#sandboxes.dirOf(sandbox.labels), `${spec.name}_${spec.attempt}`);
     await mkdir(dir, { recursive: true, mode: 0o700 });
-    const log = this.#podLogs?.prepare(spec) ?? join(dir, ownLog), logDirectory = dirname(dirname(log));
+    const log = this.#podLogs?.prepare(spec) ?? join(dir, ownLog),
+      logDirectory = dirname(dirname(log));
     const labels = {
-      ...identity, ...specLabels(spec), [label.dir]: dir,
-      [label.imageId]: image.id, [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
+      ...identity,
+      ...specLabels(spec),
+      [label.dir]: dir,
+      [label.imageId]: image.id,
+      [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
       [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
     };
-    const users = userNamespaceOf(sandbox.labels), config = containerConfig(await withMessageFile(spec, dir), image, hostCgroups(), users);
-    const security = { privileged: spec.security?.privileged, ...users && { namespaces: { users } } };
+    const users = userNamespaceOf(sandbox.labels),
+      config = containerConfig(await withMessageFile(spec, dir), image, hostCgroups(), users);
+    const security = { privileged: spec.security?.privileged, ...(users && { namespaces: { users } }) };
     const { id } = await this.#cri.call('CreateContainer', {
       sandbox: sandbox.id,
       config: { ...config, labels, logPath: relative(logDirectory, log) },
@@ -131,7 +144,9 @@ export class Containers {
 
   /** containerd would remove them with their sandbox, but not their logs. */
   async removeIn(sandbox: string): Promise<void> {
-    await Promise.all((await this.#idsWith({ [label.owner]: this.#owner, [label.sandbox]: sandbox })).map((id) => this.remove(id)));
+    await Promise.all(
+      (await this.#idsWith({ [label.owner]: this.#owner, [label.sandbox]: sandbox })).map((id) => this.remove(id)),
+    );
   }
 
   async #published(container: Container): Promise<ContainerFact> {
@@ -143,31 +158,44 @@ export class Containers {
   async factOf(container: Container): Promise<ContainerFact> {
     const { id, labels, exitCode } = container;
     // A container in an unknown state may still run, so it must not be replaced before it has been stopped.
-    const state = container.state === containerState.exited ? 'exited'
-      : container.state === containerState.created ? 'created' : 'running';
-    const cgroup = container.resources?.linux, unenforced = hostCgroups().missing.filter((name) => name !== 'pids');
+    const state =
+      container.state === containerState.exited
+        ? 'exited'
+        : container.state === containerState.created
+          ? 'created'
+          : 'running';
+    const cgroup = container.resources?.linux,
+      unenforced = hostCgroups().missing.filter((name) => name !== 'pids');
     return {
-      id, state, exitCode, pod: podOf(labels), sandbox: labels[label.sandbox] ?? '', name: labels[label.container] ?? '',
-      attempt: Number(labels[label.attempt]), image: labels[label.image] ?? '', imageId: labels[label.imageId] ?? '',
-      ...labels[label.imageRef] ? { imageRef: labels[label.imageRef] } : {},
-      ...unenforced.length > 0 && { unenforced },
+      id,
+      state,
+      exitCode,
+      pod: podOf(labels),
+      sandbox: labels[label.sandbox] ?? '',
+      name: labels[label.container] ?? '',
+      attempt: Number(labels[label.attempt]),
+      image: labels[label.image] ?? '',
+      imageId: labels[label.imageId] ?? '',
+      ...(labels[label.imageRef] ? { imageRef: labels[label.imageRef] } : {}),
+      ...(unenforced.length > 0 && { unenforced }),
       oomKilled: container.reason === 'OOMKilled',
       startedAtMs: Math.floor(container.startedAtNs / 1e6),
       finishedAtMs: Math.floor(container.finishedAtNs / 1e6),
       message: state === 'exited' ? await this.#terminationMessage(container) : '',
-      ...cgroup && {
+      ...(cgroup && {
         resources: {
           cpuRequestMilli: milliOfShares(cgroup.cpuShares),
           cpuLimitMilli: milliOfQuota(cgroup.cpuQuotaUs),
           memoryLimitBytes: cgroup.memoryBytes,
         },
-      },
+      }),
     };
   }
 
   async #terminationMessage(container: Container): Promise<string> {
     const message = container.message || firstBytes(join(dirOf(container), messageFile));
-    if (message !== '' || container.exitCode === 0 || container.labels[label.messageFromLog] === undefined) return message;
+    if (message !== '' || container.exitCode === 0 || container.labels[label.messageFromLog] === undefined)
+      return message;
     return (await this.#logs.lastLines(container, logLinesMax)).subarray(-logBytesMax).toString().trimEnd();
   }
 
@@ -176,14 +204,22 @@ export class Containers {
   }
 }
 
-function specLabels({ pod, name, image, stdin, stdinOnce, pidsLimit, terminationMessagePolicy }: ContainerSpec): Labels {
+function specLabels({
+  pod,
+  name,
+  image,
+  stdin,
+  stdinOnce,
+  pidsLimit,
+  terminationMessagePolicy,
+}: ContainerSpec): Labels {
   return {
     ...kubernetesLabels(pod),
     'io.kubernetes.container.name': name,
     [label.image]: image,
-    ...stdin && { [label.stdin]: stdinOnce ? 'once' : 'open' },
-    ...pidsLimit !== undefined && { [label.pidsLimit]: String(pidsLimit) },
-    ...terminationMessagePolicy === 'FallbackToLogsOnError' && { [label.messageFromLog]: 'true' },
+    ...(stdin && { [label.stdin]: stdinOnce ? 'once' : 'open' }),
+    ...(pidsLimit !== undefined && { [label.pidsLimit]: String(pidsLimit) }),
+    ...(terminationMessagePolicy === 'FallbackToLogsOnError' && { [label.messageFromLog]: 'true' }),
   };
 }
 
@@ -192,5 +228,5 @@ async function withMessageFile(spec: ContainerSpec, dir: string): Promise<Contai
   const source = join(dir, messageFile);
   await createMessageFile(source);
   const mount = { source, target: spec.terminationMessagePath, readOnly: false, relabel: true } as const;
-  return { ...spec, mounts: [...spec.mounts ?? [], mount] };
+  return { ...spec, mounts: [...(spec.mounts ?? []), mount] };
 }

@@ -27,14 +27,20 @@ interface ReportedConfig {
   };
 }
 
-interface ReportedCni { readonly Networks?: { Config: { Name: string } }[] | null }
+interface ReportedCni {
+  readonly Networks?: { Config: { Name: string } }[] | null;
+}
 
 export async function readDaemonConfig(cri: CriClient): Promise<DaemonConfig> {
   const { info } = await cri.call('Status', { verbose: true });
   const { rootDir, cni = {}, containerd = {} } = JSON.parse(info['config'] ?? '{}') as ReportedConfig;
   const { Networks: networks } = JSON.parse(info['cniconfig'] ?? '{}') as ReportedCni;
-  const cgroupDrivers = new Map<string, CgroupDriver>(Object.entries(containerd.runtimes ?? {})
-    .map(([handler, { options }]) => [handler, options?.SystemdCgroup === true ? 'systemd' : 'cgroupfs']));
+  const cgroupDrivers = new Map<string, CgroupDriver>(
+    Object.entries(containerd.runtimes ?? {}).map(([handler, { options }]) => [
+      handler,
+      options?.SystemdCgroup === true ? 'systemd' : 'cgroupfs',
+    ]),
+  );
   cgroupDrivers.set('', cgroupDrivers.get(containerd.defaultRuntimeName ?? '') ?? 'cgroupfs');
   return {
     rootDir,

@@ -52,12 +52,13 @@ export class ExecProcesses {
     });
     timer = setTimeout(announced.resolve, containerdLimits.execStartMs, null);
 
-    const release = (kills: boolean): Promise<void> => started.then((pid) => {
-      this.#running.delete(id);
-      if (pid === null) return;
-      if (kills && isInside(pid, container)) this.#guard.kill(pid);
-      else this.#guard.remove(pid);
-    });
+    const release = (kills: boolean): Promise<void> =>
+      started.then((pid) => {
+        this.#running.delete(id);
+        if (pid === null) return;
+        if (kills && isInside(pid, container)) this.#guard.kill(pid);
+        else this.#guard.remove(pid);
+      });
     return {
       exitCode: exit.promise,
       exited: () => void release(false),

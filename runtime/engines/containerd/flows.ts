@@ -21,9 +21,12 @@ const closed: FlowEnd = { type: 'closed' };
 
 export function beginFlow(parts: Watched, opening: Opening, target: FlowTarget): Promise<OpenFlow> {
   switch (target.kind) {
-    case 'exec': return execute(parts, opening, target);
-    case 'attach': return attach(parts, opening, target);
-    case 'dial': return dial(parts, opening, target);
+    case 'exec':
+      return execute(parts, opening, target);
+    case 'attach':
+      return attach(parts, opening, target);
+    case 'dial':
+      return dial(parts, opening, target);
   }
 }
 
@@ -51,7 +54,10 @@ async function execute({ cri, execs }: Watched, opening: Opening, target: Target
       close() {
         // containerd 2 cancels an exec whose connection closes. If it is still starting, its container can get stuck.
         flow.mute();
-        void program.kill().then(() => sleep(containerdLimits.execStatusMs, undefined, { ref: false })).then(flow.hangUp);
+        void program
+          .kill()
+          .then(() => sleep(containerdLimits.execStatusMs, undefined, { ref: false }))
+          .then(flow.hangUp);
       },
     };
   } catch (error) {
@@ -78,8 +84,15 @@ async function attach({ cri, containers }: Watched, opening: Opening, target: Ta
 }
 
 /** Connects to the pod's address, or else through containerd, which reaches the pod's loopback too. */
-async function dial({ cri, sandboxes }: Watched, opening: Opening, { sandbox, port }: Target<'dial'>): Promise<OpenFlow> {
-  const { state, labels: { [label.podIP]: podIP } } = await sandboxes.get(sandbox);
+async function dial(
+  { cri, sandboxes }: Watched,
+  opening: Opening,
+  { sandbox, port }: Target<'dial'>,
+): Promise<OpenFlow> {
+  const {
+    state,
+    labels: { [label.podIP]: podIP },
+  } = await sandboxes.get(sandbox);
   if (state !== sandboxReady) throw new CriError('NOT_FOUND', `sandbox ${sandbox} is not running`);
   try {
     const socket = await reach(podIP ?? '127.0.0.1', port);
@@ -91,7 +104,8 @@ async function dial({ cri, sandboxes }: Watched, opening: Opening, { sandbox, po
   const headers = { port: String(port), requestid: '0' };
   // Any other error only ends this connection. As a failure, it would make kubectl give up the whole port-forward.
   return streamFlow(opening, { url, protocol: 'portforward.k8s.io', streams: ['error', 'data'], headers }, (status) =>
-    (status.includes('refused') ? failedFlow(`connect ECONNREFUSED ${podIP}:${port}`) : closed));
+    status.includes('refused') ? failedFlow(`connect ECONNREFUSED ${podIP}:${port}`) : closed,
+  );
 }
 
 /** containerd wants at least one stream, and no stderr with a terminal. */
@@ -102,7 +116,7 @@ function withValidStreams<Command extends Target<'exec' | 'attach'>>(target: Com
 
 function commandStreams(url: string, request: Target<'exec' | 'attach'>): StreamRequest {
   const standard = (['stdin', 'stdout', 'stderr'] as const).filter((name) => request[name]);
-  return { url, protocol: 'v4.channel.k8s.io', streams: ['error', ...standard, ...request.tty ? ['resize'] : []] };
+  return { url, protocol: 'v4.channel.k8s.io', streams: ['error', ...standard, ...(request.tty ? ['resize'] : [])] };
 }
 
 /** `text` is a Kubernetes Status object, unless the connection broke. */

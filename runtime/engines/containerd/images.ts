@@ -19,19 +19,24 @@ export function containerdImages(cri: CriClient): EngineImages {
     async pull(name, credentials, signal, accepted) {
       const builtin = builtinImages.find((image) => image.name === name);
       if (builtin !== undefined) return loadBuiltin(cri, builtin);
-      return pullWithCredentials(name, credentials, async (credential) => {
-        const request = { image: { name }, credential: credential ?? undefined };
-        const { id } = await cri.call('PullImage', request, limits.imagePullTimeoutMs, signal);
-        accepted?.(credential);
-        return id;
-      }, signal);
+      return pullWithCredentials(
+        name,
+        credentials,
+        async (credential) => {
+          const request = { image: { name }, credential: credential ?? undefined };
+          const { id } = await cri.call('PullImage', request, limits.imagePullTimeoutMs, signal);
+          accepted?.(credential);
+          return id;
+        },
+        signal,
+      );
     },
     find: (name) => findImage(cri, name),
     async load(name, archive, signal) {
-      await importImage(cri, name, archive, signal, async () => await findImage(cri, name) !== null);
+      await importImage(cri, name, archive, signal, async () => (await findImage(cri, name)) !== null);
       return (await findImage(cri, name))?.id ?? '';
     },
-    async* save(id, signal) {
+    async *save(id, signal) {
       const { child, failure } = runCtr(cri.socket, ['export', '-', id], signal);
       try {
         yield* child.stdout;
@@ -42,7 +47,8 @@ export function containerdImages(cri: CriClient): EngineImages {
       }
     },
     list: async () => (await cri.call('ListImages', {})).images,
-    inUse: async () => (await cri.call('ListContainers', {})).containers.map(({ imageId, imageRef }) => imageId || imageRef),
+    inUse: async () =>
+      (await cri.call('ListContainers', {})).containers.map(({ imageId, imageRef }) => imageId || imageRef),
     async remove({ id }) {
       await cri.call('RemoveImage', { image: { name: id } });
     },
@@ -68,12 +74,22 @@ async function load(cri: CriClient, image: BuiltinImage): Promise<string> {
   const { archive, id } = await imageArchive(image, architecture() ?? process.arch);
   const isPresent = async (): Promise<boolean> => (await findImage(cri, image.name))?.id === id;
   if (await isPresent()) return id;
-  await importImage(cri, image.name, Readable.from([archive]), AbortSignal.timeout(limits.runtimeCallTimeoutMs), isPresent);
+  await importImage(
+    cri,
+    image.name,
+    Readable.from([archive]),
+    AbortSignal.timeout(limits.runtimeCallTimeoutMs),
+    isPresent,
+  );
   return id;
 }
 
 async function importImage(
-  cri: CriClient, name: string, archive: Readable, signal: AbortSignal, isPresent: () => Promise<boolean>,
+  cri: CriClient,
+  name: string,
+  archive: Readable,
+  signal: AbortSignal,
+  isPresent: () => Promise<boolean>,
 ): Promise<void> {
   const { child, failure } = runCtr(cri.socket, ['import', '-'], signal);
   child.stdout.resume();
@@ -86,13 +102,16 @@ async function importImage(
 
 /** `failure` resolves with the reason, or with null on success. */
 function runCtr(
-  socket: string, args: readonly string[], signal: AbortSignal,
+  socket: string,
+  args: readonly string[],
+  signal: AbortSignal,
 ): { child: ChildProcessWithoutNullStreams; failure: Promise<string | null> } {
   const child = spawn('ctr', ['--address', socket, '--namespace', criNamespace, 'images', ...args], { signal });
   const complaint = text(child.stderr).catch(() => '');
   const failure = once(child, 'close').then(
     async ([code]) => (code === 0 ? null : (await complaint).trim() || 'ctr was stopped'),
-    (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? "add the directory of its tool ctr to the peer's PATH" : error.message),
+    (error: NodeJS.ErrnoException) =>
+      error.code === 'ENOENT' ? "add the directory of its tool ctr to the peer's PATH" : error.message,
   );
   return { child, failure };
 }

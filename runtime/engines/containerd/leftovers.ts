@@ -10,7 +10,8 @@ import { label } from './labels.ts';
  * and a peer that still runs installs it again. Null if containerd doesn't answer.
  */
 export async function removeLeftovers(
-  socket: string | undefined, isGone: (owner: string) => Promise<boolean> | boolean,
+  socket: string | undefined,
+  isGone: (owner: string) => Promise<boolean> | boolean,
 ): Promise<number | null> {
   const cri = connectCri(socket);
   try {
@@ -19,7 +20,7 @@ export async function removeLeftovers(
     const sandboxes = (await cri.call('ListPodSandbox', {})).sandboxes.filter(({ labels }) => label.owner in labels);
     let removed = 0;
     for (const { id, labels } of sandboxes) {
-      if (!await isGone(labels[label.owner] ?? '')) continue;
+      if (!(await isGone(labels[label.owner] ?? ''))) continue;
       await cri.call('RemovePodSandbox', { id });
       removed += 1;
     }

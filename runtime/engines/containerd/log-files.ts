@@ -49,7 +49,12 @@ export class LogFiles {
   observe({ id, state, logPath, finishedAtNs }: Container): void {
     const justExited = Math.abs(Date.now() - finishedAtNs / 1e6) < containerdLimits.logFlushMs;
     if ((state === containerState.running || justExited) && !this.#active.has(id)) {
-      this.#active.set(id, { path: logPath, rotating: state === containerState.running && mayBeRotating(logPath), reopening: false, ending: false });
+      this.#active.set(id, {
+        path: logPath,
+        rotating: state === containerState.running && mayBeRotating(logPath),
+        reopening: false,
+        ending: false,
+      });
     }
     if (state === containerState.exited) this.end(id);
   }
@@ -64,8 +69,11 @@ export class LogFiles {
 
   /** Calls `ended` once, unless the log is closed first. */
   open(
-    lookup: Promise<Container>, options: LogOptions, credit: number,
-    chunk: (data: Uint8Array) => void, ended: (error: string | null) => void,
+    lookup: Promise<Container>,
+    options: LogOptions,
+    credit: number,
+    chunk: (data: Uint8Array) => void,
+    ended: (error: string | null) => void,
   ): OpenLog {
     const finished = Promise.withResolvers<void>();
     let reader: LogReader | undefined;
@@ -84,24 +92,35 @@ export class LogFiles {
       if (!closed) ended(error);
       close();
     };
-    lookup.then(({ id, logPath, labels }) => {
-      if (closed) return;
-      removedWith = [id, labels[label.sandbox]];
-      reader = createLogReader({
-        dir: dirname(logPath), path: logPath, mergesStreams: true, chunk, end,
-        ended: () => !this.#active.has(id),
-        isRotating: () => options.follow && this.#active.get(id)?.rotating === true,
-      }, options, earlyCredit);
-      if (options.follow) poll = setInterval(reader.pump, containerLogLimits.pollMsMin);
-      reader.pump();
-    }).catch((error: unknown) => end(messageOf(error)));
+    lookup
+      .then(({ id, logPath, labels }) => {
+        if (closed) return;
+        removedWith = [id, labels[label.sandbox]];
+        reader = createLogReader(
+          {
+            dir: dirname(logPath),
+            path: logPath,
+            mergesStreams: true,
+            chunk,
+            end,
+            ended: () => !this.#active.has(id),
+            isRotating: () => options.follow && this.#active.get(id)?.rotating === true,
+          },
+          options,
+          earlyCredit,
+        );
+        if (options.follow) poll = setInterval(reader.pump, containerLogLimits.pollMsMin);
+        reader.pump();
+      })
+      .catch((error: unknown) => end(messageOf(error)));
 
     return {
       close,
-      credit: (bytes) => queueMicrotask(() => {
-        if (reader === undefined) earlyCredit += bytes;
-        else reader.credit(bytes);
-      }),
+      credit: (bytes) =>
+        queueMicrotask(() => {
+          if (reader === undefined) earlyCredit += bytes;
+          else reader.credit(bytes);
+        }),
       async drain(id) {
         if (!removedWith.includes(id)) return;
         await Promise.race([finished.promise, sleep(containerLogLimits.drainMs, undefined, { ref: false })]);
@@ -114,7 +133,13 @@ export class LogFiles {
     const parts: Uint8Array[] = [];
     const options = { follow: true, timestamps: false, tailLines, sinceMs: null };
     return new Promise((resolve) => {
-      this.open(Promise.resolve(container), options, Infinity, (data) => parts.push(data), () => resolve(Buffer.concat(parts)));
+      this.open(
+        Promise.resolve(container),
+        options,
+        Infinity,
+        (data) => parts.push(data),
+        () => resolve(Buffer.concat(parts)),
+      );
     });
   }
 
@@ -144,4 +169,5 @@ export class LogFiles {
 }
 
 /** An earlier peer may have stopped between the rename and containerd's reopening. Reopening twice does no harm. */
-const mayBeRotating = (path: string): boolean => existsSync(`${path}.1`) && !statSync(path, { throwIfNoEntry: false })?.size;
+const mayBeRotating = (path: string): boolean =>
+  existsSync(`${path}.1`) && !statSync(path, { throwIfNoEntry: false })?.size;

@@ -66,11 +66,17 @@ export class Sandboxes {
     if (existing !== undefined) return existing;
     const driver = daemon.cgroupDrivers.get(runtimeHandler);
     if (driver === undefined) {
-      throw new Error(`no runtime for "${runtimeHandler}" is configured; add it to the runtimes in containerd's config.toml`);
+      throw new Error(
+        `no runtime for "${runtimeHandler}" is configured; add it to the runtimes in containerd's config.toml`,
+      );
     }
     const cgroup = spec.resources === undefined ? cgroupParents[driver] : podCgroupPath(driver, pod.uid);
     if (spec.resources !== undefined) await createPodCgroup(cgroup, spec.resources);
-    const labels = { ...podLabels(owner, 'sandbox', pod, attempt), ...kubernetesLabels(pod), [label.cgroupParent]: cgroup };
+    const labels = {
+      ...podLabels(owner, 'sandbox', pod, attempt),
+      ...kubernetesLabels(pod),
+      [label.cgroupParent]: cgroup,
+    };
     if (hostNetwork) {
       await network?.settled();
       return this.#run(spec, labels);
@@ -78,8 +84,8 @@ export class Sandboxes {
 
     const inUse = sandboxes.filter(({ state }) => state === sandboxReady).flatMap((sandbox) => leaseOf(sandbox) ?? []);
     const ip = await network?.allocate(pod.uid, inUse);
-    if (!network || !ip) throw new Error('containerd needs the pod network, which is not set up; see the peer\'s log');
-    if (this.#reserved.has(ip)) throw new Error('no IP addresses available in this node\'s pod subnet');
+    if (!network || !ip) throw new Error("containerd needs the pod network, which is not set up; see the peer's log");
+    if (this.#reserved.has(ip)) throw new Error("no IP addresses available in this node's pod subnet");
     this.#reserved.add(ip);
     try {
       const users = spec.userNamespace && { [label.firstHostId]: this.#reserveIds(pod.uid, sandboxes) };
@@ -125,7 +131,10 @@ export class Sandboxes {
     const running = state === sandboxReady;
     const podIP = labels[label.podIP];
     return {
-      id, pod: podOf(labels), attempt: Number(labels[label.attempt]), running,
+      id,
+      pod: podOf(labels),
+      attempt: Number(labels[label.attempt]),
+      running,
       ip: podIP === undefined ? this.#options.hostIP : running ? podIP : '',
       createdAtMs: Math.max(0, Math.floor(createdAtNs / 1e6)),
     };
@@ -151,7 +160,9 @@ export class Sandboxes {
     const users = userNamespaceOf(labels);
     const config = this.configOf(labels, {
       sysctls: {
-        ...spec.hostNetwork ? {} : networkSysctls, ...users && { 'net.ipv4.ping_group_range': `0 ${idsPerPod - 1}` }, ...spec.sysctls,
+        ...(spec.hostNetwork ? {} : networkSysctls),
+        ...(users && { 'net.ipv4.ping_group_range': `0 ${idsPerPod - 1}` }),
+        ...spec.sysctls,
       },
       security: {
         namespaces: { network: mode(spec.hostNetwork), pid: mode(spec.hostPID), ipc: mode(spec.hostIPC), users },
@@ -160,7 +171,9 @@ export class Sandboxes {
     });
     // containerd 2 doesn't say which sandbox image it uses, so Shoal's own has to be there in any case.
     const advice = await loadBuiltin(this.#cri, sandboxImage).then(
-      () => `to do without a registry, make ${sandboxImage.name} the sandbox image in containerd's config.toml`, messageOf);
+      () => `to do without a registry, make ${sandboxImage.name} the sandbox image in containerd's config.toml`,
+      messageOf,
+    );
     try {
       const { id } = await this.#cri.call('RunPodSandbox', { config, handler: spec.runtimeHandler });
       return this.factOf(await this.get(id));

@@ -34,7 +34,9 @@ export interface StreamFlow extends OpenFlow {
 
 /** `endOf` gets what the server wrote to the error stream. */
 export async function streamFlow(
-  opening: Opening, request: StreamRequest, endOf: (status: string) => FlowEnd,
+  opening: Opening,
+  request: StreamRequest,
+  endOf: (status: string) => FlowEnd,
 ): Promise<StreamFlow> {
   const { streams, headers } = request;
   const socket = await upgrade(request);
@@ -43,8 +45,11 @@ export async function streamFlow(
   // A client's streams have odd ids.
   const idOf = (type: string): number => 2 * streams.indexOf(type) + 1;
   const typeOf = (id: number): string | undefined => streams[(id - 1) / 2];
-  const outputs = new Map(['stdout', 'stderr'].filter((type) => streams.includes(type))
-    .map((type) => [idOf(type), Promise.withResolvers<void>()]));
+  const outputs = new Map(
+    ['stdout', 'stderr']
+      .filter((type) => streams.includes(type))
+      .map((type) => [idOf(type), Promise.withResolvers<void>()]),
+  );
   let input = streams.find((type) => type === 'stdin' || type === 'data');
   let status = Buffer.alloc(0);
   let unanswered = streams.length;
@@ -65,15 +70,23 @@ export async function streamFlow(
   }
 
   const onClose = (): void => outlet.end(endOf(status.toString()));
-  socket.on('close', onClose).on('error', () => undefined).on('data', (chunk: Buffer) => {
-    reader.push(chunk);
-    for (let frame = reader.next(); frame !== null; frame = reader.next()) {
-      if (frame.type === 'error') return void socket.destroy();
-      receive(frame);
-    }
-  });
-  socket.write(Buffer.concat(streams.map((streamtype, index) =>
-    synStream(idOf(streamtype), headerBlock({ ...headers, streamtype }, index === 0)))));
+  socket
+    .on('close', onClose)
+    .on('error', () => undefined)
+    .on('data', (chunk: Buffer) => {
+      reader.push(chunk);
+      for (let frame = reader.next(); frame !== null; frame = reader.next()) {
+        if (frame.type === 'error') return void socket.destroy();
+        receive(frame);
+      }
+    });
+  socket.write(
+    Buffer.concat(
+      streams.map((streamtype, index) =>
+        synStream(idOf(streamtype), headerBlock({ ...headers, streamtype }, index === 0)),
+      ),
+    ),
+  );
   // If the connection closed before the server has answered, writes to these streams would block the container's output.
   socket.once('close', () => accepted.resolve());
   await accepted.promise;
@@ -88,7 +101,8 @@ export async function streamFlow(
     input(given) {
       if (given.type === 'resize') {
         const size = Buffer.from(JSON.stringify({ Width: given.columns, Height: given.rows }));
-        if (streams.includes('resize')) socket.write(Buffer.concat([dataHead(idOf('resize'), size.length, false), size]));
+        if (streams.includes('resize'))
+          socket.write(Buffer.concat([dataHead(idOf('resize'), size.length, false), size]));
       } else if (given.type === 'data') {
         if (input !== undefined) socket.write(dataHead(idOf(input), given.data.length, false));
         give(opening.flow, input === undefined ? null : socket, given.data, opening.deliver);
@@ -106,14 +120,19 @@ export async function streamFlow(
 }
 
 async function upgrade({ url, protocol }: StreamRequest): Promise<Socket> {
-  if (!url.startsWith('http:')) throw new Error('TLS streams are not supported; turn off enable_tls_streaming in containerd');
+  if (!url.startsWith('http:'))
+    throw new Error('TLS streams are not supported; turn off enable_tls_streaming in containerd');
   const request = httpRequest(url, {
-    method: 'POST', agent: false, timeout: limits.runtimeCallTimeoutMs,
-    headers: { 'Connection': 'Upgrade', 'Upgrade': 'SPDY/3.1', 'X-Stream-Protocol-Version': protocol },
+    method: 'POST',
+    agent: false,
+    timeout: limits.runtimeCallTimeoutMs,
+    headers: { Connection: 'Upgrade', Upgrade: 'SPDY/3.1', 'X-Stream-Protocol-Version': protocol },
   });
-  request.on('timeout', () => request.destroy(new Error('containerd\'s streaming server does not answer')));
-  request.on('response', ({ statusCode }) => request.destroy(new Error(`containerd refused the stream (HTTP ${statusCode})`)));
-  const [, socket, head] = await once(request.end(), 'upgrade') as [unknown, Socket, Buffer];
+  request.on('timeout', () => request.destroy(new Error("containerd's streaming server does not answer")));
+  request.on('response', ({ statusCode }) =>
+    request.destroy(new Error(`containerd refused the stream (HTTP ${statusCode})`)),
+  );
+  const [, socket, head] = (await once(request.end(), 'upgrade')) as [unknown, Socket, Buffer];
   socket.unshift(head);
   return socket.setTimeout(0).setNoDelay();
 }

@@ -23,8 +23,10 @@ export async function containerdUsage(cri: CriClient, owner: string, detailed = 
     // Only running containers have counters.
     if (!container || !cpu?.usedNs) continue;
     containers.push({
-      id: container.id, cpuUs: Math.floor(cpu.usedNs.value / 1000), memoryBytes: memory?.workingSet?.value ?? 0,
-      ...detailed && { details: await detailsOf(container, memory) },
+      id: container.id,
+      cpuUs: Math.floor(cpu.usedNs.value / 1000),
+      memoryBytes: memory?.workingSet?.value ?? 0,
+      ...(detailed && { details: await detailsOf(container, memory) }),
     });
   }
   const sandboxes = [];
@@ -34,14 +36,15 @@ export async function containerdUsage(cri: CriClient, owner: string, detailed = 
     const { pid } = JSON.parse(status?.info['info'] ?? '{}') as { pid?: number };
     if (pid) sandboxes.push({ id, interfaces: await interfacesOf(pid) });
   }
-  return { machine: machineUsage(), containers: await withResidentMemory(containers), ...detailed && { sandboxes } };
+  return { machine: machineUsage(), containers: await withResidentMemory(containers), ...(detailed && { sandboxes }) };
 }
 
 async function detailsOf(
-  { id, labels }: NonNullable<Stats['container']>, memory: Stats['memory'],
+  { id, labels }: NonNullable<Stats['container']>,
+  memory: Stats['memory'],
 ): Promise<UsageDetails> {
   return {
-    ...await cgroupDetails(labels[label.cgroupParent] ?? '', id),
+    ...(await cgroupDetails(labels[label.cgroupParent] ?? '', id)),
     memoryUsageBytes: memory?.usage?.value,
     memoryRssBytes: memory?.rss?.value,
     pageFaults: memory?.pageFaults?.value,
@@ -59,8 +62,14 @@ export function containerdStorage(cri: CriClient): RuntimeStorage {
       const { container } = await cri.call('ContainerStatus', { id });
       const layer = (await cri.call('ListContainerStats', { filter: { id } })).stats[0]?.writableLayer;
       const root = await containerRoot();
-      const paths = [...container ? filesOf(container) : [], ...root === null ? [] : [join(root, 'containers', id, 'volumes')]];
-      return [{ path: null, amount: (unit === 'bytes' ? layer?.usedBytes : layer?.inodesUsed)?.value ?? 0 }, ...await sharesOf(paths, unit)];
+      const paths = [
+        ...(container ? filesOf(container) : []),
+        ...(root === null ? [] : [join(root, 'containers', id, 'volumes')]),
+      ];
+      return [
+        { path: null, amount: (unit === 'bytes' ? layer?.usedBytes : layer?.inodesUsed)?.value ?? 0 },
+        ...(await sharesOf(paths, unit)),
+      ];
     },
   });
 }

@@ -7,7 +7,8 @@ import type { UserNamespace } from './messages.ts';
 
 export const idsPerPod = 65_536;
 /** Above the ranges of /etc/subuid and systemd's containers, and below 2^31, which some programs take for negative. */
-const firstId = 0x7000_0000, lastId = 0x7ffd_ffff;
+const firstId = 0x7000_0000,
+  lastId = 0x7ffd_ffff;
 
 /** The first host ID of the lowest range that is not `taken`. */
 export function freeIdRange(taken: readonly string[]): string {

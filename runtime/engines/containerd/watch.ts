@@ -25,7 +25,9 @@ export interface Watched {
 
 /** Runs until the signal aborts and the client is closed. */
 export async function watchContainerd(
-  { cri, sandboxes, containers, logs, execs }: Watched, deliver: (event: ContainersEvent) => void, signal: AbortSignal,
+  { cri, sandboxes, containers, logs, execs }: Watched,
+  deliver: (event: ContainersEvent) => void,
+  signal: AbortSignal,
 ): Promise<void> {
   /** False while CRI doesn't know of the exit yet. Rejects if the container is gone or another peer's. */
   async function reportExit(id: string): Promise<boolean> {

@@ -7,18 +7,37 @@ import type { Allocation } from './messages.ts';
 const isCdi = ([key]: readonly [string, string]): boolean => key.startsWith('cdi.k8s.io/');
 
 /** With `cdiDirs`, CDI devices are looked up here, because the engine can't. */
-export async function accessOf(allocations: readonly Allocation[], cdiDirs: readonly string[] | null): Promise<DeviceAccess> {
+export async function accessOf(
+  allocations: readonly Allocation[],
+  cdiDirs: readonly string[] | null,
+): Promise<DeviceAccess> {
   const annotations = allocations.flatMap((each) => Object.entries(each.annotations));
-  const names = [...new Set([
-    ...allocations.flatMap(({ cdiDevices }) => cdiDevices.map(({ name }) => name)),
-    ...annotations.filter(isCdi).flatMap(([, list]) => list.split(',')),
-  ])];
-  const parts = [...allocations, ...cdiDirs === null || names.length === 0 ? [] : await resolveCdi(names, cdiDirs)];
+  const names = [
+    ...new Set([
+      ...allocations.flatMap(({ cdiDevices }) => cdiDevices.map(({ name }) => name)),
+      ...annotations.filter(isCdi).flatMap(([, list]) => list.split(',')),
+    ]),
+  ];
+  const parts = [...allocations, ...(cdiDirs === null || names.length === 0 ? [] : await resolveCdi(names, cdiDirs))];
   return {
-    env: firstBy('name', parts.flatMap(({ env }) => Object.entries(env).map(([name, value]) => ({ name, value })))),
-    mounts: firstBy('target', parts.flatMap(({ mounts }) => mounts)),
-    devices: firstBy('target', parts.flatMap(({ devices }) => devices).map(({ source, target, permissions }) =>
-      ({ source, target: target || source, permissions: permissions || 'rwm' }))),
+    env: firstBy(
+      'name',
+      parts.flatMap(({ env }) => Object.entries(env).map(([name, value]) => ({ name, value }))),
+    ),
+    mounts: firstBy(
+      'target',
+      parts.flatMap(({ mounts }) => mounts),
+    ),
+    devices: firstBy(
+      'target',
+      parts
+        .flatMap(({ devices }) => devices)
+        .map(({ source, target, permissions }) => ({
+          source,
+          target: target || source,
+          permissions: permissions || 'rwm',
+        })),
+    ),
     annotations: Object.fromEntries(annotations.filter((each) => !isCdi(each))),
     cdiDevices: cdiDirs === null ? names : [],
   };

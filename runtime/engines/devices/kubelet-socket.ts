@@ -9,32 +9,42 @@ import { apiVersion, registration } from './messages.ts';
 
 /** Resolves with a function that stops listening. */
 export async function listenForPlugins(
-  dir: string, register: (resource: string, socket: string) => Promise<void>, log: (line: string) => void,
+  dir: string,
+  register: (resource: string, socket: string) => Promise<void>,
+  log: (line: string) => void,
 ): Promise<() => void> {
   // Plugins take the loss of their sockets as the sign to register again.
-  for (const entry of readdirSync(dir, { withFileTypes: true })) if (entry.isSocket()) rmSync(join(dir, entry.name), { force: true });
+  for (const entry of readdirSync(dir, { withFileTypes: true }))
+    if (entry.isSocket()) rmSync(join(dir, entry.name), { force: true });
   // A socket's path has at most 107 bytes, and a plugin chose its name for a shorter directory than ours may be.
-  const fd = openSync(dir, 'r'), short = process.platform === 'linux' ? `/proc/self/fd/${fd}` : dir;
+  const fd = openSync(dir, 'r'),
+    short = process.platform === 'linux' ? `/proc/self/fd/${fd}` : dir;
   let acceptor: Promise<GrpcAcceptor> | undefined;
 
   async function load(): Promise<GrpcAcceptor> {
     const { acceptGrpc, serve } = await import('../../host/grpc/server.ts');
-    return acceptGrpc([serve(registration, {
-      async Register({ version, endpoint, resource }) {
-        if (version !== apiVersion) throw new Error(`requested API version "${version}" is not supported; use ${apiVersion}`);
-        if (basename(endpoint) !== endpoint || endpoint === '') throw new Error(`the endpoint must be the name of a socket in ${dir}`);
-        await register(resource, join(short, endpoint));
-        return {};
-      },
-    })]);
+    return acceptGrpc([
+      serve(registration, {
+        async Register({ version, endpoint, resource }) {
+          if (version !== apiVersion)
+            throw new Error(`requested API version "${version}" is not supported; use ${apiVersion}`);
+          if (basename(endpoint) !== endpoint || endpoint === '')
+            throw new Error(`the endpoint must be the name of a socket in ${dir}`);
+          await register(resource, join(short, endpoint));
+          return {};
+        },
+      }),
+    ]);
   }
 
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
-    (acceptor ??= load()).then(({ accept }) => accept(socket)).catch((error: Error) => {
-      log(`warning: can't serve a device plugin: ${error.message}`);
-      socket.destroy();
-    });
+    (acceptor ??= load())
+      .then(({ accept }) => accept(socket))
+      .catch((error: Error) => {
+        log(`warning: can't serve a device plugin: ${error.message}`);
+        socket.destroy();
+      });
   });
   await once(server.listen(join(short, 'kubelet.sock')).unref(), 'listening').catch((error: unknown) => {
     closeSync(fd);
@@ -43,6 +53,9 @@ export async function listenForPlugins(
   return () => {
     server.close();
     closeSync(fd);
-    acceptor?.then(({ close }) => close(), () => undefined);
+    acceptor?.then(
+      ({ close }) => close(),
+      () => undefined,
+    );
   };
 }

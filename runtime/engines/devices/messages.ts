@@ -26,7 +26,13 @@ export const devicePlugin = {
     GetDevicePluginOptions: [{}, options],
     ListAndWatch: [{}, { devices: [1, { id: [1, 'string'], health: [2, 'string'] }, 'repeated'] }, 'stream'],
     GetPreferredAllocation: [
-      { containers: [1, { available: [1, 'string', 'repeated'], required: [2, 'string', 'repeated'], count: [3, 'int64'] }, 'repeated'] },
+      {
+        containers: [
+          1,
+          { available: [1, 'string', 'repeated'], required: [2, 'string', 'repeated'], count: [3, 'int64'] },
+          'repeated',
+        ],
+      },
       { containers: [1, ids, 'repeated'] },
     ],
     Allocate: [{ containers: [1, ids, 'repeated'] }, { containers: [1, allocation, 'repeated'] }],

@@ -18,8 +18,10 @@ export interface Plugin {
 }
 
 export function connectPlugin(socket: string): Plugin {
-  const client = connectGrpc(socket), timeoutMs = deviceLimits.callTimeoutMs;
-  let options: PluginOptions = { needsPreStart: false, hasPreferences: false }, isClosed = false;
+  const client = connectGrpc(socket),
+    timeoutMs = deviceLimits.callTimeoutMs;
+  let options: PluginOptions = { needsPreStart: false, hasPreferences: false },
+    isClosed = false;
 
   async function dial(): Promise<void> {
     for (let dials = 1; ; dials++) {
@@ -34,17 +36,31 @@ export function connectPlugin(socket: string): Plugin {
   }
 
   return {
-    watch: (listed) => dial()
-      .then(() => client.stream(devicePlugin, 'ListAndWatch', {}, ({ devices }) =>
-        listed(new Map(devices.map(({ id, health }) => [id, health === 'Healthy'])))))
-      .then((error) => error?.message ?? 'it ended its list of devices', (error: Error) => error.message),
+    watch: (listed) =>
+      dial()
+        .then(() =>
+          client.stream(devicePlugin, 'ListAndWatch', {}, ({ devices }) =>
+            listed(new Map(devices.map(({ id, health }) => [id, health === 'Healthy']))),
+          ),
+        )
+        .then(
+          (error) => error?.message ?? 'it ended its list of devices',
+          (error: Error) => error.message,
+        ),
     async prefer(available, required, count) {
       if (!options.hasPreferences) return [];
-      const { containers } = await client.call(devicePlugin, 'GetPreferredAllocation', { containers: [{ available, required, count }] }, timeoutMs);
+      const { containers } = await client.call(
+        devicePlugin,
+        'GetPreferredAllocation',
+        { containers: [{ available, required, count }] },
+        timeoutMs,
+      );
       return containers[0]?.ids ?? [];
     },
     async allocate(ids) {
-      const { containers: [allocation] } = await client.call(devicePlugin, 'Allocate', { containers: [{ ids }] }, timeoutMs);
+      const {
+        containers: [allocation],
+      } = await client.call(devicePlugin, 'Allocate', { containers: [{ ids }] }, timeoutMs);
       if (allocation === undefined) throw new Error('its answer names no container');
       return allocation;
     },

@@ -24,7 +24,11 @@ export interface Resources {
 }
 
 /** `known`: what `ids` returned before the peer restarted. */
-export function createResources(known: Readonly<Record<string, readonly string[]>>, changed: () => void, log: (line: string) => void): Resources {
+export function createResources(
+  known: Readonly<Record<string, readonly string[]>>,
+  changed: () => void,
+  log: (line: string) => void,
+): Resources {
   const resources = new Map<string, Resource>();
   let isClosed = false;
 
@@ -39,29 +43,38 @@ export function createResources(known: Readonly<Record<string, readonly string[]
   }
 
   async function register(name: string, socket: string): Promise<void> {
-    if (!name.includes('/') || name.includes('kubernetes.io/') || name.startsWith('requests.') || labelKeyErrors(name).length > 0) {
+    if (
+      !name.includes('/') ||
+      name.includes('kubernetes.io/') ||
+      name.startsWith('requests.') ||
+      labelKeyErrors(name).length > 0
+    ) {
       throw new Error(`the ResourceName ${JSON.stringify(name)} is invalid`);
     }
     const { connectPlugin } = await import('./plugin.ts');
     if (isClosed) throw new Error('the peer is stopping');
     const before = resources.get(name);
-    if (before === undefined && resources.size >= deviceLimits.resourcesMax) throw new Error(`a node offers at most ${resources.size} resources`);
-    const plugin = connectPlugin(socket), resource: Resource = { devices: before?.devices ?? new Map(), plugin };
+    if (before === undefined && resources.size >= deviceLimits.resourcesMax)
+      throw new Error(`a node offers at most ${resources.size} resources`);
+    const plugin = connectPlugin(socket),
+      resource: Resource = { devices: before?.devices ?? new Map(), plugin };
     const isCurrent = (): boolean => resources.get(name) === resource && !isClosed;
     resources.set(name, resource);
     clearTimeout(before?.absence);
     before?.plugin?.close();
     log(`the device plugin for ${name} has registered`);
-    void plugin.watch((devices) => {
-      resource.devices = devices;
-      if (isCurrent()) changed();
-    }).then((reason) => {
-      plugin.close();
-      if (!isCurrent()) return;
-      log(`warning: lost the device plugin for ${name}, so new pods can't get its devices: ${reason}`);
-      markAbsent(name, resource.devices.keys());
-      changed();
-    });
+    void plugin
+      .watch((devices) => {
+        resource.devices = devices;
+        if (isCurrent()) changed();
+      })
+      .then((reason) => {
+        plugin.close();
+        if (!isCurrent()) return;
+        log(`warning: lost the device plugin for ${name}, so new pods can't get its devices: ${reason}`);
+        markAbsent(name, resource.devices.keys());
+        changed();
+      });
   }
 
   for (const [name, ids] of Object.entries(known)) markAbsent(name, ids);
@@ -70,7 +83,8 @@ export function createResources(known: Readonly<Record<string, readonly string[]
   return {
     register,
     get: (name) => resources.get(name),
-    inventory: () => mapped((devices) => ({ total: devices.size, healthy: [...devices.values()].filter(Boolean).length })),
+    inventory: () =>
+      mapped((devices) => ({ total: devices.size, healthy: [...devices.values()].filter(Boolean).length })),
     ids: () => mapped((devices) => [...devices.keys()].sort()),
     close() {
       isClosed = true;

@@ -6,7 +6,11 @@ import { messageOf, statusOf } from '../shared/errors.ts';
 /** API 1.44, of Docker 25, is the oldest that Docker 29 accepts. */
 const preferredMinor = 44;
 
-interface Request { readonly path: string; readonly method: string; readonly statusCodes: object }
+interface Request {
+  readonly path: string;
+  readonly method: string;
+  readonly statusCodes: object;
+}
 type Callback = (error: unknown, result?: unknown) => void;
 type Versions = Partial<Pick<Dockerode.DockerVersion, 'ApiVersion' | 'MinAPIVersion'>>;
 
@@ -16,10 +20,12 @@ export function withApiVersion(docker: Dockerode): Dockerode {
   const dial = modem.dial.bind(modem);
   let prefix: Promise<string> | null = null;
 
-  const negotiate = (): Promise<string> => new Promise((resolve, reject) => {
-    dial({ path: '/version', method: 'GET', statusCodes: { 200: true } },
-      (error, versions) => (error ? reject(error) : resolve(`/v1.${chooseMinor(versions ?? {})}`)));
-  });
+  const negotiate = (): Promise<string> =>
+    new Promise((resolve, reject) => {
+      dial({ path: '/version', method: 'GET', statusCodes: { 200: true } }, (error, versions) =>
+        error ? reject(error) : resolve(`/v1.${chooseMinor(versions ?? {})}`),
+      );
+    });
 
   modem.dial = (request, done) => {
     const finish: Callback = (error, result) => {
@@ -27,10 +33,12 @@ export function withApiVersion(docker: Dockerode): Dockerode {
       done(error, result);
     };
     prefix ??= negotiate();
-    prefix.then((version) => dial({ ...request, path: version + request.path }, finish)).catch((error: unknown) => {
-      prefix = null;
-      done(error);
-    });
+    prefix
+      .then((version) => dial({ ...request, path: version + request.path }, finish))
+      .catch((error: unknown) => {
+        prefix = null;
+        done(error);
+      });
   };
   return docker;
 }

@@ -13,12 +13,21 @@ type Read = (controller: string, file: string) => Promise<string>;
 const tickNs = 10_000_000;
 
 /** Null if the process has gone, or this peer can't see the container's cgroup. */
-export async function cgroupStats(pid: number, id: string, root: string = '/'): Promise<Dockerode.ContainerStats | null> {
+export async function cgroupStats(
+  pid: number,
+  id: string,
+  root: string = '/',
+): Promise<Dockerode.ContainerStats | null> {
   const read = await openCgroup(pid, id, root);
   const [cpuText, threads] = await Promise.all([read('cpu', 'cpu.stat'), read('pids', 'pids.current')]);
-  const cpu = countersIn(cpuText), own = await (cpu['usage_usec'] === undefined ? readV1(read, cpu) : readV2(read, cpu));
+  const cpu = countersIn(cpuText),
+    own = await (cpu['usage_usec'] === undefined ? readV1(read, cpu) : readV2(read, cpu));
   if (own.cpu.total_usage === undefined) return null;
-  const throttling = { periods: cpu['nr_periods'], throttled_periods: cpu['nr_throttled'], throttled_time: own.throttledNs };
+  const throttling = {
+    periods: cpu['nr_periods'],
+    throttled_periods: cpu['nr_throttled'],
+    throttled_time: own.throttledNs,
+  };
   return {
     cpu_stats: { cpu_usage: own.cpu, throttling_data: throttling },
     memory_stats: { usage: own.memoryBytes, stats: countersIn(await read('memory', 'memory.stat')) },
@@ -36,40 +45,73 @@ export async function seesHostCgroups(root: string = '/'): Promise<boolean> {
 
 async function openCgroup(pid: number, id: string, root: string): Promise<Read> {
   const paths = new Map<string, string>();
-  for (const [, controllers = '', path = ''] of (await textOf(join(root, `proc/${pid}/cgroup`))).matchAll(/^\d+:([^:]*):(.*)$/gm)) {
+  for (const [, controllers = '', path = ''] of (await textOf(join(root, `proc/${pid}/cgroup`))).matchAll(
+    /^\d+:([^:]*):(.*)$/gm,
+  )) {
     // The process may have moved to a group below the container's, as systemd does.
-    const segments = path.split('/'), own = segments.findIndex((name) => name.includes(id));
-    if (own >= 0) for (const controller of controllers.split(',')) paths.set(controller, segments.slice(0, own + 1).join('/'));
+    const segments = path.split('/'),
+      own = segments.findIndex((name) => name.includes(id));
+    if (own >= 0)
+      for (const controller of controllers.split(',')) paths.set(controller, segments.slice(0, own + 1).join('/'));
   }
   return async (controller, file) => {
     // The hierarchy of version 2 has no controller's name.
-    const hierarchy = paths.has(controller) ? controller : '', path = paths.get(hierarchy);
+    const hierarchy = paths.has(controller) ? controller : '',
+      path = paths.get(hierarchy);
     return path === undefined ? '' : textOf(join(root, cgroupRoot, hierarchy, path, file));
   };
 }
 
 async function readV1(read: Read, cpu: Counters) {
   const [usage, ticks, memory, bytes, operations] = await Promise.all([
-    read('cpuacct', 'cpuacct.usage'), read('cpuacct', 'cpuacct.stat').then(countersIn), read('memory', 'memory.usage_in_bytes'),
-    read('blkio', 'blkio.throttle.io_service_bytes'), read('blkio', 'blkio.throttle.io_serviced'),
+    read('cpuacct', 'cpuacct.usage'),
+    read('cpuacct', 'cpuacct.stat').then(countersIn),
+    read('memory', 'memory.usage_in_bytes'),
+    read('blkio', 'blkio.throttle.io_service_bytes'),
+    read('blkio', 'blkio.throttle.io_serviced'),
   ]);
-  const entries = (text: string): Dockerode.BlkioStatEntry[] => [...text.matchAll(/^(\d+):(\d+) (Read|Write) (\d+)$/gm)]
-    .map(([, major, minor, op = '', value]) => ({ major: Number(major), minor: Number(minor), op, value: Number(value) }));
+  const entries = (text: string): Dockerode.BlkioStatEntry[] =>
+    [...text.matchAll(/^(\d+):(\d+) (Read|Write) (\d+)$/gm)].map(([, major, minor, op = '', value]) => ({
+      major: Number(major),
+      minor: Number(minor),
+      op,
+      value: Number(value),
+    }));
   return {
-    cpu: { total_usage: numberIn(usage), usage_in_usermode: times(ticks['user'], tickNs), usage_in_kernelmode: times(ticks['system'], tickNs) },
-    throttledNs: cpu['throttled_time'], memoryBytes: numberIn(memory), diskBytes: entries(bytes), diskOperations: entries(operations),
+    cpu: {
+      total_usage: numberIn(usage),
+      usage_in_usermode: times(ticks['user'], tickNs),
+      usage_in_kernelmode: times(ticks['system'], tickNs),
+    },
+    throttledNs: cpu['throttled_time'],
+    memoryBytes: numberIn(memory),
+    diskBytes: entries(bytes),
+    diskOperations: entries(operations),
   };
 }
 
 async function readV2(read: Read, cpu: Counters) {
   const [memory, io] = await Promise.all([read('memory', 'memory.current'), read('io', 'io.stat')]);
   const nanos = (name: string): number | undefined => times(cpu[name], 1_000);
-  const entries = (unit: 'bytes' | 'ios'): Dockerode.BlkioStatEntry[] => [...io.matchAll(/^(\d+):(\d+) (.*)$/gm)]
-    .flatMap(([, major, minor, fields = '']) => ['read', 'write'].map((op) =>
-      ({ major: Number(major), minor: Number(minor), op, value: countersIn(fields)[`${op.charAt(0)}${unit}`] ?? 0 })));
+  const entries = (unit: 'bytes' | 'ios'): Dockerode.BlkioStatEntry[] =>
+    [...io.matchAll(/^(\d+):(\d+) (.*)$/gm)].flatMap(([, major, minor, fields = '']) =>
+      ['read', 'write'].map((op) => ({
+        major: Number(major),
+        minor: Number(minor),
+        op,
+        value: countersIn(fields)[`${op.charAt(0)}${unit}`] ?? 0,
+      })),
+    );
   return {
-    cpu: { total_usage: nanos('usage_usec'), usage_in_usermode: nanos('user_usec'), usage_in_kernelmode: nanos('system_usec') },
-    throttledNs: nanos('throttled_usec'), memoryBytes: numberIn(memory), diskBytes: entries('bytes'), diskOperations: entries('ios'),
+    cpu: {
+      total_usage: nanos('usage_usec'),
+      usage_in_usermode: nanos('user_usec'),
+      usage_in_kernelmode: nanos('system_usec'),
+    },
+    throttledNs: nanos('throttled_usec'),
+    memoryBytes: numberIn(memory),
+    diskBytes: entries('bytes'),
+    diskOperations: entries('ios'),
   };
 }
 
@@ -78,5 +120,6 @@ type Counters = Readonly<Record<string, number | undefined>>;
 const countersIn = (text: string): Counters =>
   Object.fromEntries([...text.matchAll(/(\w+)[ =](\d+)/g)].map(([, name = '', value]) => [name, Number(value)]));
 const numberIn = (text: string): number | undefined => (text === '' ? undefined : Number(text));
-const times = (value: number | undefined, factor: number): number | undefined => (value === undefined ? undefined : value * factor);
+const times = (value: number | undefined, factor: number): number | undefined =>
+  value === undefined ? undefined : value * factor;
 const textOf = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');

@@ -19,8 +19,10 @@ const versionTimeoutMs = 20_000;
  * (`usedBefore`) stays with its engine even while that is down, since another engine would run its pods twice.
  */
 export async function selectEngine(dir: string, usedBefore: boolean): Promise<Discovery> {
-  const file = join(dir, 'docker-socket'), { env } = process;
-  if (usedBefore && !env['DOCKER_HOST'] && existsSync(file)) env['DOCKER_HOST'] = `unix://${readFileSync(file, 'utf8')}`;
+  const file = join(dir, 'docker-socket'),
+    { env } = process;
+  if (usedBefore && !env['DOCKER_HOST'] && existsSync(file))
+    env['DOCKER_HOST'] = `unix://${readFileSync(file, 'utf8')}`;
   const others = usedBefore || env['DOCKER_HOST'] ? [] : otherSockets(env, homedir());
   const found = await findEngine([undefined, ...others]);
   if ('version' in found && found.socket !== undefined) {
@@ -32,11 +34,14 @@ export async function selectEngine(dir: string, usedBefore: boolean): Promise<Di
 }
 
 /** The first of `sockets` that answers. `undefined` stands for DOCKER_HOST or the usual socket. */
-export async function findEngine(sockets: readonly (string | undefined)[], timeoutMs: number = versionTimeoutMs): Promise<Discovery> {
+export async function findEngine(
+  sockets: readonly (string | undefined)[],
+  timeoutMs: number = versionTimeoutMs,
+): Promise<Discovery> {
   const problems: string[] = [];
   for (const socket of sockets) {
     try {
-      const docker = dockerClient({ timeout: timeoutMs, ...socket === undefined ? {} : { socketPath: socket } });
+      const docker = dockerClient({ timeout: timeoutMs, ...(socket === undefined ? {} : { socketPath: socket }) });
       return { version: (await docker.version()).Version, socket };
     } catch (error) {
       const { code, address, message } = error as NodeJS.ErrnoException & { address?: string };
@@ -53,7 +58,7 @@ export function otherSockets(env: NodeJS.ProcessEnv, home: string): string[] {
   const runDir = env['XDG_RUNTIME_DIR'];
   return [
     ...contextSocket(env, env['DOCKER_CONFIG'] || join(home, '.docker')),
-    ...runDir ? [join(runDir, 'docker.sock'), join(runDir, 'podman/podman.sock')] : [],
+    ...(runDir ? [join(runDir, 'docker.sock'), join(runDir, 'podman/podman.sock')] : []),
     join(home, '.colima/default/docker.sock'),
     '/run/podman/podman.sock',
   ];

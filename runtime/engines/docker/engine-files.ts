@@ -25,7 +25,8 @@ export function engineFiles(docker: Dockerode, owner = '', localName = (image: s
   async function withMount(source: string, use: (container: Dockerode.Container) => Promise<unknown>): Promise<void> {
     await load(docker, sandboxImage);
     const container = await docker.createContainer({
-      Image: sandboxImage.name, Labels,
+      Image: sandboxImage.name,
+      Labels,
       HostConfig: { NetworkMode: 'none', Mounts: [bindMount({ source, target, readOnly: false })] },
     });
     await use(container).finally(() => container.remove({ force: true }));
@@ -56,19 +57,29 @@ export function engineFiles(docker: Dockerode, owner = '', localName = (image: s
       await unlink(path);
     },
     async unpack(image, path) {
-      const source = await docker.createContainer({ Image: localName(image), Labels, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } });
-      await withMount(path, (container) => copyRoot(source, container))
-        .finally(() => source.remove({ force: true, v: true }));
+      const source = await docker.createContainer({
+        Image: localName(image),
+        Labels,
+        Cmd: ['none'],
+        HostConfig: { NetworkMode: 'none' },
+      });
+      await withMount(path, (container) => copyRoot(source, container)).finally(() =>
+        source.remove({ force: true, v: true }),
+      );
     },
   };
 }
 
 /** The engine extracts the archive inside a container, so an image's links can't lead to the host's files. */
 async function copyRoot(from: Dockerode.Container, to: Dockerode.Container): Promise<void> {
-  const archive = await from.export() as Readable, ended = new AbortController();
+  const archive = (await from.export()) as Readable,
+    ended = new AbortController();
   const abortSignal = AbortSignal.any([ended.signal, AbortSignal.timeout(volumeLimits.unpackTimeoutMs)]);
   try {
-    await Promise.all([finished(archive, { signal: abortSignal }), to.putArchive(archive, { path: target, abortSignal })]);
+    await Promise.all([
+      finished(archive, { signal: abortSignal }),
+      to.putArchive(archive, { path: target, abortSignal }),
+    ]);
   } finally {
     ended.abort();
     archive.destroy();
@@ -78,15 +89,20 @@ async function copyRoot(from: Dockerode.Container, to: Dockerode.Container): Pro
 export async function sharesFiles(engine: EngineFiles, path: string): Promise<boolean> {
   const probe = await mkdtemp(join(path, '.probe'));
   // An engine that is down makes the node NotReady. It must not keep the peer from voting.
-  return engine.sees(probe).catch(() => true).finally(() => rmdir(probe));
+  return engine
+    .sees(probe)
+    .catch(() => true)
+    .finally(() => rmdir(probe));
 }
 
 /** Rejects if no container could start, because the engine can't mount what the peer writes to `dir`. */
 export async function requireSharedFiles(engine: EngineFiles, dir: string): Promise<void> {
   const path = resolve(dir);
   if (await sharesFiles(engine, path)) return;
-  throw new Error(`the Docker engine can't see ${path}, which holds the files that pods mount. `
-    + 'If DOCKER_HOST names another host, run the peer on that host. '
-    + `If the peer runs in a container, add --volume ${path}:${path}:rshared. `
-    + 'If the engine runs in a virtual machine, share this directory with it');
+  throw new Error(
+    `the Docker engine can't see ${path}, which holds the files that pods mount. ` +
+      'If DOCKER_HOST names another host, run the peer on that host. ' +
+      `If the peer runs in a container, add --volume ${path}:${path}:rshared. ` +
+      'If the engine runs in a virtual machine, share this directory with it',
+  );
 }

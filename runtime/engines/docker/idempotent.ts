@@ -5,7 +5,8 @@ import { messageOf, statusOf } from '../shared/errors.ts';
 
 /** Creates, or finds the one of that name: it was made by an earlier run of this call. */
 export async function createOrAdopt(
-  docker: Dockerode, spec: Dockerode.ContainerCreateOptions,
+  docker: Dockerode,
+  spec: Dockerode.ContainerCreateOptions,
 ): Promise<Dockerode.Container> {
   try {
     return await docker.createContainer(spec);

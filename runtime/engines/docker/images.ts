@@ -23,7 +23,7 @@ export function dockerImages(docker: Dockerode): EngineImages {
       // Its error is reported below, also if it comes before the client listens.
       archive.on('error', () => undefined);
       try {
-        await followProgress(await docker.loadImage(archive, { abortSignal }) as Readable);
+        await followProgress((await docker.loadImage(archive, { abortSignal })) as Readable);
       } catch (error) {
         throw archive.errored ?? error;
       } finally {
@@ -31,11 +31,15 @@ export function dockerImages(docker: Dockerode): EngineImages {
       }
       return arrivedImageId(docker, name);
     },
-    async* save(id, signal) {
-      yield* addAbortSignal(signal, await docker.getImage(id).get() as Readable);
+    async *save(id, signal) {
+      yield* addAbortSignal(signal, (await docker.getImage(id).get()) as Readable);
     },
-    list: async () => (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) =>
-      ({ id: Id, tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'), sizeBytes: Size })),
+    list: async () =>
+      (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) => ({
+        id: Id,
+        tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'),
+        sizeBytes: Size,
+      })),
     inUse: async () => (await docker.listContainers({ all: true })).map(({ ImageID }) => ImageID),
     async remove({ id, tags }) {
       // Without `force`, the engine refuses to remove an image that has several tags by its ID.
@@ -55,12 +59,20 @@ export const repoDigestsOf = async (docker: Dockerode, image: string): Promise<r
 
 /** Returns the image's id. */
 export async function pull(
-  docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = [], signal?: AbortSignal,
+  docker: Dockerode,
+  image: string,
+  ofPod: readonly RegistryCredential[] = [],
+  signal?: AbortSignal,
   accepted?: (credential: RegistryCredential | null) => void,
 ): Promise<string> {
   const builtin = builtinImages.find(({ name }) => name === image);
   if (builtin !== undefined) return load(docker, builtin);
-  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential, signal).then(() => accepted?.(credential)), signal);
+  await pullWithCredentials(
+    image,
+    ofPod,
+    (credential) => pullAs(docker, image, credential, signal).then(() => accepted?.(credential)),
+    signal,
+  );
   return arrivedImageId(docker, image);
 }
 
@@ -75,21 +87,26 @@ export async function load(docker: Dockerode, image: BuiltinImage): Promise<stri
   // Compare contents, because an image's id depends on the engine's image store.
   const contents = [found?.RootFS.Layers, found?.Config.Entrypoint, found?.Config.Cmd];
   if (found !== null && isDeepStrictEqual(contents, [[layer], image.entrypoint, image.command])) return found.Id;
-  await followProgress(await docker.loadImage(Readable.from([archive])) as Readable);
+  await followProgress((await docker.loadImage(Readable.from([archive]))) as Readable);
   return arrivedImageId(docker, image.name);
 }
 
 /** The engine ends a download when the last client that waits for it hangs up. */
 async function pullAs(
-  docker: Dockerode, image: string, credential: RegistryCredential | null, abortSignal?: AbortSignal,
+  docker: Dockerode,
+  image: string,
+  credential: RegistryCredential | null,
+  abortSignal?: AbortSignal,
 ): Promise<void> {
   // Without a tag, Docker would pull every tag there is.
   const reference = /[:@][^/]+$/.test(image) ? image : `${image}:latest`;
   const authconfig = credential && {
-    username: credential.username, password: credential.password, identitytoken: credential.identityToken,
+    username: credential.username,
+    password: credential.password,
+    identitytoken: credential.identityToken,
     serveraddress: serverAddress(image),
   };
-  await followProgress(await docker.pull(reference, { abortSignal, ...authconfig && { authconfig } }) as Readable);
+  await followProgress((await docker.pull(reference, { abortSignal, ...(authconfig && { authconfig }) })) as Readable);
 }
 
 /** The engine answers 200 as soon as it starts, and reports a later failure as a line of the body. */

@@ -9,19 +9,21 @@ const propagations = { HostToContainer: 'rslave', Bidirectional: 'rshared' } as 
 
 /** Docker gives a source an SELinux label only if it is written in the older `Binds` form. */
 export async function mountConfig(
-  mounts: readonly ContainerMount[], relabels: boolean,
+  mounts: readonly ContainerMount[],
+  relabels: boolean,
 ): Promise<Pick<Dockerode.HostConfig, 'Mounts' | 'Binds'>> {
   const labelled = mounts.filter(({ relabel, recursiveReadOnly }) => relabels && relabel && !recursiveReadOnly);
   return {
     Mounts: mounts.filter((mount) => !labelled.includes(mount)).map(bindMount),
-    ...labelled.length > 0 && { Binds: await Promise.all(labelled.map(labelledBind)) },
+    ...(labelled.length > 0 && { Binds: await Promise.all(labelled.map(labelledBind)) }),
   };
 }
 
 /** `z` is the label that all containers may use, since a pod's containers share its volumes. */
 async function labelledBind({ source, target, readOnly, propagation }: ContainerMount): Promise<string> {
   const path = [source, target].find((each) => each.includes(':'));
-  if (path !== undefined) throw new ConfigProblem(`with SELinux, Docker can't mount a path that contains a colon: ${path}`);
+  if (path !== undefined)
+    throw new ConfigProblem(`with SELinux, Docker can't mount a path that contains a colon: ${path}`);
   // In this form, Docker would replace a missing source with an empty directory.
   await access(source).catch(({ code }: NodeJS.ErrnoException) => {
     if (code === 'ENOENT') throw new ConfigProblem(`bind source path does not exist: ${source}`);
@@ -29,7 +31,13 @@ async function labelledBind({ source, target, readOnly, propagation }: Container
   return `${source}:${target}:${readOnly ? 'ro' : 'rw'},z${propagation === undefined ? '' : `,${propagations[propagation]}`}`;
 }
 
-export function bindMount({ source, target, readOnly, recursiveReadOnly, propagation }: ContainerMount): Dockerode.MountSettings {
+export function bindMount({
+  source,
+  target,
+  readOnly,
+  recursiveReadOnly,
+  propagation,
+}: ContainerMount): Dockerode.MountSettings {
   const mount: Dockerode.MountSettings = { Type: 'bind', Source: source, Target: target, ReadOnly: readOnly };
   if (recursiveReadOnly) return { ...mount, BindOptions: { ReadOnlyForceRecursive: true } as never };
   // Docker refuses an explicit `rprivate` for a source that contains its own data directory, such as the host's root.

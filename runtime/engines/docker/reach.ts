@@ -25,12 +25,20 @@ function isRootless(info: EngineInfo): boolean {
 export async function inspectReach(docker: Dockerode): Promise<EngineReach | null> {
   const info = await (docker.info() as Promise<EngineInfo>).catch(() => null);
   if (info === null) return null;
-  const sharesKernel = info.KernelVersion === release() && info.OperatingSystem !== 'Docker Desktop'
-    && !isRootless(info) && existsSync(info.DockerRootDir ?? '');
-  const bridge = await docker.getNetwork('bridge').inspect().catch(() => null);
+  const sharesKernel =
+    info.KernelVersion === release() &&
+    info.OperatingSystem !== 'Docker Desktop' &&
+    !isRootless(info) &&
+    existsSync(info.DockerRootDir ?? '');
+  const bridge = await docker
+    .getNetwork('bridge')
+    .inspect()
+    .catch(() => null);
   const [subnet = null] = bridge?.IPAM?.Config?.flatMap((range) => parseSubnet(range.Subnet ?? '') ?? []) ?? [];
-  const routable = sharesKernel && subnet !== null
-    && readRoutes().some(({ to, via }) => via === null && to.prefix === subnet.prefix && overlaps(to, subnet));
+  const routable =
+    sharesKernel &&
+    subnet !== null &&
+    readRoutes().some(({ to, via }) => via === null && to.prefix === subnet.prefix && overlaps(to, subnet));
   return { sharesKernel, subnet, routable, dial: (backend) => dial(docker, backend) };
 }
 
@@ -38,11 +46,12 @@ export async function inspectReach(docker: Dockerode): Promise<EngineReach | nul
 async function dial(docker: Dockerode, { ip, port }: Backend): Promise<Duplex> {
   const sandboxes = await docker.listContainers({ filters: { label: [`${label.kind}=sandbox`] } });
   const sandbox = sandboxes.find(({ NetworkSettings }) =>
-    Object.values(NetworkSettings.Networks).some(({ IPAddress }) => IPAddress === ip));
+    Object.values(NetworkSettings.Networks).some(({ IPAddress }) => IPAddress === ip),
+  );
   if (sandbox === undefined) throw new Error(`no pod has the address ${ip}`);
-  const exec = await docker.getContainer(sandbox.Id).exec({
-    Cmd: ['/tiny', 'dial', String(port), ip], AttachStdin: true, AttachStdout: true,
-  });
+  const exec = await docker
+    .getContainer(sandbox.Id)
+    .exec({ Cmd: ['/tiny', 'dial', String(port), ip], AttachStdin: true, AttachStdout: true });
   const stream = await exec.start({ hijack: true, stdin: true });
   const connection = Duplex.from({ writable: stream, readable: stream.pipe(stripFrameHeaders()) });
   return connection.on('close', () => stream.destroy());

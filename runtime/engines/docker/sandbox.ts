@@ -46,21 +46,23 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
   const container = await createOrAdopt(host.docker, {
     name,
     Image: sandboxImage.name,
-    ...spec.hostNetwork ? {} : { Hostname: spec.hostname },
+    ...(spec.hostNetwork ? {} : { Hostname: spec.hostname }),
     Labels: {
-      ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt), ...ip === null ? {} : { [label.podIP]: ip },
-      ...cgroup !== null && { [podCgroupLabel]: cgroup },
-      ...Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) },
+      ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt),
+      ...(ip === null ? {} : { [label.podIP]: ip }),
+      ...(cgroup !== null && { [podCgroupLabel]: cgroup }),
+      ...(Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) }),
     },
     // Setting up even an empty network takes Docker half of the start. Without it, usage must come from the cgroups.
-    NetworkDisabled: mode === 'none' && spec.runtimeHandler === undefined && await seesHostCgroups(),
+    NetworkDisabled: mode === 'none' && spec.runtimeHandler === undefined && (await seesHostCgroups()),
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
       OomScoreAdj: allowedScore(sandboxScore),
-      NetworkMode: mode, IpcMode: 'shareable',
+      NetworkMode: mode,
+      IpcMode: 'shareable',
       PortBindings: bindings,
       Runtime: spec.runtimeHandler,
-      ...cgroup !== null && { CgroupParent: cgroup.endsWith('.slice') ? basename(cgroup) : cgroup },
+      ...(cgroup !== null && { CgroupParent: cgroup.endsWith('.slice') ? basename(cgroup) : cgroup }),
       SecurityOpt: spec.hidden ? ['seccomp=unconfined'] : [],
       Sysctls: { ...atStart },
     },
@@ -74,7 +76,10 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
 /** Reports a sandbox as running only once it is connected, even if the peer died between starting and connecting it. */
 export async function observeSandbox(host: SandboxHost, info: Dockerode.ContainerInspectInfo): Promise<SandboxFact> {
   const fact = sandboxFact(info, host.hostIP);
-  return attach(host, info).then(() => fact, () => ({ ...fact, ip: '', running: false }));
+  return attach(host, info).then(
+    () => fact,
+    () => ({ ...fact, ip: '', running: false }),
+  );
 }
 
 async function podCgroup(docker: Dockerode, { pod, resources }: SandboxSpec): Promise<string | null> {
@@ -85,10 +90,12 @@ async function podCgroup(docker: Dockerode, { pod, resources }: SandboxSpec): Pr
 }
 
 async function requireRuntime(docker: Dockerode, handler: string): Promise<void> {
-  const known = Object.keys((await docker.info() as { Runtimes?: object }).Runtimes ?? {});
+  const known = Object.keys(((await docker.info()) as { Runtimes?: object }).Runtimes ?? {});
   if (known.includes(handler)) return;
-  throw new Error(`no runtime for "${handler}" is configured; add it to "runtimes" in Docker's daemon.json `
-    + `(this engine has ${known.join(', ')})`);
+  throw new Error(
+    `no runtime for "${handler}" is configured; add it to "runtimes" in Docker's daemon.json ` +
+      `(this engine has ${known.join(', ')})`,
+  );
 }
 
 async function podAddress({ docker, owner, network }: SandboxHost, name: string, uid: string): Promise<string | null> {
@@ -96,14 +103,19 @@ async function podAddress({ docker, owner, network }: SandboxHost, name: string,
   const filters = { label: [`${label.owner}=${owner}`, label.podIP] };
   const sandboxes = await docker.listContainers({ all: true, filters });
   const existing = sandboxes.find(({ Names }) => Names.includes(`/${name}`))?.Labels[label.podIP];
-  const inUse = sandboxes.filter(({ State }) => State !== 'exited' && State !== 'dead')
+  const inUse = sandboxes
+    .filter(({ State }) => State !== 'exited' && State !== 'dead')
     .map(({ Labels }) => ({ uid: Labels[label.podUid] ?? '', ip: Labels[label.podIP] ?? '' }));
   return existing ?? network.allocate(uid, inUse);
 }
 
 /** Stops a sandbox that can't be connected, so that the kubelet replaces it. */
 async function attach({ docker, network }: SandboxHost, info: Dockerode.ContainerInspectInfo): Promise<void> {
-  const { Id: id, State: { Pid: pid, Running: running }, Config: { Labels: labels } } = info;
+  const {
+    Id: id,
+    State: { Pid: pid, Running: running },
+    Config: { Labels: labels },
+  } = info;
   const ip = labels[label.podIP];
   if (!network || ip === undefined || !running) return;
   try {
@@ -113,7 +125,8 @@ async function attach({ docker, network }: SandboxHost, info: Dockerode.Containe
     await network.attach({ id, pid, ip, uid: labels[label.podUid] ?? '' });
     const sysctls = labels[sysctlsLabel];
     // Once the pod has containers they were set, and a privileged one may have changed them since.
-    if (sysctls !== undefined && await isEmpty(docker, id)) await setNetworkSysctls(pid, JSON.parse(sysctls) as Sysctls);
+    if (sysctls !== undefined && (await isEmpty(docker, id)))
+      await setNetworkSysctls(pid, JSON.parse(sysctls) as Sysctls);
   } catch (error) {
     await ignoring([304, 404], docker.getContainer(id).stop({ t: 0 }));
     throw error;
@@ -129,7 +142,7 @@ function portBindings({ ports }: SandboxSpec): Record<string, Dockerode.PortBind
   const bindings: Record<string, Dockerode.PortBinding[]> = {};
   for (const { containerPort, protocol, hostIP, hostPort } of ports) {
     if (hostPort === 0) continue;
-    const list = bindings[`${containerPort}/${protocol.toLowerCase()}`] ??= [];
+    const list = (bindings[`${containerPort}/${protocol.toLowerCase()}`] ??= []);
     list.push({ HostIp: hostIP, HostPort: String(hostPort) });
   }
   return bindings;

@@ -5,7 +5,11 @@ import type { ImageFact } from '../../../cluster/ports.ts';
 import { builtinImages } from './archive.ts';
 import type { PulledImages } from './pulled-images.ts';
 
-export interface StoredImage { readonly id: string; readonly tags: readonly string[]; readonly sizeBytes: number }
+export interface StoredImage {
+  readonly id: string;
+  readonly tags: readonly string[];
+  readonly sizeBytes: number;
+}
 
 export interface ImageStore {
   /** Returns the image's id. */
@@ -23,7 +27,10 @@ export interface OwnImages {
 
 /** An image that the runtime already had, under any name, stays its owner's. */
 export async function pullAndRecord(
-  images: OwnImages, image: string, credentials: readonly RegistryCredential[] = [], signal?: AbortSignal,
+  images: OwnImages,
+  image: string,
+  credentials: readonly RegistryCredential[] = [],
+  signal?: AbortSignal,
 ): Promise<string> {
   const { store, pulled } = images;
   if (builtinImages.some(({ name }) => name === image)) return store.pull(image, []);
@@ -31,7 +38,11 @@ export async function pullAndRecord(
   const id = await store.pull(image, credentials, signal);
   if (before.has(id) && pulled.get(id) === undefined) return id;
   const tags = (await presentImages(images)).get(id)?.tags ?? [];
-  pulled.add(id, image, tags.filter((tag) => !before.get(id)?.tags.includes(tag)));
+  pulled.add(
+    id,
+    image,
+    tags.filter((tag) => !before.get(id)?.tags.includes(tag)),
+  );
   return id;
 }
 

@@ -25,7 +25,10 @@ import type { Load, Store } from './store/store.ts';
 export interface EngineImages extends ImageStore {
   /** `accepted` learns which credential the registry took. */
   pull(
-    name: string, credentials: readonly RegistryCredential[], signal?: AbortSignal, accepted?: (credential: RegistryCredential | null) => void,
+    name: string,
+    credentials: readonly RegistryCredential[],
+    signal?: AbortSignal,
+    accepted?: (credential: RegistryCredential | null) => void,
   ): Promise<string>;
   find(name: string): Promise<{ readonly id: string; readonly repoDigests: readonly string[] } | null>;
   /** Loads an archive that holds the image `name`, and returns its id. */
@@ -44,9 +47,15 @@ export interface ClusterImages {
 }
 
 /** How the engine knows an image. `ref` is set where the engine can't tell the container's `imageID`. */
-export interface LocalImage { readonly name: string; readonly ref?: string }
+export interface LocalImage {
+  readonly name: string;
+  readonly ref?: string;
+}
 
-export interface Pulled { readonly value: string; readonly warning?: string }
+export interface Pulled {
+  readonly value: string;
+  readonly warning?: string;
+}
 
 export interface PodImages {
   local(image: string): LocalImage;
@@ -59,79 +68,132 @@ const loadedName = ({ config }: Build): string => `shoal.dev/loaded:${hexOfDiges
 /** Each attempt may download a whole image. */
 const lendersTriedMax = 3;
 
-export function podImages(own: OwnImages & { readonly store: EngineImages }, dir: string, cluster?: ClusterImages): PodImages {
-  const engine = own.store, idOf = async (name: string): Promise<string> => (await engine.find(name))?.id ?? '';
+export function podImages(
+  own: OwnImages & { readonly store: EngineImages },
+  dir: string,
+  cluster?: ClusterImages,
+): PodImages {
+  const engine = own.store,
+    idOf = async (name: string): Promise<string> => (await engine.find(name))?.id ?? '';
   if (cluster === undefined) {
-    return { local: (name) => ({ name }), find: idOf, pull: async (...args) => ({ value: await pullAndRecord(own, ...args) }) };
+    return {
+      local: (name) => ({ name }),
+      find: idOf,
+      pull: async (...args) => ({ value: await pullAndRecord(own, ...args) }),
+    };
   }
-  const { architecture, pushed, store } = cluster, pulls = openRegistryPulls(dir);
+  const { architecture, pushed, store } = cluster,
+    pulls = openRegistryPulls(dir);
 
   function local(image: string): LocalImage {
-    const name = parseImageName(image), stored = pushed(image);
+    const name = parseImageName(image),
+      stored = pushed(image);
     if (name === null) return { name: image };
     if (stored !== null) {
       // Without a build for this node it is a name that no image has, so that no other image of that tag runs.
       const build = buildFor(stored.builds, architecture);
-      return { name: build === null ? 'shoal.dev/loaded:none' : loadedName(build), ref: `${name.repository}@${stored.digest}` };
+      return {
+        name: build === null ? 'shoal.dev/loaded:none' : loadedName(build),
+        ref: `${name.repository}@${stored.digest}`,
+      };
     }
     const { borrowedAs, ref = '' } = pulls.get(fullName(name)) ?? {};
     return borrowedAs === undefined ? { name: image } : { name: borrowedAs, ref };
   }
 
   async function find(image: string): Promise<string> {
-    const known = local(image).name, id = await idOf(known), name = parseImageName(image);
+    const known = local(image).name,
+      id = await idOf(known),
+      name = parseImageName(image);
     if (id !== '' || known === image || name === null || pushed(image) !== null) return id;
     pulls.forget(fullName(name));
     return idOf(image);
   }
 
   /** Goes through the record of pulled images, so that garbage collection may remove it again. */
-  const recorded = (image: string, pull: ImageStore['pull']): Promise<string> => pullAndRecord({ ...own, store: { ...engine, pull } }, image);
+  const recorded = (image: string, pull: ImageStore['pull']): Promise<string> =>
+    pullAndRecord({ ...own, store: { ...engine, pull } }, image);
 
-  const loader = (image: string, signal: AbortSignal): Load<{ id: string; name: string }> => async (build, archive) => {
-    const name = loadedName(build);
-    return { name, id: await recorded(image, async () => await idOf(name) || engine.load(name, archive(name), signal)) };
-  };
+  const loader =
+    (image: string, signal: AbortSignal): Load<{ id: string; name: string }> =>
+    async (build, archive) => {
+      const name = loadedName(build);
+      return {
+        name,
+        id: await recorded(image, async () => (await idOf(name)) || engine.load(name, archive(name), signal)),
+      };
+    };
 
   async function pullPushed(image: string, stored: StoredImage, signal: AbortSignal): Promise<string> {
     const build = buildFor(stored.builds, architecture);
     if (build === null) {
-      throw new Error(`"${image}" was pushed for ${stored.builds.map(({ platform }) => platform).join(', ')}, but this node is `
-        + `linux/${architecture}; push an image for that platform, or select nodes by the label kubernetes.io/arch`);
+      throw new Error(
+        `"${image}" was pushed for ${stored.builds.map(({ platform }) => platform).join(', ')}, but this node is ` +
+          `linux/${architecture}; push an image for that platform, or select nodes by the label kubernetes.io/arch`,
+      );
     }
     const id = await idOf(loadedName(build));
     if (id !== '') return recorded(image, async () => id);
     return (await (await store()).fetch(stored, build, signal, loader(image, signal))).id;
   }
 
-  async function pullFromRegistry(image: string, name: ImageName, credentials: readonly RegistryCredential[], signal: AbortSignal): Promise<Pulled> {
-    const key = fullName(name), grants: string[] = [];
+  async function pullFromRegistry(
+    image: string,
+    name: ImageName,
+    credentials: readonly RegistryCredential[],
+    signal: AbortSignal,
+  ): Promise<Pulled> {
+    const key = fullName(name),
+      grants: string[] = [];
     try {
-      const id = await recorded(image, () => engine.pull(image, credentials, signal, (used) => grants.push(grantOf(name.repository, used))));
-      pulls.add({ name: key, id, grants, ref: imageRef(image, (await engine.find(id))?.repoDigests ?? []) ?? '', pulledAtMs: Date.now() });
+      const id = await recorded(image, () =>
+        engine.pull(image, credentials, signal, (used) => grants.push(grantOf(name.repository, used))),
+      );
+      pulls.add({
+        name: key,
+        id,
+        grants,
+        ref: imageRef(image, (await engine.find(id))?.repoDigests ?? []) ?? '',
+        pulledAtMs: Date.now(),
+      });
       return { value: id };
     } catch (error) {
       const kind = signal.aborted ? 'other' : pullFailureKind(messageOf(error));
       if (kind === 'other') throw error;
-      const tried = [...credentials, ...(await hostCredentials(image)).credentials, null].map((each) => grantOf(name.repository, each));
+      const tried = [...credentials, ...(await hostCredentials(image)).credentials, null].map((each) =>
+        grantOf(name.repository, each),
+      );
       if (kind === 'refusal') pulls.refuse(key, tried);
       const borrowed = kind === 'outage' ? await borrow(image, key, pulls.unrefused(key, tried), signal) : null;
       if (typeof borrowed === 'string') (error as Error).message += `; ${borrowed}`;
       if (borrowed === null || typeof borrowed === 'string') throw error;
-      return { value: borrowed.id, warning: `Using ${borrowed.ref || borrowed.id} from node ${borrowed.node}, because the registry is down: ${messageOf(error)}` };
+      return {
+        value: borrowed.id,
+        warning: `Using ${borrowed.ref || borrowed.id} from node ${borrowed.node}, because the registry is down: ${messageOf(error)}`,
+      };
     }
   }
 
   /** Returns why not, if it can't. */
-  async function borrow(image: string, name: string, credentials: readonly string[], signal: AbortSignal): Promise<Offer & { node: string } | string> {
-    const wanted = { name, credentials, signal }, mine = await offer(name, credentials), problems: string[] = [];
-    const offers = [...mine === null ? [] : [{ ...mine, node: cluster?.node ?? '' }], ...await (await store()).offers(wanted)];
+  async function borrow(
+    image: string,
+    name: string,
+    credentials: readonly string[],
+    signal: AbortSignal,
+  ): Promise<(Offer & { node: string }) | string> {
+    const wanted = { name, credentials, signal },
+      mine = await offer(name, credentials),
+      problems: string[] = [];
+    const offers = [
+      ...(mine === null ? [] : [{ ...mine, node: cluster?.node ?? '' }]),
+      ...(await (await store()).offers(wanted)),
+    ];
     // A tag stands for what the registry said last. This node's own copy of that needs no transfer.
     const newest = offers.toSorted((a, b) => b.pulledAtMs - a.pulledAtMs)[0];
     const current = offers.filter(({ id, ref }) => id === newest?.id || (ref !== '' && ref === newest?.ref));
     for (const each of current.slice(0, lendersTriedMax)) {
       try {
-        if (each.node === cluster?.node && await find(image) === each.id) return each;
+        if (each.node === cluster?.node && (await find(image)) === each.id) return each;
         const { id, name: borrowedAs } = await (await store()).borrow(wanted, each, loader(image, signal));
         pulls.add({ name, id, borrowedAs, ref: each.ref, grants: each.grants, pulledAtMs: each.pulledAtMs });
         return { ...each, id };
@@ -139,22 +201,26 @@ export function podImages(own: OwnImages & { readonly store: EngineImages }, dir
         problems.push(`${each.node}: ${messageOf(error)}`);
       }
     }
-    return problems.length > 0 ? `copying the image from another node failed (${problems.join('; ')})`
+    return problems.length > 0
+      ? `copying the image from another node failed (${problems.join('; ')})`
       : "the image was not pushed to the cluster, and no node has pulled it with this pod's credentials";
   }
 
   async function offer(name: string, credentials: readonly string[]): Promise<Offer | null> {
     const found = pulls.offer(name, credentials);
-    return found !== null && await idOf(found.id) !== '' ? found : null;
+    return found !== null && (await idOf(found.id)) !== '' ? found : null;
   }
 
   cluster.lend({ offer, save: engine.save });
   return {
-    local, find,
+    local,
+    find,
     async pull(image, credentials = [], signal = new AbortController().signal) {
-      const stored = pushed(image), name = parseImageName(image);
+      const stored = pushed(image),
+        name = parseImageName(image);
       if (stored !== null) return { value: await pullPushed(image, stored, signal) };
-      if (name !== null && !builtinImages.some((builtin) => builtin.name === image)) return pullFromRegistry(image, name, credentials, signal);
+      if (name !== null && !builtinImages.some((builtin) => builtin.name === image))
+        return pullFromRegistry(image, name, credentials, signal);
       return { value: await pullAndRecord(own, image, credentials, signal) };
     },
   };

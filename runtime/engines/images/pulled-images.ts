@@ -44,7 +44,13 @@ export function openPulledImages(dir: string): PulledImages {
       // The tag has moved on. Its earlier images would otherwise be kept for as long as a pod names it.
       for (const other of images.values()) {
         if (other.id === id || !other.names.includes(name)) continue;
-        images.set(other.id, { ...other, names: union(other.names.filter((each) => each !== name), [other.id]) });
+        images.set(other.id, {
+          ...other,
+          names: union(
+            other.names.filter((each) => each !== name),
+            [other.id],
+          ),
+        });
       }
       images.set(id, { id, names: union(known?.names, [name]), tags: union(known?.tags, tags), usedAtMs: Date.now() });
       save();
@@ -59,8 +65,9 @@ export function openPulledImages(dir: string): PulledImages {
   };
 }
 
-const union = (known: readonly string[] | undefined, added: readonly string[]): string[] =>
-  [...new Set([...known ?? [], ...added])];
+const union = (known: readonly string[] | undefined, added: readonly string[]): string[] => [
+  ...new Set([...(known ?? []), ...added]),
+];
 
 function load(path: string): PulledImage[] {
   try {

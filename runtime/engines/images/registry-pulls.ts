@@ -42,17 +42,22 @@ export interface RegistryPulls {
 export function grantOf(repository: string, credential: RegistryCredential | null): string {
   if (credential === null) return 'anonymous';
   const { username, password, identityToken = '' } = credential;
-  return createHash('sha256').update(JSON.stringify([repository, username, password, identityToken])).digest('hex');
+  return createHash('sha256')
+    .update(JSON.stringify([repository, username, password, identityToken]))
+    .digest('hex');
 }
 
 export function openRegistryPulls(dir: string): RegistryPulls {
-  const path = join(dir, 'registry-pulls.json'), write = replacingInBackground(path);
-  const pulls = new Map(load(path).map((pull) => [pull.name, pull])), refusals = new Map<string, readonly string[]>();
+  const path = join(dir, 'registry-pulls.json'),
+    write = replacingInBackground(path);
+  const pulls = new Map(load(path).map((pull) => [pull.name, pull])),
+    refusals = new Map<string, readonly string[]>();
   const save = (): void => void write(JSON.stringify([...pulls.values()]));
   return {
     get: (name) => pulls.get(name),
     add(pull) {
-      const { name, id, grants } = pull, known = pulls.get(name);
+      const { name, id, grants } = pull,
+        known = pulls.get(name);
       setNewest(pulls, name, { ...pull, grants: union(known?.id === id ? known.grants : [], grants) });
       if (refusals.has(name)) refusals.set(name, without(refusals.get(name), grants));
       save();
@@ -69,8 +74,14 @@ export function openRegistryPulls(dir: string): RegistryPulls {
     },
     unrefused: (name, grants) => without(grants, refusals.get(name) ?? []),
     offer(name, grants) {
-      const offers = [...pulls.values()].filter((pull) => pull.name === name || pull.ref === name)
-        .map(({ id, ref, pulledAtMs, grants: all }) => ({ id, ref, pulledAtMs, grants: all.filter((grant) => grants.includes(grant)) }));
+      const offers = [...pulls.values()]
+        .filter((pull) => pull.name === name || pull.ref === name)
+        .map(({ id, ref, pulledAtMs, grants: all }) => ({
+          id,
+          ref,
+          pulledAtMs,
+          grants: all.filter((grant) => grants.includes(grant)),
+        }));
       return offers.findLast((offer) => offer.grants.length > 0) ?? null;
     },
   };
@@ -89,7 +100,9 @@ const union = (known: readonly string[], added: readonly string[]): string[] =>
 
 function load(path: string): RegistryPull[] {
   try {
-    return (JSON.parse(readFileSync(path, 'utf8')) as RegistryPull[]).filter(({ name, grants }) => typeof name === 'string' && Array.isArray(grants));
+    return (JSON.parse(readFileSync(path, 'utf8')) as RegistryPull[]).filter(
+      ({ name, grants }) => typeof name === 'string' && Array.isArray(grants),
+    );
   } catch {
     return [];
   }

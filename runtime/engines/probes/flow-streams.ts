@@ -67,6 +67,7 @@ export function createFlowStreams(port: () => FlowPort): FlowStreams {
 
   return {
     open,
-    intercept: (deliver) => (event) => 'flow' in event && event.flow.startsWith(prefix) ? receive(event) : deliver(event),
+    intercept: (deliver) => (event) =>
+      'flow' in event && event.flow.startsWith(prefix) ? receive(event) : deliver(event),
   };
 }

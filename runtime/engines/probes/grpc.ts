@@ -13,17 +13,22 @@ const codes = { ok: '0', unimplemented: '12' };
 /** A compression flag and a 32-bit length precede each message. */
 const prefixBytes = 5;
 /** Protobuf tags of the one field in the request (a string) and in the response (an enum). */
-const serviceTag = 0x0a, statusTag = 0x08;
+const serviceTag = 0x0a,
+  statusTag = 0x08;
 
 /** The caller closes `socket`, which also ends the session. */
 export function checkGrpc(
-  { host, port, service }: Extract<ProbeAction, { type: 'grpc' }>, socket: Duplex,
+  { host, port, service }: Extract<ProbeAction, { type: 'grpc' }>,
+  socket: Duplex,
 ): Promise<ProbeResult> {
   return new Promise((resolve, reject) => {
     socket.on('error', reject);
     const session = connect(`http://${host}:${port}`, { createConnection: () => socket }).on('error', reject);
     const call = session.request({
-      ':method': 'POST', ':path': '/grpc.health.v1.Health/Check', 'content-type': 'application/grpc', 'te': 'trailers',
+      ':method': 'POST',
+      ':path': '/grpc.health.v1.Health/Check',
+      'content-type': 'application/grpc',
+      te: 'trailers',
     });
     const headers: IncomingHttpHeaders = {};
     let body = Buffer.alloc(0);
@@ -44,7 +49,7 @@ function encodeRequest(service: string): Buffer {
   return frame;
 }
 
-const varint = (value: number): number[] => value < 0x80 ? [value] : [value & 0x7f | 0x80, ...varint(value >>> 7)];
+const varint = (value: number): number[] => (value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)]);
 
 function judge(headers: IncomingHttpHeaders, body: Buffer): ProbeResult {
   const code = headers['grpc-status'];

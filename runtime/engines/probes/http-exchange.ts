@@ -19,7 +19,14 @@ export interface Answer extends ResponseHead {
 }
 
 /** HTTP/2 forbids the headers that describe a connection. */
-const connectionHeaders = new Set(['connection', 'keep-alive', 'proxy-connection', 'te', 'transfer-encoding', 'upgrade']);
+const connectionHeaders = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'te',
+  'transfer-encoding',
+  'upgrade',
+]);
 
 /** Resolves when the response's headers have arrived. The caller closes `socket`. */
 export async function exchange(socket: Duplex, url: URL, headers: readonly Header[]): Promise<Answer> {
@@ -31,16 +38,24 @@ export async function exchange(socket: Duplex, url: URL, headers: readonly Heade
   if (url.protocol !== 'https:') throw new Error(`unsupported protocol scheme "${url.protocol.slice(0, -1)}"`);
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const tls = connectTls({
-    socket, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'], ...isIP(host) === 0 && { servername: host },
+    socket,
+    rejectUnauthorized: false,
+    ALPNProtocols: ['h2', 'http/1.1'],
+    ...(isIP(host) === 0 && { servername: host }),
     // Go accepts short keys and servers without secure renegotiation. A probe doesn't authenticate its server anyway.
-    ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=1`, secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
+    ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=1`,
+    secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
   }).on('error', () => {});
-  await Promise.race([once(tls, 'secureConnect'), once(socket, 'close').then(() => Promise.reject(new Error('unexpected EOF')))]);
+  await Promise.race([
+    once(tls, 'secureConnect'),
+    once(socket, 'close').then(() => Promise.reject(new Error('unexpected EOF'))),
+  ]);
   return (tls.alpnProtocol === 'h2' ? overHttp2 : overHttp1)(tls, url, headers);
 }
 
 function overHttp1(socket: Duplex, url: URL, headers: readonly Header[]): Promise<Answer> {
-  const parser = createResponseParser(), { promise, arrived, ended } = createAnswer();
+  const parser = createResponseParser(),
+    { promise, arrived, ended } = createAnswer();
   function parse(step: () => void): void {
     let failure: Error | null = null;
     try {
@@ -66,10 +81,11 @@ function overHttp2(socket: Duplex, url: URL, headers: readonly Header[]): Promis
   const fields = new Map<string, string[]>([[':path', [url.pathname + url.search]]]);
   for (const [name, value] of headers) {
     const key = name.toLowerCase().replace(/^host$/, ':authority');
-    if (!connectionHeaders.has(key)) fields.set(key, [...fields.get(key) ?? [], value]);
+    if (!connectionHeaders.has(key)) fields.set(key, [...(fields.get(key) ?? []), value]);
   }
   const session = connectHttp2(url.origin, {
-    createConnection: () => socket, maxHeaderListPairs: probeLimits.headerFieldsMax,
+    createConnection: () => socket,
+    maxHeaderListPairs: probeLimits.headerFieldsMax,
     settings: { maxHeaderListSize: probeLimits.headerBytesMax },
   }).on('error', ended);
   const stream = session.request(Object.fromEntries([...fields].map(([key, values]) => [key, values.join(', ')])));
@@ -94,7 +110,8 @@ interface PendingAnswer {
 }
 
 function createAnswer(): PendingAnswer {
-  const answer = Promise.withResolvers<Answer>(), body = Promise.withResolvers<Error | null>();
+  const answer = Promise.withResolvers<Answer>(),
+    body = Promise.withResolvers<Error | null>();
   return {
     promise: answer.promise,
     arrived: (head) => answer.resolve({ ...head, body: body.promise }),

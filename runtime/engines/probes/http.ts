@@ -17,7 +17,9 @@ const redirectCodes = new Set([301, 302, 303, 307, 308]);
 
 /** `onTimeout` is told the result that applies if the time runs out from then on, once that is no longer a failure. */
 export async function checkHttp(
-  action: HttpAction, dial: Dial, onTimeout: (result: ProbeResult) => void = () => {},
+  action: HttpAction,
+  dial: Dial,
+  onTimeout: (result: ProbeResult) => void = () => {},
 ): Promise<ProbeResult> {
   try {
     return await follow(action, dial, onTimeout);
@@ -30,7 +32,9 @@ export async function checkHttp(
 }
 
 const isPlainText = (error: unknown): boolean =>
-  ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'].includes((error as NodeJS.ErrnoException).code ?? '');
+  ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'].includes(
+    (error as NodeJS.ErrnoException).code ?? '',
+  );
 
 async function follow(action: HttpAction, dial: Dial, onTimeout: (result: ProbeResult) => void): Promise<ProbeResult> {
   let url = new URL(urlOf(action));
@@ -45,7 +49,9 @@ async function follow(action: HttpAction, dial: Dial, onTimeout: (result: ProbeR
     }
     // As in Kubernetes, a body that can't be read says nothing about a container, and doesn't fail a hook.
     const unread = (why: string): ProbeResult =>
-      (action.anyStatus ? success : errored(`Get "${urlOf(action)}": status ${statusCode}, but reading the body failed: ${why}`));
+      action.anyStatus
+        ? success
+        : errored(`Get "${urlOf(action)}": status ${statusCode}, but reading the body failed: ${why}`);
     onTimeout(unread('timed out'));
     const error = await body;
     if (error !== null) return unread(error.message);
@@ -62,7 +68,8 @@ export function urlOf({ scheme, host, port, path }: HttpAction): string {
 /** The probe's own headers replace the defaults; an empty one removes its default. */
 function headersOf({ headers, anyStatus }: HttpAction, url: URL): Header[] {
   const agent = `kube-${anyStatus ? 'lifecycle' : 'probe'}/${versionInfo.major}.${versionInfo.minor}`;
-  const defaults = Object.entries({ 'Host': url.host, 'User-Agent': agent, 'Accept': '*/*', 'Connection': 'close' })
-    .filter(([name]) => !headers.some((header) => header.name.toLowerCase() === name.toLowerCase()));
+  const defaults = Object.entries({ Host: url.host, 'User-Agent': agent, Accept: '*/*', Connection: 'close' }).filter(
+    ([name]) => !headers.some((header) => header.name.toLowerCase() === name.toLowerCase()),
+  );
   return [...defaults, ...headers.filter(({ value }) => value).map(({ name, value }): Header => [name, value])];
 }

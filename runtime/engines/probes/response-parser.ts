@@ -28,13 +28,21 @@ type Headers = ReadonlyMap<string, readonly string[]>;
 type Framing = number | 'chunked' | 'close';
 
 export function createResponseParser(): ResponseParser {
-  let head: ResponseHead | null = null, done = false;
-  const steps = response(new Input(), (parsed) => { head = parsed; });
+  let head: ResponseHead | null = null,
+    done = false;
+  const steps = response(new Input(), (parsed) => {
+    head = parsed;
+  });
   steps.next();
   function resume(text: string | null): void {
     if (!done) done = steps.next(text).done === true;
   }
-  return { head: () => head, isDone: () => done, push: (data) => resume(data.toString('latin1')), end: () => resume(null) };
+  return {
+    head: () => head,
+    isDone: () => done,
+    push: (data) => resume(data.toString('latin1')),
+    end: () => resume(null),
+  };
 }
 
 function* response(input: Input, onHead: (head: ResponseHead) => void): Step<void> {
@@ -42,7 +50,9 @@ function* response(input: Input, onHead: (head: ResponseHead) => void): Step<voi
     const line = yield* input.line();
     const [, version = '', code] = /^HTTP\/(\d\.\d) +(\d{3})(?: |$)/.exec(line) ?? [];
     if (code === undefined) throw malformed('HTTP response', line);
-    const statusCode = Number(code), headers = yield* headersOf(input), framing = framingOf(version, headers);
+    const statusCode = Number(code),
+      headers = yield* headersOf(input),
+      framing = framingOf(version, headers);
     // Informational responses precede the real one.
     if (statusCode >= 100 && statusCode < 200 && statusCode !== 101) continue;
     onHead({ statusCode, location: headers.get('location')?.[0] || undefined });
@@ -55,7 +65,11 @@ function* response(input: Input, onHead: (head: ResponseHead) => void): Step<voi
 
 /** Keeps only the headers that a probe needs. */
 function* headersOf(input: Input): Step<Headers> {
-  const headers = new Map<string, string[]>([['location', []], ['content-length', []], ['transfer-encoding', []]]);
+  const headers = new Map<string, string[]>([
+    ['location', []],
+    ['content-length', []],
+    ['transfer-encoding', []],
+  ]);
   let values: string[] | null = null;
   for (let line = yield* input.line(); line !== ''; line = yield* input.line()) {
     if (/[^\t -~\x80-\xff]/.test(line)) throw malformed('MIME header line', line);
@@ -73,10 +87,14 @@ function* headersOf(input: Input): Step<Headers> {
 
 function framingOf(version: string, headers: Headers): Framing {
   const valuesOf = (name: string): string[] => (headers.get(name) ?? []).map((value) => value.trim());
-  const encodings = version < '1.1' ? [] : valuesOf('transfer-encoding'), lengths = valuesOf('content-length');
-  const encoding = encodings.join(', '), [length] = lengths;
-  if (encodings.length > 0 && encoding.toLowerCase() !== 'chunked') throw new Error(`unsupported transfer encoding ${quote(encoding)}`);
-  if (lengths.some((each) => each !== length || !/^\d+$/.test(each))) throw malformed('Content-Length', lengths.join(', '));
+  const encodings = version < '1.1' ? [] : valuesOf('transfer-encoding'),
+    lengths = valuesOf('content-length');
+  const encoding = encodings.join(', '),
+    [length] = lengths;
+  if (encodings.length > 0 && encoding.toLowerCase() !== 'chunked')
+    throw new Error(`unsupported transfer encoding ${quote(encoding)}`);
+  if (lengths.some((each) => each !== length || !/^\d+$/.test(each)))
+    throw malformed('Content-Length', lengths.join(', '));
   if (encodings.length > 0) return 'chunked';
   return length === undefined ? 'close' : Number(length);
 }
@@ -84,7 +102,8 @@ function framingOf(version: string, headers: Headers): Framing {
 /** Trailers are of no use to a probe, so it stops at the last chunk. */
 function* skipChunks(input: Input): Step<void> {
   for (let left: number = probeLimits.outputBytesMax; ;) {
-    const line = yield* input.line(), digits = /^([0-9a-f]{1,16})[ \t]*(?:;|$)/i.exec(line)?.[1];
+    const line = yield* input.line(),
+      digits = /^([0-9a-f]{1,16})[ \t]*(?:;|$)/i.exec(line)?.[1];
     if (digits === undefined) throw malformed('chunk size', line);
     const size = parseInt(digits, 16);
     yield* input.skip(Math.min(size, left));
@@ -103,12 +122,15 @@ class Input {
   *line(): Step<string> {
     let line = '';
     for (;;) {
-      const end = this.#text.indexOf('\n'), part = this.#take(end < 0 ? Infinity : end + 1);
+      const end = this.#text.indexOf('\n'),
+        part = this.#take(end < 0 ? Infinity : end + 1);
       this.#lineBytesLeft -= part.length;
-      if (this.#lineBytesLeft < 0) throw new Error(`server response headers exceeded ${probeLimits.headerBytesMax} bytes`);
+      if (this.#lineBytesLeft < 0)
+        throw new Error(`server response headers exceeded ${probeLimits.headerBytesMax} bytes`);
       line += part;
       if (end >= 0) return line.slice(0, line.endsWith('\r\n') ? -2 : -1);
-      if (!(yield* this.#fill())) throw new Error(line === '' ? 'unexpected EOF' : `unexpected EOF after ${quote(line)}`);
+      if (!(yield* this.#fill()))
+        throw new Error(line === '' ? 'unexpected EOF' : `unexpected EOF after ${quote(line)}`);
     }
   }
 

@@ -27,8 +27,10 @@ export function claimBase({ root, own, hasSystemd }: CgroupHost, warn: (line: st
   if (basename(own) === peerLeaf) return dirname(group);
   if (hasSystemd) {
     // If the peer made the leaf itself, systemd couldn't restart it into a group whose children use controllers.
-    warn('systemd has delegated no cgroup to this peer, so pod limits need root and apply outside its unit; '
-      + `set Delegate=yes and DelegateSubgroup=${peerLeaf}, as in examples/shoal.service`);
+    warn(
+      'systemd has delegated no cgroup to this peer, so pod limits need root and apply outside its unit; ' +
+        `set Delegate=yes and DelegateSubgroup=${peerLeaf}, as in examples/shoal.service`,
+    );
     return root;
   }
   // Only the host's root group has no type. It may hold processes; the root of a container's view may not.

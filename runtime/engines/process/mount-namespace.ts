@@ -43,8 +43,9 @@ export function openMountNamespaces(dir: string, log: (line: string) => void): M
       // Processes keep the host's name, which only the host's own file resolves.
       if (reason === null) return mounts.filter(({ target, optional }) => target !== '/etc/hosts' || optional !== true);
       if (needed !== undefined) {
-        const error = `can't mount ${needed.target}, because this peer can't create a mount namespace (${reason}); `
-          + 'run it as root, allow unprivileged user namespaces, or use Docker';
+        const error =
+          `can't mount ${needed.target}, because this peer can't create a mount namespace (${reason}); ` +
+          'run it as root, allow unprivileged user namespaces, or use Docker';
         return { error };
       }
       if (!warned) log(`pods without volumes get no ServiceAccount token and keep the host's resolv.conf: ${reason}`);
@@ -73,7 +74,10 @@ export function needsPlan(containerDir: string, mounts: readonly ContainerMount[
 
 /** Makes the plan for `enterMounts` without blocking the peer. Resolves to why there can't be one, or to null. */
 export async function planMounts(
-  containerDir: string, mounts: readonly ContainerMount[], cwd: string, signal: AbortSignal,
+  containerDir: string,
+  mounts: readonly ContainerMount[],
+  cwd: string,
+  signal: AbortSignal,
 ): Promise<string | null> {
   signal.throwIfAborted();
   const dir = join(containerDir, 'mounts');
@@ -116,12 +120,15 @@ function fstabLine({ source, target, mayVanish }: Bind): string {
 function enterScript(dir: string, binds: readonly Bind[], cwd: string): string {
   const run = (tool: string, ...args: string[]): string => [findTool(tool), ...args].map(quoted).join(' ');
   const root = join(dir, 'root');
-  const ownUser = isRoot() ? '' : run('unshare', `--map-user=${process.geteuid?.()}`, `--map-group=${process.getegid?.()}`);
+  const ownUser = isRoot()
+    ? ''
+    : run('unshare', `--map-user=${process.geteuid?.()}`, `--map-group=${process.getegid?.()}`);
   return [
     'set -e',
     run('mount', '--no-mtab', '--all', '--fstab', join(dir, 'fstab')),
     // A remount keeps flags such as nosuid, which a user namespace may not drop.
-    ...binds.filter(({ readOnly }) => readOnly)
+    ...binds
+      .filter(({ readOnly }) => readOnly)
       .map(({ target }) => run('mount', '--no-mtab', '-o', 'remount,bind,ro', target)),
     `cd ${quoted(root)}`,
     run('pivot_root', '.', '.'),
@@ -135,9 +142,12 @@ function enterScript(dir: string, binds: readonly Bind[], cwd: string): string {
 function tryNamespace(dir: string): string | null {
   try {
     const [program = '', ...args] = enterMounts(dir, [], '/');
-    const { status, stderr, error } = spawnSync(program, [...args, findTool('env')],
-      { env: {}, encoding: 'utf8', timeout: trialTimeoutMs });
-    return status === 0 ? null : error?.message ?? stderr.trim();
+    const { status, stderr, error } = spawnSync(program, [...args, findTool('env')], {
+      env: {},
+      encoding: 'utf8',
+      timeout: trialTimeoutMs,
+    });
+    return status === 0 ? null : (error?.message ?? stderr.trim());
   } catch (error) {
     return (error as Error).message;
   } finally {

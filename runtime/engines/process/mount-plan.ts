@@ -4,7 +4,16 @@
 // point and into which each of the directory's real entries is bound.
 
 import {
-  chmodSync, closeSync, existsSync, mkdirSync, openSync, readdirSync, readlinkSync, realpathSync, statSync, symlinkSync,
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+  symlinkSync,
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
@@ -36,13 +45,16 @@ export function planBinds(mounts: readonly ContainerMount[], scratch: string): B
       createMountPoint(standIn, relative(parent, target), source);
     }
   }
-  const covers = [...standIns].sort(([a], [b]) => a.length - b.length).flatMap(([real, standIn]) => cover(real, standIn));
-  return [...standIns.has('/') ? [] : [{ source: '/', target: '/' }], ...covers, ...volumes];
+  const covers = [...standIns]
+    .sort(([a], [b]) => a.length - b.length)
+    .flatMap(([real, standIn]) => cover(real, standIn));
+  return [...(standIns.has('/') ? [] : [{ source: '/', target: '/' }]), ...covers, ...volumes];
 }
 
 /** Where the host has what the container sees at `path`. */
 export function hostPathOf(path: string, mounts: readonly ContainerMount[]): string {
-  const [innermost] = mounts.filter(({ target }) => isWithin(path, target))
+  const [innermost] = mounts
+    .filter(({ target }) => isWithin(path, target))
     .sort((a, b) => b.target.length - a.target.length);
   return innermost === undefined ? path : join(innermost.source, relative(innermost.target, path));
 }
@@ -53,7 +65,8 @@ function resolveTargets(mounts: readonly ContainerMount[]): ContainerMount[] {
     const inVolume = mounts.some(({ target }) => target !== path && isWithin(path, target));
     return !inVolume && existsSync(path) ? realpathSync(path) : join(resolve(dirname(path)), basename(path));
   };
-  return mounts.map((mount) => ({ ...mount, target: resolve(mount.target) }))
+  return mounts
+    .map((mount) => ({ ...mount, target: resolve(mount.target) }))
     .sort((a, b) => a.target.length - b.target.length);
 }
 
@@ -68,7 +81,8 @@ function createMountPoint(root: string, path: string, source: string): void {
       createEntry(at, i < segments.length - 1 || statSync(source).isDirectory());
       chmodSync(at, 0o755);
     }
-    if (!isWithin(realpathSync(at), realpathSync(root))) throw new Error(`${path} leads outside the volume that it is in`);
+    if (!isWithin(realpathSync(at), realpathSync(root)))
+      throw new Error(`${path} leads outside the volume that it is in`);
   }
 }
 

@@ -31,11 +31,17 @@ const pathLengthMax = 4_096;
 
 export function lookUpPaths({ awaited, cwd, programs }: PathQuery, signal: AbortSignal): Promise<PathAnswer> {
   // What can't be an argument can't be a file's name either.
-  const paths = [...awaited, cwd, ...programs].map((path) => (path.includes('\0') || path.length > pathLengthMax ? '' : path));
+  const paths = [...awaited, cwd, ...programs].map((path) =>
+    path.includes('\0') || path.length > pathLengthMax ? '' : path,
+  );
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    const child = spawn(findTool('sh'), ['-c', script, 'sh', String(awaited.length), ...paths],
-      { env: {}, stdio: ['ignore', 'pipe', 'ignore'], signal, killSignal: 'SIGKILL' });
+    const child = spawn(findTool('sh'), ['-c', script, 'sh', String(awaited.length), ...paths], {
+      env: {},
+      stdio: ['ignore', 'pipe', 'ignore'],
+      signal,
+      killSignal: 'SIGKILL',
+    });
     child.on('error', (error) => {
       // A process that is stuck in the kernel must not keep the peer from exiting.
       child.stdout?.destroy();
@@ -43,7 +49,9 @@ export function lookUpPaths({ awaited, cwd, programs }: PathQuery, signal: Abort
       reject(error);
     });
     let output = '';
-    child.stdout?.setEncoding('utf8').on('data', (text: string) => { output += text; });
+    child.stdout?.setEncoding('utf8').on('data', (text: string) => {
+      output += text;
+    });
     child.on('close', () => {
       const answer = output.trim();
       if (answer === 'no-cwd' || answer === 'no-program') resolve(answer);

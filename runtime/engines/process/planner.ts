@@ -9,7 +9,10 @@ import type { ContainerMount } from '../../../cluster/ports.ts';
 import type { Outcome } from '../../storage/volumes/worker-protocol.ts';
 import type { Bind } from './mount-plan.ts';
 
-export interface PlanRequest { readonly mounts: readonly ContainerMount[]; readonly scratch: string }
+export interface PlanRequest {
+  readonly mounts: readonly ContainerMount[];
+  readonly scratch: string;
+}
 
 /** A helper's first message is `ready`. */
 export type PlanReply = 'ready' | Outcome<Bind[]>;
@@ -29,18 +32,22 @@ let queue: Promise<void> = Promise.resolve();
 /** Rejects if the helper fails or `signal` aborts. A plan that can't be made is an outcome. */
 export function planInHelper(request: PlanRequest, signal: AbortSignal): Promise<Outcome<Bind[]>> {
   return new Promise((resolve, reject) => {
-    queue = queue.then(async () => {
-      signal.throwIfAborted();
-      if (current?.isAlive() !== true) await (current = startHelper()).next();
-      signal.throwIfAborted();
-      const helper = current;
-      signal.addEventListener('abort', helper.end);
-      const answered = helper.next(request).then((reply) => resolve(reply as Outcome<Bind[]>), reject)
-        .finally(() => signal.removeEventListener('abort', helper.end));
-      if (await settlesWithin(answered, volumeLimits.turnWaitMs)) return;
-      current = null;
-      void answered.then(helper.end);
-    }).catch(reject);
+    queue = queue
+      .then(async () => {
+        signal.throwIfAborted();
+        if (current?.isAlive() !== true) await (current = startHelper()).next();
+        signal.throwIfAborted();
+        const helper = current;
+        signal.addEventListener('abort', helper.end);
+        const answered = helper
+          .next(request)
+          .then((reply) => resolve(reply as Outcome<Bind[]>), reject)
+          .finally(() => signal.removeEventListener('abort', helper.end));
+        if (await settlesWithin(answered, volumeLimits.turnWaitMs)) return;
+        current = null;
+        void answered.then(helper.end);
+      })
+      .catch(reject);
   });
 }
 
@@ -57,9 +64,12 @@ export function settlesWithin(work: Promise<unknown>, timeoutMs: number): Promis
 }
 
 function startHelper(): Helper {
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program],
-    { cwd: '/', stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
-  let pending: PromiseWithResolvers<PlanReply> | null = null, alive = true;
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program], {
+    cwd: '/',
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+  });
+  let pending: PromiseWithResolvers<PlanReply> | null = null,
+    alive = true;
   const idle = setTimeout(() => pending === null && end(), volumeLimits.workerIdleMs).unref();
 
   function end(): void {
@@ -70,14 +80,19 @@ function startHelper(): Helper {
     pending?.reject(new Error('the process that plans mounts exited'));
   }
 
-  child.on('disconnect', end).on('error', () => alive && end()).on('message', (reply: PlanReply) => {
-    pending?.resolve(reply);
-    pending = null;
-    idle.refresh();
-    child.channel?.unref();
-  }).unref();
+  child
+    .on('disconnect', end)
+    .on('error', () => alive && end())
+    .on('message', (reply: PlanReply) => {
+      pending?.resolve(reply);
+      pending = null;
+      idle.refresh();
+      child.channel?.unref();
+    })
+    .unref();
   return {
-    end, isAlive: () => alive,
+    end,
+    isAlive: () => alive,
     next(request) {
       pending = Promise.withResolvers();
       child.channel?.ref();

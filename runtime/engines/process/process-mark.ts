@@ -25,7 +25,9 @@ export function processMark(dir: string): ProcessMark {
     killAll() {
       const killed = new Set<string>();
       for (let round = 0; round < roundsMax; round += 1) {
-        const found = readdirSync('/proc').filter((pid) => /^\d+$/.test(pid) && !killed.has(pid) && lockLimits(pid)[0] === mark);
+        const found = readdirSync('/proc').filter(
+          (pid) => /^\d+$/.test(pid) && !killed.has(pid) && lockLimits(pid)[0] === mark,
+        );
         if (found.length === 0) return;
         for (const pid of found) {
           send(Number(pid), 'SIGKILL');

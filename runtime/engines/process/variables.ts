@@ -18,13 +18,17 @@ let splitsStrings: boolean | undefined;
 export function throughShells(variables: Variables): { readonly words: readonly string[]; readonly env: Variables } {
   const unset = addedByShells.filter((name) => !Object.hasOwn(variables, name)).flatMap((name) => ['-u', name]);
   const entries = Object.entries(variables);
-  const carried = entries.filter((entry) => !isPlain(entry))
+  const carried = entries
+    .filter((entry) => !isPlain(entry))
     .map(([name, value], index) => [`_shoal_variable_${index}`, `${name}=${value}`] as const);
   if (carried.length === 0) return { words: unset, env: variables };
 
   const tool = findTool('env');
   const unpack = [
-    ...unset, ...carried.map(([carrier]) => `-u ${carrier}`), '--', ...carried.map(([carrier]) => `"\${${carrier}}"`),
+    ...unset,
+    ...carried.map(([carrier]) => `-u ${carrier}`),
+    '--',
+    ...carried.map(([carrier]) => `"\${${carrier}}"`),
   ].join(' ');
   splitsStrings ??= spawnSync(tool, ['-S', tool], { env: {} }).status === 0;
   // BusyBox has no `env -S`. There the values are in a command line for the instant that `env` runs.

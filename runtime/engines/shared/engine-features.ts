@@ -10,8 +10,16 @@ export function isAtLeast(version: string, major: number, minor: number = 0): bo
 }
 
 /** The kernels that these need: for `mount_setattr`, and for ID-mapped mounts of tmpfs. */
-const kernels: Partial<Record<EngineFeature, readonly [number, number]>> = { RecursiveReadOnlyMounts: [5, 12], UserNamespaces: [6, 3] };
+const kernels: Partial<Record<EngineFeature, readonly [number, number]>> = {
+  RecursiveReadOnlyMounts: [5, 12],
+  UserNamespaces: [6, 3],
+};
 
-export function featureList(offered: Partial<Record<EngineFeature, boolean>>, kernel: string = release()): EngineFeature[] {
-  return (Object.keys(offered) as EngineFeature[]).filter((name) => offered[name] && isAtLeast(kernel, ...kernels[name] ?? [0, 0])).sort();
+export function featureList(
+  offered: Partial<Record<EngineFeature, boolean>>,
+  kernel: string = release(),
+): EngineFeature[] {
+  return (Object.keys(offered) as EngineFeature[])
+    .filter((name) => offered[name] && isAtLeast(kernel, ...(kernels[name] ?? [0, 0])))
+    .sort();
 }

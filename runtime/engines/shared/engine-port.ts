@@ -1,6 +1,12 @@
 // The part of the containers port that Docker and containerd share: it turns promises and streams into events.
 
-import type { ContainersEvent, ContainersPort, LogOptions, RuntimeCall, RuntimeFailure } from '../../../cluster/ports.ts';
+import type {
+  ContainersEvent,
+  ContainersPort,
+  LogOptions,
+  RuntimeCall,
+  RuntimeFailure,
+} from '../../../cluster/ports.ts';
 import type { FlowTable } from '../../streams/flows/table.ts';
 import { createStartQueue } from './start-queue.ts';
 
@@ -20,8 +26,11 @@ export interface Engine {
   perform(call: RuntimeCall, signal?: AbortSignal): Promise<Done>;
   asFailure(error: unknown, call: RuntimeCall): RuntimeFailure;
   openLog(
-    container: string, options: LogOptions, credit: number,
-    chunk: (data: Uint8Array) => void, ended: (error: string | null) => void,
+    container: string,
+    options: LogOptions,
+    credit: number,
+    chunk: (data: Uint8Array) => void,
+    ended: (error: string | null) => void,
   ): OpenLog;
 }
 
@@ -31,25 +40,35 @@ export function createEnginePort(engine: Engine): Omit<ContainersPort, 'name'> &
   const inTurn = createStartQueue();
   const pulls = new Map<string, AbortController>();
   const perform = (call: RuntimeCall, signal?: AbortSignal): Promise<Done> =>
-    (call.call === 'create-sandbox' ? inTurn(() => engine.perform(call)) : engine.perform(call, signal));
+    call.call === 'create-sandbox' ? inTurn(() => engine.perform(call)) : engine.perform(call, signal);
   return {
     call(op, call) {
       const removes = call.call === 'remove-container' || call.call === 'remove-sandbox';
       const drained = removes ? [...logs.values()].map((log) => log.drain(call.id)) : [];
       if (call.call === 'pull') pulls.set(op, new AbortController());
-      Promise.all(drained).then(() => perform(call, pulls.get(op)?.signal)).finally(() => pulls.delete(op)).then(
-        (done) => deliver({ type: 'runtime-done', op, ...done }),
-        (error: unknown) => deliver({ type: 'runtime-failed', op, failure: engine.asFailure(error, call) }),
-      );
+      Promise.all(drained)
+        .then(() => perform(call, pulls.get(op)?.signal))
+        .finally(() => pulls.delete(op))
+        .then(
+          (done) => deliver({ type: 'runtime-done', op, ...done }),
+          (error: unknown) => deliver({ type: 'runtime-failed', op, failure: engine.asFailure(error, call) }),
+        );
     },
     cancel: (op) => pulls.get(op)?.abort(),
     openLog(stream, container, options, credit) {
-      logs.set(stream, engine.openLog(container, options, credit,
-        (data) => deliver({ type: 'log-chunk', stream, data }),
-        (error) => {
-          logs.delete(stream);
-          deliver({ type: 'log-end', stream, error });
-        }));
+      logs.set(
+        stream,
+        engine.openLog(
+          container,
+          options,
+          credit,
+          (data) => deliver({ type: 'log-chunk', stream, data }),
+          (error) => {
+            logs.delete(stream);
+            deliver({ type: 'log-end', stream, error });
+          },
+        ),
+      );
     },
     logCredit: (stream, bytes) => logs.get(stream)?.credit(bytes),
     closeLog(stream) {

@@ -15,7 +15,10 @@ export const cgroupRoot = '/sys/fs/cgroup';
 const controllers: readonly Controller[] = ['cpu', 'memory', 'pids'];
 
 export function hostCgroups(root: string = cgroupRoot): HostCgroups {
-  const list = join(root, 'cgroup.controllers'), isV2 = existsSync(list);
-  const present = isV2 ? readFileSync(list, 'utf8').split(/\s+/) : controllers.filter((name) => existsSync(join(root, name, 'tasks')));
+  const list = join(root, 'cgroup.controllers'),
+    isV2 = existsSync(list);
+  const present = isV2
+    ? readFileSync(list, 'utf8').split(/\s+/)
+    : controllers.filter((name) => existsSync(join(root, name, 'tasks')));
   return { isV2, missing: controllers.filter((name) => !present.includes(name)) };
 }

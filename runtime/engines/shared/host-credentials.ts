@@ -19,7 +19,9 @@ export interface HostCredentials {
 
 /** Tries the pod's credentials, then the host's, then none. If all fail, the error's cause is the first failure. */
 export async function pullWithCredentials<Result>(
-  image: string, ofPod: readonly RegistryCredential[], pullAs: (credential: RegistryCredential | null) => Promise<Result>,
+  image: string,
+  ofPod: readonly RegistryCredential[],
+  pullAs: (credential: RegistryCredential | null) => Promise<Result>,
   signal?: AbortSignal,
 ): Promise<Result> {
   const errors: unknown[] = [];
@@ -38,7 +40,9 @@ export async function pullWithCredentials<Result>(
     }
   }
   const [cause] = errors;
-  throw Object.assign(new Error([...new Set(errors.map(messageOf))].join('; '), { cause }), { statusCode: statusOf(cause) });
+  throw Object.assign(new Error([...new Set(errors.map(messageOf))].join('; '), { cause }), {
+    statusCode: statusOf(cause),
+  });
 }
 
 /** Reads the configuration on every call, so that a login takes effect without a restart. */
@@ -49,7 +53,7 @@ export async function hostCredentials(image: string): Promise<HostCredentials> {
     credentials = credentialsFor(image, authsOf(config), decodeBase64Text).slice(0, volumeLimits.pullCredentialsMax);
     const server = serverAddress(image);
     const helper = fieldsOf(at(config, 'credHelpers'))[server] ?? at(config, 'credsStore');
-    if (typeof helper === 'string' && helper !== '') credentials.unshift(...await askHelper(helper, server));
+    if (typeof helper === 'string' && helper !== '') credentials.unshift(...(await askHelper(helper, server)));
     return { credentials, problems: [] };
   } catch (error) {
     return { credentials, problems: [`can't read the node's registry credentials: ${(error as Error).message}`] };
@@ -86,7 +90,9 @@ async function askHelper(helper: string, server: string): Promise<RegistryCreden
   const username = textAt(answer, 'Username');
   const secret = textAt(answer, 'Secret');
   if (secret === '') return [];
-  return [username === '<token>' ? { username: '', password: '', identityToken: secret } : { username, password: secret }];
+  return [
+    username === '<token>' ? { username: '', password: '', identityToken: secret } : { username, password: secret },
+  ];
 }
 
 /** The parser's own error would quote the text. */

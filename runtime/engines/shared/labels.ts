@@ -19,18 +19,21 @@ export const label = {
 
 export type Labels = Readonly<Record<string, string>>;
 
-export function podLabels(
-  owner: string, kind: 'sandbox' | 'container', pod: PodIdentity, attempt: number,
-): Labels {
+export function podLabels(owner: string, kind: 'sandbox' | 'container', pod: PodIdentity, attempt: number): Labels {
   return {
-    [label.owner]: owner, [label.kind]: kind, [label.podNamespace]: pod.namespace, [label.podName]: pod.name,
-    [label.podUid]: pod.uid, [label.attempt]: String(attempt),
+    [label.owner]: owner,
+    [label.kind]: kind,
+    [label.podNamespace]: pod.namespace,
+    [label.podName]: pod.name,
+    [label.podUid]: pod.uid,
+    [label.attempt]: String(attempt),
   };
 }
 
 export function podOf(labels: Labels): PodIdentity {
   return {
-    namespace: labels[label.podNamespace] ?? '', name: labels[label.podName] ?? '',
+    namespace: labels[label.podNamespace] ?? '',
+    name: labels[label.podName] ?? '',
     uid: labels[label.podUid] ?? '',
   };
 }

@@ -20,13 +20,17 @@ export type OnFallback = (cause: string) => void;
  * swap files, the rotation takes two steps, and `onFallback` is told why.
  */
 export function rotateLog(path: string, programDir?: string, onFallback?: OnFallback): void {
-  const older = `${path}.1`, { ino } = statSync(path, { bigint: true });
-  let cause = 'this system can\'t swap two files';
+  const older = `${path}.1`,
+    { ino } = statSync(path, { bigint: true });
+  let cause = "this system can't swap two files";
   try {
     const program = programDir === undefined ? null : installExchange(programDir);
     rmSync(older, { force: true });
     createEmpty(older);
-    const run = program === null ? null : spawnSync(program, [path, older], { stdio: 'ignore', timeout: containerLogLimits.exchangeMs });
+    const run =
+      program === null
+        ? null
+        : spawnSync(program, [path, older], { stdio: 'ignore', timeout: containerLogLimits.exchangeMs });
     if (run?.error !== undefined) cause = `can't run ${program} (${(run.error as NodeJS.ErrnoException).code})`;
   } catch (error) {
     // A full disk gets here, and must not keep the log from being rotated.
@@ -43,7 +47,8 @@ export function rotateLog(path: string, programDir?: string, onFallback?: OnFall
 export function warnOfFallback(log: (line: string) => void): OnFallback {
   let hasWarned = false;
   return (cause) => {
-    if (!hasWarned) log(`warning: container logs are rotated in two steps, so a log collector may miss lines: ${cause}`);
+    if (!hasWarned)
+      log(`warning: container logs are rotated in two steps, so a log collector may miss lines: ${cause}`);
     hasWarned = true;
   };
 }

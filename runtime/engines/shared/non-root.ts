@@ -14,8 +14,10 @@ export function verifyNonRoot(spec: ContainerSpec, imageUser: string): void {
   if (/^[+-]?0*$/.test(imageUser)) throw problem(spec, 'container has runAsNonRoot and image will run as root');
   // Larger ids wrap around in some runtimes, and can end up as 0.
   if (!/^\d+$/.test(imageUser) || Number(imageUser) >= 2 ** 31) {
-    throw problem(spec, `container has runAsNonRoot and image has non-numeric user (${
-      imageUser}), cannot verify user is non-root`);
+    throw problem(
+      spec,
+      `container has runAsNonRoot and image has non-numeric user (${imageUser}), cannot verify user is non-root`,
+    );
   }
 }
 

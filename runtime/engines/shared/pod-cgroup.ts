@@ -24,35 +24,58 @@ export function canCreatePodCgroups(): boolean {
 
 /** Below the root of the hierarchy. In the name of a slice, a dash separates the levels. */
 export const podCgroupPath = (driver: CgroupDriver, uid: string): string =>
-  driver === 'systemd' ? `/shoal.slice/shoal-pod${uid.replace(/\W/g, '_')}.slice` : `/shoal/pod${uid.replace(/[^\w-]/g, '_')}`;
+  driver === 'systemd'
+    ? `/shoal.slice/shoal-pod${uid.replace(/\W/g, '_')}.slice`
+    : `/shoal/pod${uid.replace(/[^\w-]/g, '_')}`;
 
 export const isPodCgroup = (path: string): boolean => /^(shoal-)?pod/.test(basename(path));
 
-export async function createPodCgroup(path: string, resources: ContainerResources, root: string = cgroupRoot): Promise<void> {
-  const { isV2 } = hostCgroups(root), { memoryLimitBytes: memory } = resources;
-  const shares = cpuShares(resources.cpuRequestMilli), quotaUs = cpuQuotaUs(resources.cpuLimitMilli);
-  const weight = 1 + Math.floor((shares - 2) * 9_999 / 262_142);
+export async function createPodCgroup(
+  path: string,
+  resources: ContainerResources,
+  root: string = cgroupRoot,
+): Promise<void> {
+  const { isV2 } = hostCgroups(root),
+    { memoryLimitBytes: memory } = resources;
+  const shares = cpuShares(resources.cpuRequestMilli),
+    quotaUs = cpuQuotaUs(resources.cpuLimitMilli);
+  const weight = 1 + Math.floor(((shares - 2) * 9_999) / 262_142);
   if (path.endsWith('.slice')) {
-    return systemctl('set-property', '--runtime', basename(path), isV2 ? `CPUWeight=${weight}` : `CPUShares=${shares}`,
-      ...quotaUs > 0 ? [`CPUQuota=${Math.ceil(100 * quotaUs / cpuPeriodUs)}%`] : [],
-      ...memory > 0 ? [`MemoryMax=${memory}`, 'MemorySwapMax=0'] : []);
+    return systemctl(
+      'set-property',
+      '--runtime',
+      basename(path),
+      isV2 ? `CPUWeight=${weight}` : `CPUShares=${shares}`,
+      ...(quotaUs > 0 ? [`CPUQuota=${Math.ceil((100 * quotaUs) / cpuPeriodUs)}%`] : []),
+      ...(memory > 0 ? [`MemoryMax=${memory}`, 'MemorySwapMax=0'] : []),
+    );
   }
   const files = isV2
     ? { 'cpu.weight': weight, 'cpu.max': `${quotaUs || 'max'} ${cpuPeriodUs}`, 'memory.max': memory || 'max' }
-    : { 'cpu.shares': shares, 'cpu.cfs_period_us': cpuPeriodUs, 'cpu.cfs_quota_us': quotaUs || -1, 'memory.limit_in_bytes': memory || -1 };
-  const dirOf = (file: string): string => join(root, isV2 ? '' : file.split('.')[0] ?? '', path);
+    : {
+        'cpu.shares': shares,
+        'cpu.cfs_period_us': cpuPeriodUs,
+        'cpu.cfs_quota_us': quotaUs || -1,
+        'memory.limit_in_bytes': memory || -1,
+      };
+  const dirOf = (file: string): string => join(root, isV2 ? '' : (file.split('.')[0] ?? ''), path);
   for (const file of Object.keys(files)) mkdirSync(dirOf(file), { recursive: true });
-  if (isV2) for (const parent of [root, join(root, path, '..')]) writeFileSync(join(parent, 'cgroup.subtree_control'), '+cpu +memory');
+  if (isV2)
+    for (const parent of [root, join(root, path, '..')])
+      writeFileSync(join(parent, 'cgroup.subtree_control'), '+cpu +memory');
   for (const [file, value] of Object.entries(files)) writeFileSync(join(dirOf(file), file), String(value));
   // Only hosts that account for swap have these.
   const [swapFile, swap] = isV2 ? ['memory.swap.max', 0] : ['memory.memsw.limit_in_bytes', memory];
-  if (memory > 0 && existsSync(join(dirOf(swapFile), swapFile))) writeFileSync(join(dirOf(swapFile), swapFile), String(swap));
+  if (memory > 0 && existsSync(join(dirOf(swapFile), swapFile)))
+    writeFileSync(join(dirOf(swapFile), swapFile), String(swap));
 }
 
 /** Leaves a cgroup that still has containers, as it does when the pod has a newer sandbox. */
 export async function removePodCgroup(path: string): Promise<void> {
   const { isV2 } = hostCgroups();
-  const dirs = (isV2 ? [''] : readdirSync(cgroupRoot)).map((controller) => join(cgroupRoot, controller, path)).filter(existsSync);
+  const dirs = (isV2 ? [''] : readdirSync(cgroupRoot))
+    .map((controller) => join(cgroupRoot, controller, path))
+    .filter(existsSync);
   if (!path.endsWith('.slice')) return dirs.forEach(removeIfEmpty);
   if (dirs.some((dir) => readdirSync(dir).some((name) => name.endsWith('.scope')))) return;
   await systemctl('stop', basename(path));

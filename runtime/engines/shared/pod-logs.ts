@@ -57,25 +57,29 @@ export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodL
 
   return {
     prepare,
-    publish: (container, path) => attempt(() => {
-      if (path === '' || published.has(container.id)) return;
-      const log = prepare(container), link = join(dirs.containers, linkName(container));
-      if (log !== path) ensureLink(path, log);
-      mkdirSync(dirs.containers, { recursive: true });
-      ensureLink(log, link);
-      published.set(container.id, [link, log]);
-    }),
+    publish: (container, path) =>
+      attempt(() => {
+        if (path === '' || published.has(container.id)) return;
+        const log = prepare(container),
+          link = join(dirs.containers, linkName(container));
+        if (log !== path) ensureLink(path, log);
+        mkdirSync(dirs.containers, { recursive: true });
+        ensureLink(log, link);
+        published.set(container.id, [link, log]);
+      }),
     withdraw: (id) => attempt(() => withdraw(id)),
-    sweep: (containers) => attempt(() => {
-      const ids = new Set(containers.map(({ id }) => id)), links = new Set(containers.map(linkName));
-      const folders = new Set(containers.map(({ pod }) => podFolder(pod)));
-      for (const [id, [link = '']] of published) if (!ids.has(id) && isOld(link)) withdraw(id);
-      const strays = [
-        ...ownedIn(dirs.containers, containerLinksLayout).filter((path) => !links.has(basename(path))),
-        ...ownedIn(dirs.pods, podLogsLayout).filter((path) => !folders.has(basename(path))),
-      ];
-      for (const path of strays.filter(isOld)) rmSync(path, { recursive: true, force: true });
-    }),
+    sweep: (containers) =>
+      attempt(() => {
+        const ids = new Set(containers.map(({ id }) => id)),
+          links = new Set(containers.map(linkName));
+        const folders = new Set(containers.map(({ pod }) => podFolder(pod)));
+        for (const [id, [link = '']] of published) if (!ids.has(id) && isOld(link)) withdraw(id);
+        const strays = [
+          ...ownedIn(dirs.containers, containerLinksLayout).filter((path) => !links.has(basename(path))),
+          ...ownedIn(dirs.pods, podLogsLayout).filter((path) => !folders.has(basename(path))),
+        ];
+        for (const path of strays.filter(isOld)) rmSync(path, { recursive: true, force: true });
+      }),
   };
 }
 
@@ -90,9 +94,11 @@ export function removeLog(path: string): void {
 const fitted = (before: string, pod: string, after: string): string =>
   `${before}${pod.slice(0, Math.max(1, fileNameMax - before.length - after.length))}${after}`;
 
-const podFolder = ({ namespace, name, uid }: PodIdentity): string => fitted(`${namespace}_`, name, `_${encodeURIComponent(uid)}`);
+const podFolder = ({ namespace, name, uid }: PodIdentity): string =>
+  fitted(`${namespace}_`, name, `_${encodeURIComponent(uid)}`);
 
-const linkName = ({ pod, name, id }: Run & { readonly id: string }): string => fitted('', pod.name, `_${pod.namespace}_${name}-${id}.log`);
+const linkName = ({ pod, name, id }: Run & { readonly id: string }): string =>
+  fitted('', pod.name, `_${pod.namespace}_${name}-${id}.log`);
 
 function ensureLink(target: string, path: string): void {
   if (lstatSync(path, { throwIfNoEntry: false }) === undefined) symlinkSync(target, path);

@@ -9,11 +9,13 @@ import { join } from 'node:path';
 export async function residentMemory(ids: readonly string[], proc: string = '/proc'): Promise<Map<string, number>> {
   const bytes = new Map<string, number>();
   if (ids.length === 0) return bytes;
-  const read = (pid: string, file: string): Promise<string> => readFile(join(proc, pid, file), 'latin1').catch(() => '');
+  const read = (pid: string, file: string): Promise<string> =>
+    readFile(join(proc, pid, file), 'latin1').catch(() => '');
   for (const pid of await readdir(proc).catch(() => [])) {
     if (!/^\d+$/.test(pid)) continue;
     // Every engine names a container's cgroup after its id.
-    const cgroups = await read(pid, 'cgroup'), id = ids.find((each) => cgroups.includes(each));
+    const cgroups = await read(pid, 'cgroup'),
+      id = ids.find((each) => cgroups.includes(each));
     if (id === undefined) continue;
     const kibibytes = Number(/^VmRSS:\s*(\d+) kB$/m.exec(await read(pid, 'status'))?.[1] ?? 0);
     bytes.set(id, (bytes.get(id) ?? 0) + kibibytes * 1024);

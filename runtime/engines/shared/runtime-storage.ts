@@ -23,22 +23,30 @@ interface DockerContainer {
 /** `runtimeDir` holds the termination messages. */
 export function dockerStorage(docker: Dockerode, runtimeDir: string = ''): RuntimeStorage {
   const inspect = (id: string, size: boolean): Promise<DockerContainer> =>
-    docker.getContainer(id).inspect({ size, abortSignal: AbortSignal.timeout(pressureLimits.measureTimeoutMs) } as object);
+    docker
+      .getContainer(id)
+      .inspect({ size, abortSignal: AbortSignal.timeout(pressureLimits.measureTimeoutMs) } as object);
   return storageOf({
-    root: async () => imageStoreOf(await docker.info() as DockerInfo),
-    containerRoot: async () => (await docker.info() as DockerInfo).DockerRootDir ?? null,
+    root: async () => imageStoreOf((await docker.info()) as DockerInfo),
+    containerRoot: async () => ((await docker.info()) as DockerInfo).DockerRootDir ?? null,
     // Logs and an image's VOLUMEs count only where the peer may read the engine's directory.
     async shares(id, unit) {
       const { LogPath: log, GraphDriver: driver, Mounts: mounts = [] } = await inspect(id, false);
       const { UpperDir: layer }: { UpperDir?: string } = driver?.Data ?? {};
       // The engine adds up the lengths of files, so it counts the holes of a sparse one.
-      const inLayer = (layer === undefined ? null : await usageOf(layer, unit))
-        ?? (unit === 'bytes' ? (await inspect(id, true)).SizeRw : 0);
-      const own = mounts.filter(({ Type, Source }) => Type === 'volume' || dirname(Source) === join(runtimeDir, 'messages'));
+      const inLayer =
+        (layer === undefined ? null : await usageOf(layer, unit)) ??
+        (unit === 'bytes' ? (await inspect(id, true)).SizeRw : 0);
+      const own = mounts.filter(
+        ({ Type, Source }) => Type === 'volume' || dirname(Source) === join(runtimeDir, 'messages'),
+      );
       return [
         { path: null, amount: inLayer ?? 0 },
-        ...unit === 'bytes' ? [{ path: dirname(log), amount: await logBytes(log) }] : [],
-        ...await sharesOf(own.map(({ Source }) => Source), unit),
+        ...(unit === 'bytes' ? [{ path: dirname(log), amount: await logBytes(log) }] : []),
+        ...(await sharesOf(
+          own.map(({ Source }) => Source),
+          unit,
+        )),
       ];
     },
   });
@@ -46,7 +54,8 @@ export function dockerStorage(docker: Dockerode, runtimeDir: string = ''): Runti
 
 /** With the containerd image store, which is the default of Docker 29, images and layers are in containerd's directory. */
 export async function imageStoreOf(
-  { DockerRootDir: root, DriverStatus: status, Containerd: containerd }: DockerInfo, config: string = '/etc/containerd/config.toml',
+  { DockerRootDir: root, DriverStatus: status, Containerd: containerd }: DockerInfo,
+  config: string = '/etc/containerd/config.toml',
 ): Promise<string | null> {
   const usesContainerd = status?.some(([, type]) => type?.startsWith('io.containerd.snapshotter')) === true;
   // A containerd that Docker itself starts keeps its data below Docker's.
@@ -54,34 +63,49 @@ export async function imageStoreOf(
   if (!usesContainerd || isManaged) return root ?? null;
   const [topLevel = ''] = (await readFile(config, 'utf8').catch(() => '')).split(/^\s*\[/m);
   const store = /^\s*root\s*=\s*["'](\/[^"']*)["']/m.exec(topLevel)?.[1] ?? '/var/lib/containerd';
-  return stat(store).then(() => store, () => root ?? null);
+  return stat(store).then(
+    () => store,
+    () => root ?? null,
+  );
 }
 
 /** The size of a log and its rotated part. */
 export async function logBytes(path: string): Promise<number> {
-  const sizeOf = (file: string): Promise<number> => stat(file).then(({ size }) => size, () => 0);
-  return await sizeOf(path) + await sizeOf(`${path}.1`);
+  const sizeOf = (file: string): Promise<number> =>
+    stat(file).then(
+      ({ size }) => size,
+      () => 0,
+    );
+  return (await sizeOf(path)) + (await sizeOf(`${path}.1`));
 }
 
 /** Counts a container's log and default working directory. What it writes elsewhere on the host is unknown. */
-export function processStorage(runtimeDir: string, logOf: (id: string) => string | undefined = () => undefined): RuntimeStorage {
+export function processStorage(
+  runtimeDir: string,
+  logOf: (id: string) => string | undefined = () => undefined,
+): RuntimeStorage {
   return storageOf({
     root: async () => null,
     async shares(id, unit) {
       const log = logOf(id);
-      return sharesOf([join(runtimeDir, 'containers', id), ...log === undefined ? [] : [log, `${log}.1`]], unit);
+      return sharesOf([join(runtimeDir, 'containers', id), ...(log === undefined ? [] : [log, `${log}.1`])], unit);
     },
   });
 }
 
-export function storageOf(storage: Omit<RuntimeStorage, 'usedBytes'> & Required<Pick<RuntimeStorage, 'shares'>>): RuntimeStorage {
-  return { ...storage, usedBytes: async (id) => (await storage.shares(id, 'bytes')).reduce((sum, { amount }) => sum + amount, 0) };
+export function storageOf(
+  storage: Omit<RuntimeStorage, 'usedBytes'> & Required<Pick<RuntimeStorage, 'shares'>>,
+): RuntimeStorage {
+  return {
+    ...storage,
+    usedBytes: async (id) => (await storage.shares(id, 'bytes')).reduce((sum, { amount }) => sum + amount, 0),
+  };
 }
 
 /** What can't be read counts as nothing. */
 export async function sharesOf(paths: readonly string[], unit: DiskUnit): Promise<DiskShare[]> {
   const shares: DiskShare[] = [];
-  for (const path of paths) shares.push({ path, amount: await usageOf(path, unit) ?? 0 });
+  for (const path of paths) shares.push({ path, amount: (await usageOf(path, unit)) ?? 0 });
   return shares;
 }
 

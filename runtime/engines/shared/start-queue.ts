@@ -7,7 +7,8 @@ export type StartQueue = <Result>(start: () => Promise<Result>) => Promise<Resul
 
 /** Each pod creates one sandbox at a time, so the node's pod limit bounds the queue. */
 export function createStartQueue(
-  slots: number = podStartLimits.sandboxesPerCore * availableParallelism(), turnMs: number = podStartLimits.sandboxTurnMs,
+  slots: number = podStartLimits.sandboxesPerCore * availableParallelism(),
+  turnMs: number = podStartLimits.sandboxTurnMs,
 ): StartQueue {
   const waiting: (() => void)[] = [];
   let free = slots;

@@ -5,7 +5,8 @@ import { chmod, rm, writeFile } from 'node:fs/promises';
 
 /** As in Kubernetes: bytes of the file, or bytes and lines of the log. */
 const fileBytesMax = 4_096;
-export const logBytesMax = 2_048, logLinesMax = 80;
+export const logBytesMax = 2_048,
+  logLinesMax = 80;
 
 let lastWrite: Promise<unknown> = Promise.resolve();
 
@@ -29,7 +30,8 @@ export function firstBytes(path: string): string {
   } catch {
     return '';
   }
-  const bytes = Buffer.alloc(fileBytesMax), read = readSync(file, bytes);
+  const bytes = Buffer.alloc(fileBytesMax),
+    read = readSync(file, bytes);
   closeSync(file);
   return bytes.subarray(0, read).toString('utf8');
 }

@@ -17,30 +17,42 @@ const supervisorsMax = 3;
 
 /** Returns a function that resolves once a watchdog has read the records written by `writtenMs`. */
 export function createLauncher(dir: string, signal: AbortSignal): (writtenMs: number) => Promise<void> {
-  let supervisors = 0, launchedMs = -Infinity;
+  let supervisors = 0,
+    launchedMs = -Infinity;
 
   function launch(): void {
     const mayBeStarting = supervisors > 0 && bootMs() - launchedMs < fencingLimits.watchdogSilenceMs;
     if (mayBeStarting || supervisors >= supervisorsMax) return;
     const { NODE_OPTIONS: _options, ...env } = process.env;
-    const child = spawn('/bin/sh', ['-c', supervisor, 'shoal-watchdog', process.execPath, program, dir],
-      { cwd: '/', env, detached: true, stdio: 'ignore' });
+    const child = spawn('/bin/sh', ['-c', supervisor, 'shoal-watchdog', process.execPath, program, dir], {
+      cwd: '/',
+      env,
+      detached: true,
+      stdio: 'ignore',
+    });
     supervisors += 1;
     launchedMs = bootMs();
     // A failed spawn is followed by `close`, and shows as a missing heartbeat.
-    child.on('error', () => {}).on('close', () => { supervisors -= 1; });
+    child
+      .on('error', () => {})
+      .on('close', () => {
+        supervisors -= 1;
+      });
     child.unref();
   }
 
   return async (writtenMs) => {
     for (;;) {
-      const nowMs = bootMs(), heartbeat = readHeartbeat(dir);
+      const nowMs = bootMs(),
+        heartbeat = readHeartbeat(dir);
       if (heartbeat !== null && heartbeat.roundMs > writtenMs) return;
       if (nowMs - writtenMs > fencingLimits.watchdogTimeoutMs) {
         throw new Error(`the watchdog does not start; run \`node ${program} ${dir}\` on the node to see why`);
       }
-      const isWorking = heartbeat !== null && isAlive(heartbeat.watchdog)
-        && nowMs - heartbeat.roundMs < fencingLimits.watchdogSilenceMs;
+      const isWorking =
+        heartbeat !== null &&
+        isAlive(heartbeat.watchdog) &&
+        nowMs - heartbeat.roundMs < fencingLimits.watchdogSilenceMs;
       if (!isWorking) launch();
       await sleep(fencingLimits.watchdogIntervalMs, undefined, { signal });
     }

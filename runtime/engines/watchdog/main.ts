@@ -13,7 +13,10 @@ let terminating = false;
 
 process.title = 'shoal-watchdog';
 // It must not leave pods unguarded, so a request to exit ends every lease at once.
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => { terminating = true; });
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'])
+  process.on(signal, () => {
+    terminating = true;
+  });
 
 for (let roundMs = bootMs(); enforce(terminating ? Infinity : roundMs) && !isReplaced(); roundMs = bootMs()) {
   try {

@@ -11,12 +11,15 @@ export type ProcessTable = (id: string, processDir: string | null) => readonly n
 
 /** Every runtime names a container's cgroup after its id. Process containers without a cgroup are found by session. */
 export function scanProcesses(): ProcessTable {
-  const processes = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
+  const processes = readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
     .map((name) => ({ pid: Number(name), ids: containerIdsIn(cgroupsOf(name)) }));
   return (id, processDir) => {
     const leader = processDir === null ? null : sessionLeader(join(processDir, id));
-    return processes.filter(({ pid, ids }) => ids.includes(id) || (leader !== null && sessionOf(pid) === leader))
-      .map(({ pid }) => pid).filter((pid) => sessionOf(pid) !== null);
+    return processes
+      .filter(({ pid, ids }) => ids.includes(id) || (leader !== null && sessionOf(pid) === leader))
+      .map(({ pid }) => pid)
+      .filter((pid) => sessionOf(pid) !== null);
   };
 }
 

@@ -61,7 +61,7 @@ export function unlessMissing<T>(access: () => T): T | null {
 /** A file from before a reboot is void, and may be torn. */
 function read<T>(path: string): T | null {
   const [writtenIn, json] = unlessMissing(() => readFileSync(path, 'utf8'))?.split('\n') ?? [];
-  return writtenIn === boot && json !== undefined ? JSON.parse(json) as T : null;
+  return writtenIn === boot && json !== undefined ? (JSON.parse(json) as T) : null;
 }
 
 function write(path: string, value: object): void {

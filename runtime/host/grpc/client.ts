@@ -11,17 +11,27 @@ import type { GrpcCode, MethodOf, ReplyFrom, RequestTo, Service } from './servic
 export interface GrpcClient {
   /** Rejects with a `GrpcError`. */
   call<S extends Service, Method extends MethodOf<S>>(
-    service: S, method: Method, request: RequestTo<S, Method>, timeoutMs: number, signal?: AbortSignal,
+    service: S,
+    method: Method,
+    request: RequestTo<S, Method>,
+    timeoutMs: number,
+    signal?: AbortSignal,
   ): Promise<ReplyFrom<S, Method>>;
   /** Calls back until the stream ends, and then resolves with the error, or with null if the server ended it. */
   stream<S extends Service, Method extends MethodOf<S>>(
-    service: S, method: Method, request: RequestTo<S, Method>, onReply: (reply: ReplyFrom<S, Method>) => void,
+    service: S,
+    method: Method,
+    request: RequestTo<S, Method>,
+    onReply: (reply: ReplyFrom<S, Method>) => void,
   ): Promise<GrpcError | null>;
   /** Cancels all calls and streams. */
   close(): void;
 }
 
-export interface GrpcLimits { readonly messageBytesMax: number; readonly reconnectMs: number }
+export interface GrpcLimits {
+  readonly messageBytesMax: number;
+  readonly reconnectMs: number;
+}
 
 export function connectGrpc(socket: string, { messageBytesMax, reconnectMs }: GrpcLimits = pluginLimits): GrpcClient {
   const { Client, credentials } = loadGrpc();
@@ -37,22 +47,29 @@ export function connectGrpc(socket: string, { messageBytesMax, reconnectMs }: Gr
   const track = (call: grpc.ClientUnaryCall): void => void active.add(call.on('status', () => active.delete(call)));
 
   return {
-    call: (service, method, request, timeoutMs, signal) => new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      const call = client.makeUnaryRequest(...codec(service, method), request, { deadline: Date.now() + timeoutMs }, (error, reply) => {
-        if (error) reject(errorOf(error));
-        else resolve(reply as ReplyFrom<typeof service, typeof method>);
-      });
-      track(call);
-      signal?.addEventListener('abort', () => call.cancel());
-    }),
-    stream: (service, method, request, onReply) => new Promise((resolve) => {
-      const stream = client.makeServerStreamRequest(...codec(service, method), request);
-      track(stream);
-      stream.on('data', onReply);
-      stream.on('error', (error: grpc.ServiceError) => resolve(errorOf(error)));
-      stream.on('end', () => resolve(null));
-    }),
+    call: (service, method, request, timeoutMs, signal) =>
+      new Promise((resolve, reject) => {
+        signal?.throwIfAborted();
+        const call = client.makeUnaryRequest(
+          ...codec(service, method),
+          request,
+          { deadline: Date.now() + timeoutMs },
+          (error, reply) => {
+            if (error) reject(errorOf(error));
+            else resolve(reply as ReplyFrom<typeof service, typeof method>);
+          },
+        );
+        track(call);
+        signal?.addEventListener('abort', () => call.cancel());
+      }),
+    stream: (service, method, request, onReply) =>
+      new Promise((resolve) => {
+        const stream = client.makeServerStreamRequest(...codec(service, method), request);
+        track(stream);
+        stream.on('data', onReply);
+        stream.on('error', (error: grpc.ServiceError) => resolve(errorOf(error)));
+        stream.on('end', () => resolve(null));
+      }),
     close() {
       for (const call of active) call.cancel();
       client.close();
@@ -60,9 +77,13 @@ export function connectGrpc(socket: string, { messageBytesMax, reconnectMs }: Gr
   };
 }
 
-function codec({ name, methods }: Service, method: string): [string, (value: object) => Buffer, (bytes: Buffer) => unknown] {
+function codec(
+  { name, methods }: Service,
+  method: string,
+): [string, (value: object) => Buffer, (bytes: Buffer) => unknown] {
   const [request, reply] = methods[method] as readonly [Message, Message];
   return [`/${name}/${method}`, (value) => encode(request, value as never), (bytes) => decode(reply, bytes)];
 }
 
-const errorOf = ({ code, details }: grpc.ServiceError): GrpcError => new GrpcError(loadGrpc().status[code] as GrpcCode, details);
+const errorOf = ({ code, details }: grpc.ServiceError): GrpcError =>
+  new GrpcError(loadGrpc().status[code] as GrpcCode, details);

@@ -4,7 +4,12 @@ import type protobuf from 'protobufjs';
 import { loadProtobuf } from '../libraries.ts';
 
 /** `int64` also stands for the narrower integers and for enums, which look the same on the wire. */
-interface Scalars { string: string; bool: boolean; int64: number; map: Record<string, string> }
+interface Scalars {
+  string: string;
+  bool: boolean;
+  int64: number;
+  map: Record<string, string>;
+}
 
 export interface Message {
   readonly [name: string]: readonly [number: number, type: keyof Scalars | Message, rule?: 'repeated'];
@@ -15,7 +20,8 @@ type Sent<Type> = Type extends keyof Scalars ? Scalars[Type] : Type extends Mess
 
 /** Absent scalars have their zero value, and absent messages are null. */
 export type Decoded<M extends Message> = {
-  [Name in keyof M]: M[Name][2] extends 'repeated' ? Received<M[Name][1]>[]
+  [Name in keyof M]: M[Name][2] extends 'repeated'
+    ? Received<M[Name][1]>[]
     : Received<M[Name][1]> | (M[Name][1] extends string ? never : null);
 };
 

@@ -13,7 +13,9 @@ import type { Service } from './service.ts';
 export type Handlers<S extends Service> = {
   readonly [Method in keyof S['methods']]?: S['methods'][Method][2] extends 'stream'
     ? (request: Decoded<S['methods'][Method][0]>, send: (reply: Encodable<S['methods'][Method][1]>) => void) => void
-    : (request: Decoded<S['methods'][Method][0]>) => Encodable<S['methods'][Method][1]> | Promise<Encodable<S['methods'][Method][1]>>;
+    : (
+        request: Decoded<S['methods'][Method][0]>,
+      ) => Encodable<S['methods'][Method][1]> | Promise<Encodable<S['methods'][Method][1]>>;
 };
 
 export type Implementation = (server: grpc.Server) => void;
@@ -23,7 +25,9 @@ export async function serveGrpc(socket: string, implementations: readonly Implem
   const server = serverWith(implementations);
   await rm(socket, { force: true });
   await new Promise<void>((resolve, reject) => {
-    server.bindAsync(`unix://${socket}`, loadGrpc().ServerCredentials.createInsecure(), (error) => error === null ? resolve() : reject(error));
+    server.bindAsync(`unix://${socket}`, loadGrpc().ServerCredentials.createInsecure(), (error) =>
+      error === null ? resolve() : reject(error),
+    );
   });
   return () => server.forceShutdown();
 }
@@ -47,21 +51,36 @@ function serverWith(implementations: readonly Implementation[]): grpc.Server {
   return server;
 }
 
-export const serve = <S extends Service>(service: S, handlers: Handlers<S>): Implementation => (server) => {
-  for (const [method, [request, reply, replies]] of Object.entries(service.methods)) {
-    const handler = handlers[method] as ((request: unknown, send?: (reply: unknown) => void) => unknown) | undefined;
-    if (handler === undefined) continue;
-    const unary: grpc.handleUnaryCall<unknown, unknown> = (call, done) => {
-      Promise.resolve().then(() => handler(call.request)).then((result) => done(null, result), (error: Error) => done(statusOf(error)));
-    };
-    const stream: grpc.handleServerStreamingCall<unknown, unknown> = (call) => {
-      Promise.resolve().then(() => handler(call.request, (each) => void call.write(each)))
-        .catch((error: Error) => call.emit('error', statusOf(error)));
-    };
-    server.register<unknown, unknown>(`/${service.name}/${method}`, replies === 'stream' ? stream : unary,
-      (value) => encode(reply, value as never), (bytes) => decode(request, bytes), replies === 'stream' ? 'serverStream' : 'unary');
-  }
-};
+export const serve =
+  <S extends Service>(service: S, handlers: Handlers<S>): Implementation =>
+  (server) => {
+    for (const [method, [request, reply, replies]] of Object.entries(service.methods)) {
+      const handler = handlers[method] as ((request: unknown, send?: (reply: unknown) => void) => unknown) | undefined;
+      if (handler === undefined) continue;
+      const unary: grpc.handleUnaryCall<unknown, unknown> = (call, done) => {
+        Promise.resolve()
+          .then(() => handler(call.request))
+          .then(
+            (result) => done(null, result),
+            (error: Error) => done(statusOf(error)),
+          );
+      };
+      const stream: grpc.handleServerStreamingCall<unknown, unknown> = (call) => {
+        Promise.resolve()
+          .then(() => handler(call.request, (each) => void call.write(each)))
+          .catch((error: Error) => call.emit('error', statusOf(error)));
+      };
+      server.register<unknown, unknown>(
+        `/${service.name}/${method}`,
+        replies === 'stream' ? stream : unary,
+        (value) => encode(reply, value as never),
+        (bytes) => decode(request, bytes),
+        replies === 'stream' ? 'serverStream' : 'unary',
+      );
+    }
+  };
 
-const statusOf = (error: Error): Partial<grpc.StatusObject> =>
-  ({ code: loadGrpc().status[error instanceof GrpcError ? error.code : 'UNKNOWN'], details: error.message });
+const statusOf = (error: Error): Partial<grpc.StatusObject> => ({
+  code: loadGrpc().status[error instanceof GrpcError ? error.code : 'UNKNOWN'],
+  details: error.message,
+});

@@ -18,7 +18,8 @@ export function createResponseCache(nowMs: () => number): ResponseCache {
   const entries = new Map<string, Entry>();
   return {
     get(key) {
-      const entry = entries.get(key), now = nowMs();
+      const entry = entries.get(key),
+        now = nowMs();
       if (entry === undefined || entry.expiresAtMs <= now) return null;
       const response = Buffer.from(entry.response);
       for (const offset of entry.offsets) response.writeUInt32BE(Math.floor((entry.expiresAtMs - now) / 1000), offset);

@@ -9,9 +9,11 @@ export type NameWriter = (name: string, offset: number) => Buffer;
 export function createNameWriter(): NameWriter {
   const offsets = new Map<string, number>();
   return (name, offset) => {
-    const labels = name.split('.').filter((label) => label !== ''), parts: Buffer[] = [];
+    const labels = name.split('.').filter((label) => label !== ''),
+      parts: Buffer[] = [];
     for (const [index, label] of labels.entries()) {
-      const ending = labels.slice(index).join('.').toLowerCase(), known = offsets.get(ending);
+      const ending = labels.slice(index).join('.').toLowerCase(),
+        known = offsets.get(ending);
       if (known !== undefined) return Buffer.concat([...parts, Buffer.from([0xc0 | (known >> 8), known & 0xff])]);
       if (offset <= offsetMax) offsets.set(ending, offset);
       const bytes = Buffer.from(label);

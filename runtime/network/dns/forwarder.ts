@@ -15,28 +15,41 @@ import type { Transport } from './messages.ts';
 /** Resolves to null if no server answered, or the client has too many queries waiting. */
 export type Forwarder = (query: Buffer, transport: Transport, client?: string) => Promise<Buffer | null>;
 
-export interface ForwarderTimes { readonly upstreamTimeoutMs: number; readonly upstreamDeadlineMs: number }
+export interface ForwarderTimes {
+  readonly upstreamTimeoutMs: number;
+  readonly upstreamDeadlineMs: number;
+}
 
-interface Upstream { readonly host: string; readonly port: number; readonly signal: AbortSignal }
+interface Upstream {
+  readonly host: string;
+  readonly port: number;
+  readonly signal: AbortSignal;
+}
 
-const isAnswer = (response: Buffer): boolean => codeOf(response) !== codes.SERVFAIL && codeOf(response) !== codes.REFUSED;
+const isAnswer = (response: Buffer): boolean =>
+  codeOf(response) !== codes.SERVFAIL && codeOf(response) !== codes.REFUSED;
 
 export function createForwarder(
-  servers: (name: string) => readonly string[], port: number, times: ForwarderTimes = dnsLimits,
+  servers: (name: string) => readonly string[],
+  port: number,
+  times: ForwarderTimes = dnsLimits,
 ): Forwarder {
   const cache = createResponseCache(() => performance.now());
   /** Identical queries share one exchange. */
   const exchanges = new Map<string, Promise<Buffer | null>>();
-  const sockets = createFairShare(dnsLimits.upstreamSocketsMax), waiting = createFairShare(dnsLimits.pendingMax);
+  const sockets = createFairShare(dnsLimits.upstreamSocketsMax),
+    waiting = createFairShare(dnsLimits.pendingMax);
   /** Servers that another one has overtaken are asked last, so a dead one delays only one query. */
   const slow = new Set<string>();
 
   /** Asks the next server when one fails or is slow. The earlier ones may still answer until the deadline. */
   function askInTurn(query: Buffer, transport: Transport, client: string): Promise<Buffer | null> {
     const unasked = servers(questionName(query)).toSorted((a, b) => Number(slow.has(a)) - Number(slow.has(b)));
-    const { promise, resolve } = Promise.withResolvers<Buffer | null>(), ending = new AbortController();
+    const { promise, resolve } = Promise.withResolvers<Buffer | null>(),
+      ending = new AbortController();
     const asked = new Set<string>();
-    let failure: Buffer | null = null, next: NodeJS.Timeout | undefined;
+    let failure: Buffer | null = null,
+      next: NodeJS.Timeout | undefined;
     const deadline = setTimeout(() => finish(failure), times.upstreamDeadlineMs).unref();
 
     function finish(response: Buffer | null): void {
@@ -48,16 +61,21 @@ export function createForwarder(
 
     function askNext(): void {
       clearTimeout(next);
-      const host = unasked.shift(), release = host === undefined ? null : sockets.take(client);
+      const host = unasked.shift(),
+        release = host === undefined ? null : sockets.take(client);
       if (host === undefined || release === null) return asked.size === 0 ? finish(failure) : undefined;
       asked.add(host);
       next = setTimeout(askNext, times.upstreamTimeoutMs).unref();
-      const message = withId(query, randomInt(0x10000)), upstream = { host, port, signal: ending.signal };
-      const asking = transport === 'udp' ? askOverUdp(message, upstream, times.upstreamTimeoutMs) : askOverTcp(message, upstream);
-      void asking.catch(() => null).then((response) => {
-        release();
-        if (!ending.signal.aborted) received(host, response);
-      });
+      const message = withId(query, randomInt(0x10000)),
+        upstream = { host, port, signal: ending.signal };
+      const asking =
+        transport === 'udp' ? askOverUdp(message, upstream, times.upstreamTimeoutMs) : askOverTcp(message, upstream);
+      void asking
+        .catch(() => null)
+        .then((response) => {
+          release();
+          if (!ending.signal.aborted) received(host, response);
+        });
     }
 
     function received(host: string, response: Buffer | null): void {
@@ -94,7 +112,7 @@ export function createForwarder(
 
   return async (query, transport, client = '') => {
     const key = transport + query.toString('latin1', 2);
-    const response = cache.get(key) ?? await exchange(key, query, transport, client);
+    const response = cache.get(key) ?? (await exchange(key, query, transport, client));
     return response === null ? null : withId(response, query.readUInt16BE(0));
   };
 }

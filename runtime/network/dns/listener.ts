@@ -52,16 +52,21 @@ const serveUdp: Serve = async ({ host, port, respond, signal }, listening) => {
   // With reuseAddr, this socket can coexist with a resolver of the host that listens on all addresses.
   const socket = createSocket({ type: 'udp4', reuseAddr: true });
   socket.on('message', (message, client) => {
-    respond(message, 'udp', client.address).then((response) => {
-      if (response !== null) socket.send(response, client.port, client.address);
-    }).catch(() => { /* The socket closed meanwhile, or the client has no valid port. */ });
+    respond(message, 'udp', client.address)
+      .then((response) => {
+        if (response !== null) socket.send(response, client.port, client.address);
+      })
+      .catch(() => {
+        /* The socket closed meanwhile, or the client has no valid port. */
+      });
   });
   socket.bind(port, host, listening);
   await once(socket, 'close', { signal }).finally(() => socket.close());
 };
 
 const serveTcp: Serve = async ({ host, port, respond, signal }, listening) => {
-  const connections = new Set<Socket>(), share = createFairShare(dnsLimits.connectionsMax);
+  const connections = new Set<Socket>(),
+    share = createFairShare(dnsLimits.connectionsMax);
   async function* responses(source: AsyncIterable<Buffer>, client: string): AsyncGenerator<Buffer> {
     for await (const message of readFrames(source)) {
       const response = await respond(message, 'tcp', client);
@@ -71,7 +76,8 @@ const serveTcp: Serve = async ({ host, port, respond, signal }, listening) => {
     }
   }
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-    const client = socket.remoteAddress ?? '', release = share.take(client);
+    const client = socket.remoteAddress ?? '',
+      release = share.take(client);
     if (release === null) return void socket.destroy();
     connections.add(socket);
     socket.once('close', () => {

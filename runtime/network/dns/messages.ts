@@ -20,7 +20,9 @@ export type Transport = 'udp' | 'tcp';
 export const codes = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5 } as const;
 
 const headerBytes = 12;
-const responseFlag = 0x8000, opcodeMask = 0x7800, codeMask = 0x000f;
+const responseFlag = 0x8000,
+  opcodeMask = 0x7800,
+  codeMask = 0x000f;
 /** A record's type, class, TTL and length, between its name and its data. */
 const recordFieldsBytes = 10;
 
@@ -42,8 +44,14 @@ export interface Response {
 }
 
 export const ednsRecord: OptAnswer = {
-  type: 'OPT', name: '.', udpPayloadSize: dnsLimits.udpBytesMax, extendedRcode: 0, ednsVersion: 0, flags: 0,
-  flag_do: false, options: [],
+  type: 'OPT',
+  name: '.',
+  udpPayloadSize: dnsLimits.udpBytesMax,
+  extendedRcode: 0,
+  ednsVersion: 0,
+  flags: 0,
+  flag_do: false,
+  options: [],
 };
 
 const flagsOf = (message: Buffer): number => message.readUInt16BE(2);
@@ -74,7 +82,8 @@ export function decodeQuery(message: Buffer, transport: Transport): Query | { re
 export function encodeResponse(query: Query, response: Response): Buffer {
   const question = questionBytes(query.message);
   const edns = query.edns ? [parts.answer.encode(ednsRecord)] : [];
-  const end = query.bytesMax - (edns[0]?.length ?? 0), writeName = createNameWriter();
+  const end = query.bytesMax - (edns[0]?.length ?? 0),
+    writeName = createNameWriter();
   // The question is copied as it came. A name with odd bytes decodes to another text, and can't be pointed to.
   const asked = query.question.name;
   if (question.subarray(0, -4).equals(createNameWriter()(asked, 0))) writeName(asked, headerBytes);
@@ -90,18 +99,26 @@ export function encodeResponse(query: Query, response: Response): Buffer {
     return encoded;
   };
   const answers = fit(response.answers);
-  const flags = response.code | (room < 0 ? packet.TRUNCATED_RESPONSE : 0)
-    | (response.authoritative === true ? packet.AUTHORITATIVE_ANSWER : 0);
+  const flags =
+    response.code |
+    (room < 0 ? packet.TRUNCATED_RESPONSE : 0) |
+    (response.authoritative === true ? packet.AUTHORITATIVE_ANSWER : 0);
   const sections = [[question], answers, fit(response.authorities), [...fit(response.additionals), ...edns]];
-  const header = responseHeader(query.message, flags, sections.map((section) => section.length));
+  const header = responseHeader(
+    query.message,
+    flags,
+    sections.map((section) => section.length),
+  );
   return Buffer.concat([header, ...sections.flat()]);
 }
 
 export function isResponseTo(query: Buffer, response: Buffer): boolean {
   if (response.length < headerBytes || (flagsOf(response) & responseFlag) === 0) return false;
   const question = questionBytes(query).toString('latin1').toLowerCase();
-  return response.readUInt16BE(0) === query.readUInt16BE(0)
-    && response.toString('latin1', headerBytes, headerBytes + question.length).toLowerCase() === question;
+  return (
+    response.readUInt16BE(0) === query.readUInt16BE(0) &&
+    response.toString('latin1', headerBytes, headerBytes + question.length).toLowerCase() === question
+  );
 }
 
 /** A copy of the message with another ID. */
@@ -137,7 +154,8 @@ const questionBytes = (message: Buffer): Buffer => message.subarray(headerBytes,
 
 /** dns-packet doesn't compress names. The target of an SRV record must stay whole (RFC 2782). */
 function encodeRecord(record: Answer, offset: number, writeName: NameWriter): Buffer {
-  const owner = writeName(record.name, offset), rest = parts.answer.encode({ ...record, name: '.' }).subarray(1);
+  const owner = writeName(record.name, offset),
+    rest = parts.answer.encode({ ...record, name: '.' }).subarray(1);
   if (record.type !== 'CNAME' && record.type !== 'PTR') return Buffer.concat([owner, rest]);
   const target = writeName(record.data, offset + owner.length + recordFieldsBytes);
   rest.writeUInt16BE(target.length, recordFieldsBytes - 2);
@@ -147,7 +165,9 @@ function encodeRecord(record: Answer, offset: number, writeName: NameWriter): Bu
 function responseHeader(query: Buffer, flags: number, sectionLengths: readonly number[]): Buffer {
   const echoed = flagsOf(query) & (opcodeMask | packet.RECURSION_DESIRED | packet.CHECKING_DISABLED);
   const header = packet.encode({
-    type: 'response', id: query.readUInt16BE(0), flags: flags | echoed | packet.RECURSION_AVAILABLE,
+    type: 'response',
+    id: query.readUInt16BE(0),
+    flags: flags | echoed | packet.RECURSION_AVAILABLE,
   });
   for (const [section, length] of sectionLengths.entries()) header.writeUInt16BE(length, 4 + 2 * section);
   return header;

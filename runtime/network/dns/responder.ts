@@ -26,18 +26,23 @@ export async function respond(message: Buffer, transport: Transport, sources: So
   if (answer.forward === undefined) return encodeResponse(query, clusterResponse(question, answer));
   if (answer.records.length > 0) {
     const outside = await resolveAlias(answer.forward, query, sources.forward);
-    return encodeResponse(query, { ...outside, answers: [...answer.records.map(withTtl), ...outside.answers ?? []] });
+    return encodeResponse(query, { ...outside, answers: [...answer.records.map(withTtl), ...(outside.answers ?? [])] });
   }
-  return await sources.forward(message, transport) ?? encodeResponse(query, { code: codes.SERVFAIL });
+  return (await sources.forward(message, transport)) ?? encodeResponse(query, { code: codes.SERVFAIL });
 }
 
 const withTtl = (record: DnsRecord): Answer => ({ ...record, ttl: dnsLimits.ttlSeconds });
 
 /** Tells clients how long they may cache a negative answer. Zone transfers are refused, so the rest is unused. */
 const zoneRecord: Answer = {
-  type: 'SOA', name: clusterDomain, ttl: dnsLimits.ttlSeconds,
+  type: 'SOA',
+  name: clusterDomain,
+  ttl: dnsLimits.ttlSeconds,
   data: {
-    mname: `ns.dns.${clusterDomain}`, rname: `hostmaster.${clusterDomain}`, serial: 1, minimum: dnsLimits.ttlSeconds,
+    mname: `ns.dns.${clusterDomain}`,
+    rname: `hostmaster.${clusterDomain}`,
+    serial: 1,
+    minimum: dnsLimits.ttlSeconds,
   },
 };
 
@@ -46,7 +51,10 @@ function clusterResponse({ name, type }: DnsQuestion, { code, records, additiona
   const answers = name === clusterDomain && type === 'SOA' ? [zoneRecord] : records.map(withTtl);
   const isNegative = answers.length === 0 && `.${name}`.endsWith(`.${clusterDomain}`);
   return {
-    code: codes[code], authoritative: true, answers, authorities: isNegative ? [zoneRecord] : [],
+    code: codes[code],
+    authoritative: true,
+    answers,
+    authorities: isNegative ? [zoneRecord] : [],
     additionals: additional.map(withTtl),
   };
 }
@@ -54,7 +62,10 @@ function clusterResponse({ name, type }: DnsQuestion, { code, records, additiona
 /** Resolves the target of an ExternalName Service. If that fails, the client still gets the alias, as from CoreDNS. */
 async function resolveAlias(name: string, { question }: Query, forward: Forwarder): Promise<Response> {
   const query = packet.encode({
-    type: 'query', flags: packet.RECURSION_DESIRED, questions: [{ ...question, name }], additionals: [ednsRecord],
+    type: 'query',
+    flags: packet.RECURSION_DESIRED,
+    questions: [{ ...question, name }],
+    additionals: [ednsRecord],
   });
   let response = await forward(query, 'udp');
   if (response !== null && isTruncated(response)) response = await forward(query, 'tcp');

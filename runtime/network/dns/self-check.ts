@@ -16,15 +16,20 @@ export interface DnsSelfCheck {
 }
 
 export function startSelfCheck(
-  host: string, port: number, signal: AbortSignal, intervalMs: number = healthLimits.dnsProbeMs,
+  host: string,
+  port: number,
+  signal: AbortSignal,
+  intervalMs: number = healthLimits.dnsProbeMs,
 ): DnsSelfCheck {
   const name = `${randomUUID()}.health.${clusterDomain}`;
-  let received = 0, failures = 0;
+  let received = 0,
+    failures = 0;
   // Process pods get DNS only where the host leaves port 53 free. Where it never did, they run without.
   let isExpected = !host.startsWith('127.');
 
   async function isAnswered(): Promise<boolean> {
-    const socket = createSocket('udp4').unref(), before = received;
+    const socket = createSocket('udp4').unref(),
+      before = received;
     try {
       socket.send(packet.encode({ type: 'query', id: 1, questions: [{ type: 'A', name }] }), port, host);
       await once(socket, 'message', { signal: AbortSignal.timeout(intervalMs) });
@@ -40,7 +45,7 @@ export function startSelfCheck(
     await setTimeout(intervalMs, undefined, { ref: false });
     while (!signal.aborted) {
       const pause = setTimeout(intervalMs, undefined, { ref: false });
-      failures = await isAnswered() ? 0 : failures + 1;
+      failures = (await isAnswered()) ? 0 : failures + 1;
       isExpected ||= failures === 0;
       await pause;
     }
@@ -51,6 +56,7 @@ export function startSelfCheck(
     asked(question) {
       if (question === name) received += 1;
     },
-    problem: () => (!isExpected || failures < healthLimits.dnsFailuresMax ? null : `queries to ${host}:${port} don't reach it`),
+    problem: () =>
+      !isExpected || failures < healthLimits.dnsFailuresMax ? null : `queries to ${host}:${port} don't reach it`,
   };
 }

@@ -26,9 +26,12 @@ const isLocal = (address: string): boolean => isLoopback(address) || address ===
 
 /** `own` is this server's address. A host may list it in its resolv.conf, and forwarding there would loop. */
 export function upstreamsOf({ resolvConf, hosts, resolvedConf = '' }: ResolverFiles, own: string | null): Upstreams {
-  const serversIn = (text: string): readonly string[] => parseResolvConf(text).nameservers
-    .filter((address) => isIP(address) !== 0 && address !== own).slice(0, dnsLimits.nameserversMax);
-  const listed = serversIn(resolvConf), addresses = parseHosts(hosts);
+  const serversIn = (text: string): readonly string[] =>
+    parseResolvConf(text)
+      .nameservers.filter((address) => isIP(address) !== 0 && address !== own)
+      .slice(0, dnsLimits.nameserversMax);
+  const listed = serversIn(resolvConf),
+    addresses = parseHosts(hosts);
   const uplinks = listed.includes(resolvedStub) ? serversIn(resolvedConf).filter((each) => each !== resolvedStub) : [];
   const pastStub = [...new Set(listed.flatMap((address) => (address === resolvedStub ? uplinks : address)))];
   const isOwnName = (name: string): boolean => name !== 'localhost' && addresses.get(name)?.some(isLoopback) === true;
@@ -48,7 +51,7 @@ function parseHosts(text: string): ReadonlyMap<string, readonly string[]> {
   const addresses = new Map<string, string[]>();
   for (const line of text.split('\n')) {
     const [address = '', ...names] = line.replace(/#.*/, '').trim().toLowerCase().split(/\s+/);
-    for (const name of names) addresses.set(name, [...addresses.get(name) ?? [], address]);
+    for (const name of names) addresses.set(name, [...(addresses.get(name) ?? []), address]);
   }
   return addresses;
 }

@@ -20,11 +20,17 @@ export interface InterfaceAddress {
 const labelLengthMax = 15;
 
 export function interfaceAddresses(): readonly InterfaceAddress[] {
-  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) => all.filter(({ family }) => family === 'IPv4')
-    .map(({ address, cidr, mac }) => ({
-      ip: address, cidr: cidr ?? '', device: label.split(':')[0] ?? '', isFloating: isFloatingLabel(label),
-      isEthernet: mac !== '00:00:00:00:00:00',
-    })));
+  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) =>
+    all
+      .filter(({ family }) => family === 'IPv4')
+      .map(({ address, cidr, mac }) => ({
+        ip: address,
+        cidr: cidr ?? '',
+        device: label.split(':')[0] ?? '',
+        isFloating: isFloatingLabel(label),
+        isEthernet: mac !== '00:00:00:00:00:00',
+      })),
+  );
 }
 
 /** The interface on whose LAN the address is. A bridge for VMs or containers counts only if it has the node's address. */
@@ -38,15 +44,22 @@ export function lanDeviceOf(ip: string, hostIP: string, present = interfaceAddre
 
 /** The commands of `ip` that leave exactly these floating addresses. `wanted` leads from an address to its LAN's interface. */
 export function addressCommands(
-  wanted: ReadonlyMap<string, string>, lifetimeSeconds: number, present: readonly InterfaceAddress[],
+  wanted: ReadonlyMap<string, string>,
+  lifetimeSeconds: number,
+  present: readonly InterfaceAddress[],
 ): readonly string[] {
   // A label must begin with its interface's name. Linux answers ARP for an address on `lo` too.
-  const placeOf = (device: string): string => (`${device}${floatingLabelSuffix}`.length <= labelLengthMax ? device : 'lo');
+  const placeOf = (device: string): string =>
+    `${device}${floatingLabelSuffix}`.length <= labelLengthMax ? device : 'lo';
   const places = new Map([...wanted].map(([ip, device]) => [ip, placeOf(device)]));
   return [
-    ...[...places].map(([ip, device]) => `address replace ${ip}/32 dev ${device} label ${device}${floatingLabelSuffix} `
-      + `valid_lft ${lifetimeSeconds} preferred_lft ${lifetimeSeconds}`),
-    ...present.filter(({ ip, device, isFloating }) => isFloating && places.get(ip) !== device)
+    ...[...places].map(
+      ([ip, device]) =>
+        `address replace ${ip}/32 dev ${device} label ${device}${floatingLabelSuffix} ` +
+        `valid_lft ${lifetimeSeconds} preferred_lft ${lifetimeSeconds}`,
+    ),
+    ...present
+      .filter(({ ip, device, isFloating }) => isFloating && places.get(ip) !== device)
       .map(({ ip, device }) => `address delete ${ip}/32 dev ${device}`),
   ];
 }
@@ -54,7 +67,11 @@ export function addressCommands(
 /** Resolves with the error, or null. It doesn't queue behind other commands, because a late renewal loses the address. */
 export async function runAddressCommands(commands: readonly string[]): Promise<string | null> {
   if (commands.length === 0) return null;
-  const { code, stderr } = await launchNow(['ip', '-force', '-batch', '-'], commands, floatingIpLimits.commandTimeoutMs);
+  const { code, stderr } = await launchNow(
+    ['ip', '-force', '-batch', '-'],
+    commands,
+    floatingIpLimits.commandTimeoutMs,
+  );
   return code === 0 ? null : stderr.trim().split('\n')[0] || `ip exited with code ${code}`;
 }
 

@@ -25,7 +25,10 @@ export interface LanAddresses {
 export const listenProblem = 'its --api-host or --listen names one address, not 0.0.0.0';
 
 /** Why a node with these settings can't hold any address, or null. */
-export async function hostProblem({ hostIP, isLimited }: Omit<LanOptions, 'listensEverywhere'>): Promise<string | null> {
+export async function hostProblem({
+  hostIP,
+  isLimited,
+}: Omit<LanOptions, 'listensEverywhere'>): Promise<string | null> {
   if (isLoopback(hostIP)) return 'it has only a loopback address';
   if (isLimited) return 'its networking is limited (it needs root on Linux, nftables and iproute2)';
   return arpingProblem();
@@ -34,23 +37,29 @@ export async function hostProblem({ hostIP, isLimited }: Omit<LanOptions, 'liste
 export function openLan(options: LanOptions): LanAddresses {
   const { hostIP, isLimited, listensEverywhere } = options;
   /** Only the newest call waits, but it inherits the announcements of those that it replaces. */
-  let waiting: Holding | null = null, work = Promise.resolve();
-  let failure: { readonly message: string; readonly atMs: number } | null = null, isEquipped = false;
+  let waiting: Holding | null = null,
+    work = Promise.resolve();
+  let failure: { readonly message: string; readonly atMs: number } | null = null,
+    isEquipped = false;
 
   async function apply(): Promise<void> {
-    const holding = waiting, present = interfaceAddresses();
+    const holding = waiting,
+      present = interfaceAddresses();
     waiting = null;
     if (holding === null) return;
     // An address that the host has been given since it was checked is not Shoal's to shorten or delete.
     const foreign = new Set(present.filter(({ isFloating }) => !isFloating).map(({ ip }) => ip));
-    const wanted = new Map(holding.addresses.flatMap((ip) => {
-      const device = foreign.has(ip) ? undefined : lanDeviceOf(ip, hostIP, present);
-      return device === undefined ? [] : [[ip, device] as const];
-    }));
+    const wanted = new Map(
+      holding.addresses.flatMap((ip) => {
+        const device = foreign.has(ip) ? undefined : lanDeviceOf(ip, hostIP, present);
+        return device === undefined ? [] : [[ip, device] as const];
+      }),
+    );
     const error = await runAddressCommands(addressCommands(wanted, holding.lifetimeSeconds, present));
     const added = new Set(interfaceAddresses().map(({ ip }) => ip));
     // A deletion fails too, if the address has just expired.
-    if (error !== null && [...wanted.keys()].some((ip) => !added.has(ip))) failure = { message: error, atMs: performance.now() };
+    if (error !== null && [...wanted.keys()].some((ip) => !added.has(ip)))
+      failure = { message: error, atMs: performance.now() };
     const announced = new Map([...wanted].filter(([ip]) => holding.announce.includes(ip)));
     if (announced.size > 0) void announce(announced);
   }
@@ -59,7 +68,7 @@ export function openLan(options: LanOptions): LanAddresses {
     hold(holding) {
       if (isLimited || isLoopback(hostIP)) return;
       if (waiting === null) work = work.then(apply);
-      waiting = { ...holding, announce: [...new Set([...waiting?.announce ?? [], ...holding.announce])] };
+      waiting = { ...holding, announce: [...new Set([...(waiting?.announce ?? []), ...holding.announce])] };
     },
     probe: (ip) => probeAddress(ip, hostIP),
     async inspect() {

@@ -20,19 +20,30 @@ export function bridgePortObjects(addresses: readonly string[], isolated: readon
     set('isolated', 'ifname', isolated.map(port)),
     set('pods', 'ifname . ether_addr . ipv4_addr', addresses.map(identity)),
     // The table sees every bridge of the host, so it drops only what concerns its own ports.
-    chain('from-pods', [
-      `ether type ip ${isOwn('ether saddr', 'ip saddr')} accept`,
-      `ether type arp ${isOwn('ether saddr', 'arp saddr ip')} ${isOwn('arp saddr ether', 'arp saddr ip')} accept`,
-      'iifname @ports drop',
-    ], 'filter hook prerouting priority -300'),
-    chain('to-pods', [
-      'ether type ip oifname . ether daddr . ip daddr @pods accept',
-      // An ingress policy is found by the destination address, so it wouldn't see a broadcast.
-      'ether type ip oifname @isolated drop',
-      'ether type ip oifname @ports ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00 drop',
-    ], 'filter hook forward priority -200'),
+    chain(
+      'from-pods',
+      [
+        `ether type ip ${isOwn('ether saddr', 'ip saddr')} accept`,
+        `ether type arp ${isOwn('ether saddr', 'arp saddr ip')} ${isOwn('arp saddr ether', 'arp saddr ip')} accept`,
+        'iifname @ports drop',
+      ],
+      'filter hook prerouting priority -300',
+    ),
+    chain(
+      'to-pods',
+      [
+        'ether type ip oifname . ether daddr . ip daddr @pods accept',
+        // An ingress policy is found by the destination address, so it wouldn't see a broadcast.
+        'ether type ip oifname @isolated drop',
+        'ether type ip oifname @ports ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00 drop',
+      ],
+      'filter hook forward priority -200',
+    ),
     // A bridge hands frames for these reserved addresses straight to the host, without the prerouting hook.
-    chain('to-host', ['ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00 iifname @ports drop'],
-      'filter hook input priority -200'),
+    chain(
+      'to-host',
+      ['ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00 iifname @ports drop'],
+      'filter hook input priority -200',
+    ),
   ];
 }

@@ -11,8 +11,10 @@ import type { TableObject } from './table.ts';
 export function dnsRedirectObjects(own: Subnet | null): readonly TableObject[] {
   if (own === null) return [];
   const gateway = firstAddress(own);
-  const rules = ['udp', 'tcp'].map((protocol) =>
-    `ip daddr ${gateway} ${protocol} dport 53 ct mark set ct mark or ${dnsMark} dnat to ${gateway}:${dnsServerPort}`);
+  const rules = ['udp', 'tcp'].map(
+    (protocol) =>
+      `ip daddr ${gateway} ${protocol} dport 53 ct mark set ct mark or ${dnsMark} dnat to ${gateway}:${dnsServerPort}`,
+  );
   // The Service kube-dns leads straight to the peer's port, and the host's firewall admits only what is marked.
   const throughService = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${dnsServerPort} ct status dnat`;
   return [

@@ -17,8 +17,10 @@ export function dnsStandbyObjects(own: Subnet | null, all: readonly Subnet[], po
   // refusal, queries are redirected to another node for a while. With no other node, hiding the refusal makes
   // resolvers retry instead of failing.
   const onRefusal = next === undefined ? 'drop' : 'add @dns-closed { ip saddr }';
-  const redirects = next === undefined ? []
-    : [`ip saddr @local-pods ip daddr @dns-closed udp dport 53 dnat to ${firstAddress(next)}:${port}`];
+  const redirects =
+    next === undefined
+      ? []
+      : [`ip saddr @local-pods ip daddr @dns-closed udp dport 53 dnat to ${firstAddress(next)}:${port}`];
   const declaration = 'type ipv4_addr; flags dynamic,timeout; timeout 2s; size 16;';
   return [
     { kind: 'set', name: 'dns-closed', declaration, content: [] },

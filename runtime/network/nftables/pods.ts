@@ -7,7 +7,9 @@ import { isPort, isProtocol, rangeSet } from './literals.ts';
 import { chain, verdictMap } from './table.ts';
 import type { TableObject } from './table.ts';
 
-export interface AddressedPod extends NetworkPod { readonly ip: string }
+export interface AddressedPod extends NetworkPod {
+  readonly ip: string;
+}
 
 /** The host ports must have passed `usablePods`. */
 export function podObjects(pods: readonly AddressedPod[]): readonly TableObject[] {
@@ -19,15 +21,18 @@ export function podObjects(pods: readonly AddressedPod[]): readonly TableObject[
 }
 
 function hostPortRules({ ip, hostPorts }: AddressedPod): readonly string[] {
-  return hostPorts.filter(({ hostIP }) => !isLoopback(hostIP)).map(({ protocol, hostIP, hostPort, containerPort }) => {
-    const address = hostIP === '' ? '' : `ip daddr ${hostIP} `;
-    return `${address}${protocol.toLowerCase()} dport ${hostPort} dnat to ${ip}:${containerPort}`;
-  });
+  return hostPorts
+    .filter(({ hostIP }) => !isLoopback(hostIP))
+    .map(({ protocol, hostIP, hostPort, containerPort }) => {
+      const address = hostIP === '' ? '' : `ip daddr ${hostIP} `;
+      return `${address}${protocol.toLowerCase()} dport ${hostPort} dnat to ${ip}:${containerPort}`;
+    });
 }
 
 /** Maps each isolated pod to a chain that returns for allowed connections. Pods with equal rules share a chain. */
 function policyObjects(pods: readonly AddressedPod[], direction: 'ingress' | 'egress'): readonly TableObject[] {
-  const chains = new Map<string, TableObject>(), verdicts = new Map<string, string>();
+  const chains = new Map<string, TableObject>(),
+    verdicts = new Map<string, string>();
   const otherEnd = direction === 'ingress' ? 'ip saddr' : 'ip daddr';
   for (const pod of pods) {
     const rules = pod[direction]?.flatMap((rule) => allowRule(otherEnd, rule));

@@ -52,20 +52,27 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
   return [
     set('local-pods', ranges, rangeElements(subnet === null ? [] : [subnet])),
     ...sets,
-    set('hairpin', 'ipv4_addr . ipv4_addr', bridgeAddresses(input).map((ip) => `${ip} . ${ip}`)),
+    set(
+      'hairpin',
+      'ipv4_addr . ipv4_addr',
+      bridgeAddresses(input).map((ip) => `${ip} . ${ip}`),
+    ),
     ...serviceObjects(routes),
-    ...input.balancerIPs === undefined ? [] : [set('balancer-ips', 'ipv4_addr', input.balancerIPs)],
+    ...(input.balancerIPs === undefined ? [] : [set('balancer-ips', 'ipv4_addr', input.balancerIPs)]),
     ...podObjects(pods),
     ...natChains(input),
     ...filterChains(input),
     ...guardChains(input),
-    ...access === undefined ? [] : outsideObjects(senders, access),
+    ...(access === undefined ? [] : outsideObjects(senders, access)),
     ...dnsStandbyObjects(subnet, reachable, onLoopback ? dnsServerPort : 53),
     ...dnsRedirectObjects(subnet),
   ];
 }
 
-interface NodeObjects { readonly sets: readonly TableObject[]; readonly reachable: readonly Subnet[] }
+interface NodeObjects {
+  readonly sets: readonly TableObject[];
+  readonly reachable: readonly Subnet[];
+}
 
 /** A change of a pod or a Service leaves the nodes the same array. */
 const renderedNodes = new WeakMap<readonly NetworkNode[], NodeObjects>();
@@ -77,9 +84,13 @@ function nodeObjects(nodes: readonly NetworkNode[]): NodeObjects {
   const sets = [
     set('all-pods', ranges, rangeElements(subnets)),
     set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
-    set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
+    set(
+      'nodes',
+      'ipv4_addr',
+      nodes.map(({ address }) => address),
+    ),
   ];
-  const rendered = { sets, reachable: nodes.flatMap((node) => (node.unreachable ? [] : node.subnet ?? [])) };
+  const rendered = { sets, reachable: nodes.flatMap((node) => (node.unreachable ? [] : (node.subnet ?? []))) };
   renderedNodes.set(nodes, rendered);
   return rendered;
 }
@@ -103,27 +114,37 @@ function natChains(input: RulesetInput): readonly TableObject[] {
   return [
     chain('dispatch', [
       `${frontend} vmap @services`,
-      ...balancerIPs === undefined ? [] : ['ip daddr @balancer-ips return'],
+      ...(balancerIPs === undefined ? [] : ['ip daddr @balancer-ips return']),
       'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 return',
-      ...listeners.map(({ ip, protocol, port }) =>
-        `${ip === '' ? '' : `ip daddr ${ip} `}${protocol.toLowerCase()} dport ${port} return`),
-      ...onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`],
+      ...listeners.map(
+        ({ ip, protocol, port }) =>
+          `${ip === '' ? '' : `ip daddr ${ip} `}${protocol.toLowerCase()} dport ${port} return`,
+      ),
+      ...(onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`]),
       `${toThisHost} jump host-ports`,
     ]),
-    chain('prerouting', [
-      // The pods of another peer on this host follow that peer's table.
-      `iifname "${bridgePrefix}*" iifname != "${bridge}" return`,
-      ...externalClientRules(access),
-      'jump dispatch',
-    ], 'nat hook prerouting priority -100'),
+    chain(
+      'prerouting',
+      [
+        // The pods of another peer on this host follow that peer's table.
+        `iifname "${bridgePrefix}*" iifname != "${bridge}" return`,
+        ...externalClientRules(access),
+        'jump dispatch',
+      ],
+      'nat hook prerouting priority -100',
+    ),
     chain('output', [canaryRule(bridge), 'jump dispatch'], 'nat hook output priority -100'),
-    chain('postrouting', [
-      'oif lo return',
-      `ct mark and ${masqueradeMark} != 0 masquerade fully-random`,
-      // A pod that reaches itself through a Service would discard packets from its own address.
-      'ct status dnat ip saddr . ip daddr @hairpin masquerade',
-      'ip saddr @local-pods ip daddr != @all-pods ip daddr != 224.0.0.0/3 masquerade fully-random',
-    ], 'nat hook postrouting priority 100'),
+    chain(
+      'postrouting',
+      [
+        'oif lo return',
+        `ct mark and ${masqueradeMark} != 0 masquerade fully-random`,
+        // A pod that reaches itself through a Service would discard packets from its own address.
+        'ct status dnat ip saddr . ip daddr @hairpin masquerade',
+        'ip saddr @local-pods ip daddr != @all-pods ip daddr != 224.0.0.0/3 masquerade fully-random',
+      ],
+      'nat hook postrouting priority 100',
+    ),
   ];
 }
 
@@ -139,38 +160,53 @@ function filterChains({ hasTunnel, balancerIPs, access = defaultNetworkAccess }:
   return [
     chain('refuse', ['meta l4proto tcp reject with tcp reset', 'reject']),
     chain('filter-output', start, 'filter hook output priority -10'),
-    chain('filter-forward', [
-      ...start,
-      // NAT skips such packets, and the receiver would answer them by resetting a healthy connection.
-      'ct state invalid ip saddr @all-pods drop',
-      // They also skip the checks on connections from outside.
-      'ct state invalid ip daddr @local-pods drop',
-      // After masquerading, these would pass for this node's tunnel traffic at any address of another node.
-      ...access.sourceChecks ? [`udp dport ${vxlanPort} ip saddr @local-pods ip daddr != @all-pods drop`] : [],
-      'ip saddr . ip daddr @hairpin accept',
-      allowDns,
-      'ip saddr vmap @egress-policies',
-      'ip daddr vmap @ingress-policies',
-    ], 'filter hook forward priority -10'),
-    chain('filter-input', [
-      ...start,
-      ...balancerIPs === undefined ? [] : ['ct state new ip daddr @balancer-ips meta l4proto { tcp, udp } goto refuse'],
-      ...hasTunnel ? [`udp dport ${vxlanPort} ip saddr != @nodes drop`] : [],
-      allowDns,
-      'ip saddr vmap @egress-policies',
-    ], 'filter hook input priority -10'),
+    chain(
+      'filter-forward',
+      [
+        ...start,
+        // NAT skips such packets, and the receiver would answer them by resetting a healthy connection.
+        'ct state invalid ip saddr @all-pods drop',
+        // They also skip the checks on connections from outside.
+        'ct state invalid ip daddr @local-pods drop',
+        // After masquerading, these would pass for this node's tunnel traffic at any address of another node.
+        ...(access.sourceChecks ? [`udp dport ${vxlanPort} ip saddr @local-pods ip daddr != @all-pods drop`] : []),
+        'ip saddr . ip daddr @hairpin accept',
+        allowDns,
+        'ip saddr vmap @egress-policies',
+        'ip daddr vmap @ingress-policies',
+      ],
+      'filter hook forward priority -10',
+    ),
+    chain(
+      'filter-input',
+      [
+        ...start,
+        ...(balancerIPs === undefined
+          ? []
+          : ['ct state new ip daddr @balancer-ips meta l4proto { tcp, udp } goto refuse']),
+        ...(hasTunnel ? [`udp dport ${vxlanPort} ip saddr != @nodes drop`] : []),
+        allowDns,
+        'ip saddr vmap @egress-policies',
+      ],
+      'filter hook input priority -10',
+    ),
   ];
 }
 
 /** These run before NAT, so they see the addresses that the pod wrote. */
 function guardChains({ bridge, subnet, onLoopback, hasTunnel }: RulesetInput): readonly TableObject[] {
-  const hook = 'filter hook prerouting priority -150', fromPod = `iifname "${bridge}"`;
-  const pods = chain('guard-pods', [
-    // Every packet passes this rule, and comparing a prefix is cheaper than a lookup in `local-pods`.
-    ...rangeElements(subnet === null ? [] : [subnet]).map((range) => `${fromPod} ip saddr != ${range} drop`),
-    // After masquerading, a pod's packet would pass for this node's own tunnel traffic.
-    ...hasTunnel ? [`${fromPod} ip daddr @nodes udp dport ${vxlanPort} drop`] : [],
-  ], hook);
+  const hook = 'filter hook prerouting priority -150',
+    fromPod = `iifname "${bridge}"`;
+  const pods = chain(
+    'guard-pods',
+    [
+      // Every packet passes this rule, and comparing a prefix is cheaper than a lookup in `local-pods`.
+      ...rangeElements(subnet === null ? [] : [subnet]).map((range) => `${fromPod} ip saddr != ${range} drop`),
+      // After masquerading, a pod's packet would pass for this node's own tunnel traffic.
+      ...(hasTunnel ? [`${fromPod} ip daddr @nodes udp dport ${vxlanPort} drop`] : []),
+    ],
+    hook,
+  );
   // In `shoal dev` pods reach the API on loopback addresses, but must do so only through a Service.
   return onLoopback ? [pods, chain('guard-loopback', [`${fromPod} ip daddr 127.0.0.0/8 drop`], hook)] : [pods];
 }

@@ -19,9 +19,11 @@ const markForeign = `ip saddr != @local-pods ct mark set ct mark or ${masquerade
 let last: { readonly rules: readonly RouteRules[]; readonly maps: readonly TableObject[] } | undefined;
 
 export function serviceObjects(routes: readonly Route[]): readonly TableObject[] {
-  const rules = routes.map(rulesOf), before = last?.rules;
-  const sameFrontends = before?.length === rules.length
-    && rules.every((each, at) => each === before[at] || sameContent(each.frontends, before[at]?.frontends));
+  const rules = routes.map(rulesOf),
+    before = last?.rules;
+  const sameFrontends =
+    before?.length === rules.length &&
+    rules.every((each, at) => each === before[at] || sameContent(each.frontends, before[at]?.frontends));
   last = { rules, maps: last !== undefined && sameFrontends ? last.maps : mapsOf(rules.map((each) => each.frontends)) };
   const objects: TableObject[] = [];
   for (const each of rules) for (const object of each.objects) objects.push(object);
@@ -29,8 +31,10 @@ export function serviceObjects(routes: readonly Route[]): readonly TableObject[]
 }
 
 function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
-  const clusterIPs = new Set(all.map(({ clusterIP }) => clusterIP)), unserved: string[] = [];
-  const frontends = new Map<string, string>(), nodePorts = new Map<string, string>();
+  const clusterIPs = new Set(all.map(({ clusterIP }) => clusterIP)),
+    unserved: string[] = [];
+  const frontends = new Map<string, string>(),
+    nodePorts = new Map<string, string>();
   for (const { isServed, internal, nodePort, external } of all) {
     const addresses = external.filter(({ ip }) => !clusterIPs.has(ip));
     if (!isServed) {
@@ -50,9 +54,15 @@ function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
 }
 
 /** One entry of a verdict map. */
-interface Entry { readonly key: string; readonly element: string }
+interface Entry {
+  readonly key: string;
+  readonly element: string;
+}
 
-interface RouteRules { readonly objects: readonly TableObject[]; readonly frontends: Frontends }
+interface RouteRules {
+  readonly objects: readonly TableObject[];
+  readonly frontends: Frontends;
+}
 
 /** What one route adds to the maps. */
 interface Frontends {
@@ -69,15 +79,18 @@ const rulesOf = memoize((route: Route): RouteRules => {
     objects.set(object.name, object);
     return object.name;
   };
-  const id = shortHash(`${route.name}/${route.protocol}`), protocol = route.protocol.toLowerCase();
+  const id = shortHash(`${route.name}/${route.protocol}`),
+    protocol = route.protocol.toLowerCase();
   const entry = (key: string, verdict: string): Entry => ({ key, element: `${key} : ${verdict}` });
   const frontend = (ip: string): string => `${ip} . ${protocol} . ${route.port}`;
   const { internal, external } = verdicts(id, route, add);
-  const addresses = (route.externalAddresses ?? []).filter(({ ip }) => !isLoopback(ip)).map(({ ip, sourceRanges }) => {
-    const allowed = sourceRanges?.length ? [`ip saddr ${rangeSet(sourceRanges)} ${external}`] : [];
-    const verdict = sourceRanges === null ? external : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
-    return { ip, ...entry(frontend(ip), verdict) };
-  });
+  const addresses = (route.externalAddresses ?? [])
+    .filter(({ ip }) => !isLoopback(ip))
+    .map(({ ip, sourceRanges }) => {
+      const allowed = sourceRanges?.length ? [`ip saddr ${rangeSet(sourceRanges)} ${external}`] : [];
+      const verdict = sourceRanges === null ? external : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
+      return { ip, ...entry(frontend(ip), verdict) };
+    });
   const frontends = {
     clusterIP: route.clusterIP,
     isServed: route.backends.length > 0,
@@ -130,7 +143,9 @@ function pick(id: string, route: Route, backends: readonly Backend[], add: Add):
 
 function randomRules(dnat: string, backends: readonly Backend[]): readonly string[] {
   if (backends.length <= podNetworkLimits.endpointRulesMax) {
-    return backends.map(({ ip, port }, index) => `numgen random mod ${backends.length - index} 0 ${dnat} ${ip}:${port}`);
+    return backends.map(
+      ({ ip, port }, index) => `numgen random mod ${backends.length - index} 0 ${dnat} ${ip}:${port}`,
+    );
   }
   const targets = backends.map(({ ip, port }, index) => `${index} : ${ip} . ${port}`).join(', ');
   return [`${dnat} numgen random mod ${backends.length} map { ${targets} }`];

@@ -32,7 +32,11 @@ export function set(name: string, type: string, elements: Iterable<string>): Tab
 }
 
 export function verdictMap(name: string, type: string, verdicts: ReadonlyMap<string, string>): TableObject {
-  return elementMap(name, type, [...verdicts].map(([key, verdict]) => `${key} : ${verdict}`));
+  return elementMap(
+    name,
+    type,
+    [...verdicts].map(([key, verdict]) => `${key} : ${verdict}`),
+  );
 }
 
 /** A verdict map from elements of the form `key : verdict`. */
@@ -44,18 +48,21 @@ export function elementMap(name: string, type: string, content: readonly string[
 const sentinels = { ip: ['output', 'jump'], bridge: ['from-pods', 'drop'] } as const;
 
 export function openTable(name: string, family: keyof typeof sentinels = 'ip'): Table {
-  const table = `${family} ${name}`, [sentinel, word] = sentinels[family];
+  const table = `${family} ${name}`,
+    [sentinel, word] = sentinels[family];
   let loaded: readonly TableObject[] | null = null;
   const nft = (commands: readonly string[]): Promise<string> =>
     run('nft', ['-f', '-'], [`add table ${table}`, ...commands]);
 
   return {
     async load(objects) {
-      const commands = difference(table, loaded ?? await listObjects(family, name), objects);
+      const commands = difference(table, loaded ?? (await listObjects(family, name)), objects);
       loaded = null;
       // If the table is not what it was thought to be, replace it.
-      if (commands.length > 0) await nft(commands).catch(() =>
-        nft([`delete table ${table}`, `add table ${table}`, ...difference(table, [], objects)]));
+      if (commands.length > 0)
+        await nft(commands).catch(() =>
+          nft([`delete table ${table}`, `add table ${table}`, ...difference(table, [], objects)]),
+        );
       loaded = objects;
     },
     async wasFlushed() {
@@ -70,9 +77,13 @@ export function openTable(name: string, family: keyof typeof sentinels = 'ip'): 
 
 /** The objects that an earlier run left, without their content. */
 async function listObjects(family: string, table: string): Promise<readonly TableObject[]> {
-  const listing = await attempt('nft', ['--terse', 'list', 'table', family, table]) ?? '';
-  return [...listing.matchAll(/^\t(chain|set|map) ([\w-]+) \{/gm)].map(([, kind, name = '']) =>
-    ({ kind: kind as TableObject['kind'], name, declaration: '', content: null }));
+  const listing = (await attempt('nft', ['--terse', 'list', 'table', family, table])) ?? '';
+  return [...listing.matchAll(/^\t(chain|set|map) ([\w-]+) \{/gm)].map(([, kind, name = '']) => ({
+    kind: kind as TableObject['kind'],
+    name,
+    declaration: '',
+    content: null,
+  }));
 }
 
 /** Declares before it refers, and drops references before it deletes. */
@@ -81,9 +92,13 @@ export function difference(table: string, before: readonly TableObject[], after:
   // Most objects are the same ones at the same index as last time.
   const moved = (objects: readonly TableObject[], others: readonly TableObject[]): Map<string, TableObject> =>
     new Map(objects.filter((object, at) => object !== others[at]).map((object) => [object.name, object]));
-  const old = moved(before, after), declare: string[] = [], clear: string[] = [], fill: string[] = [];
+  const old = moved(before, after),
+    declare: string[] = [],
+    clear: string[] = [],
+    fill: string[] = [];
   for (const object of moved(after, before).values()) {
-    const { kind, name, declaration, content } = object, previous = old.get(name);
+    const { kind, name, declaration, content } = object,
+      previous = old.get(name);
     old.delete(name);
     if (previous === undefined) declare.push(`add ${id(object)} { ${declaration} }`);
     if (content === null || sameContent(content, previous?.content)) continue;
@@ -99,14 +114,23 @@ export function difference(table: string, before: readonly TableObject[], after:
     else if (added.length > 0) fill.push(`add element ${table} ${name} { ${added.join(', ')} }`);
   }
   const gone = [...old.values()].map(id);
-  return [...declare, ...clear, ...gone.map((each) => `flush ${each}`), ...fill, ...gone.map((each) => `delete ${each}`)];
+  return [
+    ...declare,
+    ...clear,
+    ...gone.map((each) => `flush ${each}`),
+    ...fill,
+    ...gone.map((each) => `delete ${each}`),
+  ];
 }
 
 /** Null if the set must be rewritten: nft refuses a new interval that overlaps one deleted in the same transaction. */
 function elementEdit(
-  declaration: string, before: readonly string[], after: readonly string[],
+  declaration: string,
+  before: readonly string[],
+  after: readonly string[],
 ): { readonly removed: readonly string[]; readonly added: readonly string[] } | null {
-  const removed = without(before, after).map((element) => element.split(' : ')[0] ?? ''), added = without(after, before);
+  const removed = without(before, after).map((element) => element.split(' : ')[0] ?? ''),
+    added = without(after, before);
   return declaration.includes('interval') && removed.length > 0 && added.length > 0 ? null : { removed, added };
 }
 

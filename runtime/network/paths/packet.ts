@@ -16,7 +16,9 @@ export interface Packet {
 }
 
 export const smallPacketBytes = 64;
-const magic = 'shoal', headerBytes = 28, kinds = [undefined, 'question', 'answer'] as const;
+const magic = 'shoal',
+  headerBytes = 28,
+  kinds = [undefined, 'question', 'answer'] as const;
 
 export const nodeTag = (name: string): string => shortHash(name);
 
@@ -30,8 +32,11 @@ export function encodePacket({ kind, mtu, id, tag, bytes }: Packet): Buffer {
 }
 
 export function decodePacket(data: Buffer): Packet | null {
-  const bytes = data.length + headerBytes, kind = kinds[data[5] ?? 0];
+  const bytes = data.length + headerBytes,
+    kind = kinds[data[5] ?? 0];
   if (bytes < smallPacketBytes || kind === undefined || data.toString('latin1', 0, 5) !== magic) return null;
   const mtu = data.readUInt16BE(6);
-  return mtu < smallPacketBytes ? null : { kind, mtu, id: data.toString('hex', 8, 16), tag: data.toString('hex', 16, 22), bytes };
+  return mtu < smallPacketBytes
+    ? null
+    : { kind, mtu, id: data.toString('hex', 8, 16), tag: data.toString('hex', 16, 22), bytes };
 }

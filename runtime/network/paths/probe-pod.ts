@@ -42,20 +42,28 @@ Promise.all(JSON.parse(process.argv[1]).map((group) => Promise.any(group.map(acc
 
 export async function openProbePod(bridge: Bridge, ip: string): Promise<Site> {
   if (hasDevice(vethName(ip))) throw new Error(`${ip} is in use; if a pod has that address, delete the pod`);
-  const child = spawn('unshare', ['--net', process.execPath, '--input-type=commonjs', '-e', openSockets],
-    { env: toolEnvironment(), cwd: '/', stdio: ['ignore', 'ignore', 'ignore', 'ipc'], timeout: pathLimits.callTimeoutMs });
+  const child = spawn('unshare', ['--net', process.execPath, '--input-type=commonjs', '-e', openSockets], {
+    env: toolEnvironment(),
+    cwd: '/',
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    timeout: pathLimits.callTimeoutMs,
+  });
   const undo: (() => void)[] = [];
   const close = (): void => undo.splice(0).forEach((step) => step());
   try {
     const { socket, server, pid } = await receiveSockets(child);
     undo.push(serve(socket, server));
-    const namespace = openSync(`/proc/${pid}/ns/net`, 'r'), sandbox = { id: 'path-probes', pid, ip };
+    const namespace = openSync(`/proc/${pid}/ns/net`, 'r'),
+      sandbox = { id: 'path-probes', pid, ip };
     undo.push(() => closeSync(namespace));
     const enter = `--net=/proc/${process.pid}/fd/${namespace}`;
     await run('nsenter', [enter, 'nft', '-f', '-'], [redirect]);
     await connect(bridge, sandbox);
     return {
-      socket, mtu: bridge.mtu, close, isIntact: () => isConnected(sandbox),
+      socket,
+      mtu: bridge.mtu,
+      close,
+      isIntact: () => isConnected(sandbox),
       async connect(groups) {
         const command = [enter, process.execPath, '--input-type=commonjs', '-e', tryGroups, JSON.stringify(groups)];
         const { ok, output, error } = await runTool('nsenter', command, pathLimits.callTimeoutMs);
@@ -74,13 +82,17 @@ export async function openProbePod(bridge: Bridge, ip: string): Promise<Site> {
 function receiveSockets(child: ChildProcess): Promise<{ socket: Socket; server: Server; pid: number }> {
   let socket: Socket | undefined, server: Server | undefined;
   return new Promise((resolve, reject) => {
-    child.on('error', reject).on('exit', () => {
-      if (socket === undefined || server === undefined) (socket ?? server)?.close();
-      reject(new Error('`unshare --net` failed to create a network namespace'));
-    }).on('message', (_name, handle) => {
-      if (handle instanceof Socket) socket = handle;
-      if (handle instanceof Server) server = handle;
-      if (socket !== undefined && server !== undefined && child.pid !== undefined) resolve({ socket, server, pid: child.pid });
-    });
+    child
+      .on('error', reject)
+      .on('exit', () => {
+        if (socket === undefined || server === undefined) (socket ?? server)?.close();
+        reject(new Error('`unshare --net` failed to create a network namespace'));
+      })
+      .on('message', (_name, handle) => {
+        if (handle instanceof Socket) socket = handle;
+        if (handle instanceof Server) server = handle;
+        if (socket !== undefined && server !== undefined && child.pid !== undefined)
+          resolve({ socket, server, pid: child.pid });
+      });
   });
 }

@@ -13,7 +13,10 @@ export interface Prober {
   takeHeard(): number;
 }
 
-export interface Address { readonly ip: string; readonly port: number }
+export interface Address {
+  readonly ip: string;
+  readonly port: number;
+}
 
 /**
  * What is left for pods by common links: Ethernet, cloud networks, PPPoE, WireGuard, IPsec and the IPv6 minimum. The
@@ -36,21 +39,30 @@ export function createProber(socket: Socket, ownName: string, mtu: number): Prob
     }
   }
 
-  socket.on('error', () => undefined).on('message', (data, { address, port }) => {
-    const packet = decodePacket(data);
-    if (packet?.kind === 'answer') waiting.get(packet.id)?.(packet);
-    if (packet?.kind !== 'question' || packet.tag !== ownTag) return;
-    heard += 1;
-    send({ ...packet, kind: 'answer', mtu }, { ip: address, port });
-  });
+  socket
+    .on('error', () => undefined)
+    .on('message', (data, { address, port }) => {
+      const packet = decodePacket(data);
+      if (packet?.kind === 'answer') waiting.get(packet.id)?.(packet);
+      if (packet?.kind !== 'question' || packet.tag !== ownTag) return;
+      heard += 1;
+      send({ ...packet, kind: 'answer', mtu }, { ip: address, port });
+    });
 
   /**
    * Asks with a packet of this size, and later again along with the `smaller` ones. Returns the largest answer, at once
    * if it has `enough` bytes.
    */
-  function exchange(node: string, to: Address, bytes: number, smaller: readonly number[], enough = bytes): Promise<Packet | null> {
+  function exchange(
+    node: string,
+    to: Address,
+    bytes: number,
+    smaller: readonly number[],
+    enough = bytes,
+  ): Promise<Packet | null> {
     const { promise, resolve } = Promise.withResolvers<Packet | null>();
-    const id = randomBytes(8).toString('hex'), tag = nodeTag(node);
+    const id = randomBytes(8).toString('hex'),
+      tag = nodeTag(node);
     const ask = (size: number): void => send({ kind: 'question', mtu, id, tag, bytes: size }, to);
     let largest: Packet | null = null;
     const timers = [

@@ -24,7 +24,8 @@ export async function openHostSite(hostIP: string): Promise<Site> {
   const link = links.find(({ addresses }) => addresses.includes(hostIP));
   // Behind NAT, the node's address is not one of the host's.
   const host = link === undefined ? '0.0.0.0' : hostIP;
-  const socket = createSocket('udp4').bind(pathProbePort, host), server = createServer().listen(pathProbePort, host);
+  const socket = createSocket('udp4').bind(pathProbePort, host),
+    server = createServer().listen(pathProbePort, host);
   const close = serve(socket, server);
   try {
     await Promise.all([once(socket, 'listening'), once(server, 'listening')]);
@@ -32,13 +33,22 @@ export async function openHostSite(hostIP: string): Promise<Site> {
     close();
     throw error;
   }
-  return { socket, mtu: Math.min(link?.mtu ?? 1_500, 9_000), connect: connectFromHost, isIntact: async () => true, close };
+  return {
+    socket,
+    mtu: Math.min(link?.mtu ?? 1_500, 9_000),
+    connect: connectFromHost,
+    isIntact: async () => true,
+    close,
+  };
 }
 
 /** Accepts connections only to show that it can. Returns a function that closes both sockets. */
 export function serve(socket: Socket, server: Server): () => void {
   server.maxConnections = pathLimits.connectionsMax;
-  server.on('error', () => undefined).on('connection', (client) => client.destroy()).unref();
+  server
+    .on('error', () => undefined)
+    .on('connection', (client) => client.destroy())
+    .unref();
   socket.on('error', () => undefined).unref();
   return () => {
     socket.close();
@@ -47,11 +57,20 @@ export function serve(socket: Socket, server: Server): () => void {
 }
 
 export function connectFromHost(groups: readonly (readonly Address[])[]): Promise<readonly boolean[]> {
-  return Promise.all(groups.map((group) => Promise.any(group.map(accepts)).then(() => true, () => false)));
+  return Promise.all(
+    groups.map((group) =>
+      Promise.any(group.map(accepts)).then(
+        () => true,
+        () => false,
+      ),
+    ),
+  );
 }
 
 /** A refusal proves nothing, because firewalls send those too. */
 async function accepts({ ip, port }: Address): Promise<void> {
   const socket = connect(port, ip).on('error', () => undefined);
-  await once(socket, 'connect', { signal: AbortSignal.timeout(pathLimits.connectTimeoutMs) }).finally(() => socket.destroy());
+  await once(socket, 'connect', { signal: AbortSignal.timeout(pathLimits.connectTimeoutMs) }).finally(() =>
+    socket.destroy(),
+  );
 }

@@ -8,7 +8,10 @@ import type { PathsReply, PathTarget } from '../../../cluster/ports/paths.ts';
 import { createProber } from './prober.ts';
 import type { Prober } from './prober.ts';
 
-export interface TrialSite { readonly ip: string; readonly mtu: number }
+export interface TrialSite {
+  readonly ip: string;
+  readonly mtu: number;
+}
 
 export interface Trials {
   /** Opens, moves or closes the socket. One that can't be opened is tried again at the next call. */
@@ -32,11 +35,13 @@ export function createTrials(name: string, warn: (line: string) => void): Trials
       if (site === null) return;
       const socket = createSocket('udp4').unref();
       open = { ...site, socket, prober: createProber(socket, name, site.mtu) };
-      socket.once('error', ({ message }) => {
-        if (!hasWarned) warn(`can't test whether a detour of pod traffic is still needed: ${message}`);
-        hasWarned = true;
-        if (open?.socket === socket) close();
-      }).bind(trialPort, site.ip);
+      socket
+        .once('error', ({ message }) => {
+          if (!hasWarned) warn(`can't test whether a detour of pod traffic is still needed: ${message}`);
+          hasWarned = true;
+          if (open?.socket === socket) close();
+        })
+        .bind(trialPort, site.ip);
     },
     async probe(targets) {
       if (open === null) return { type: 'closed' };

@@ -8,7 +8,11 @@ import { enableSysctl } from './forwarding.ts';
 import type { HostLink } from './host.ts';
 import { macOf, shortHash } from './names.ts';
 
-export interface Bridge { readonly name: string; readonly subnet: Subnet; readonly mtu: number }
+export interface Bridge {
+  readonly name: string;
+  readonly subnet: Subnet;
+  readonly mtu: number;
+}
 
 const bridgeOptions = {
   /** Keeps policies in force even while the host-wide bridge-nf-call-iptables is off. */
@@ -22,8 +26,11 @@ export async function ensureBridge({ name, subnet, mtu }: Bridge, links: readonl
   const found = links.find((link) => link.name === name);
   const commands = found === undefined ? [`link add ${name} type bridge`] : [];
   if (found?.addresses.includes(gateway) !== true) {
-    commands.push(`address flush dev ${name}`, `link set ${name} address ${macOf(gateway)}`,
-      `address add ${gateway}/${subnet.prefix} dev ${name}`);
+    commands.push(
+      `address flush dev ${name}`,
+      `link set ${name} address ${macOf(gateway)}`,
+      `address add ${gateway}/${subnet.prefix} dev ${name}`,
+    );
   }
   if (found?.up !== true || found.mtu !== mtu) commands.push(`link set ${name} mtu ${mtu} up`);
   for (const [option, value] of Object.entries(bridgeOptions)) {
@@ -42,7 +49,11 @@ function joinBridge(veth: string, bridge: string): readonly string[] {
   return [`link set ${veth} master ${bridge}`, `link set ${veth} type bridge_slave hairpin on`];
 }
 
-export interface Sandbox { readonly id: string; readonly pid: number; readonly ip: string }
+export interface Sandbox {
+  readonly id: string;
+  readonly pid: number;
+  readonly ip: string;
+}
 
 /** There is one link per address, so two namespaces can never answer for the same pod. */
 export const vethName = (ip: string): string => `veth${shortHash(ip).slice(0, 11)}`;
@@ -63,18 +74,25 @@ export async function connect(bridge: Bridge, sandbox: Sandbox): Promise<void> {
   const { pid, ip } = sandbox;
   const veth = vethName(ip);
   const { name, subnet, mtu } = bridge;
-  const create = (): Promise<string> => run('ip', ['-batch', '-'], [
-    `link add ${veth} mtu ${mtu} type veth peer name eth0 address ${macOf(ip)} mtu ${mtu} netns ${pid}`,
-  ]);
+  const create = (): Promise<string> =>
+    run(
+      'ip',
+      ['-batch', '-'],
+      [`link add ${veth} mtu ${mtu} type veth peer name eth0 address ${macOf(ip)} mtu ${mtu} netns ${pid}`],
+    );
   await create().catch(async () => {
     // An earlier attempt stopped halfway, or closing TCP connections still keep a dead sandbox's namespace alive.
     await attempt('ip', ['link', 'delete', veth]);
     await create();
   });
-  await run('nsenter', [`--net=/proc/${pid}/ns/net`, 'ip', '-batch', '-'], [
-    `address add ${ip}/${subnet.prefix} broadcast + dev eth0`,
-    'link set eth0 up',
-    `route add default via ${firstAddress(subnet)}`,
-  ]);
+  await run(
+    'nsenter',
+    [`--net=/proc/${pid}/ns/net`, 'ip', '-batch', '-'],
+    [
+      `address add ${ip}/${subnet.prefix} broadcast + dev eth0`,
+      'link set eth0 up',
+      `route add default via ${firstAddress(subnet)}`,
+    ],
+  );
   await run('ip', ['-batch', '-'], [...joinBridge(veth, name), `link set ${veth} alias ${name}/${tagOf(sandbox)} up`]);
 }

@@ -40,7 +40,7 @@ export function markRunning(table: string): () => void {
 /** Whether the table's peer neither runs nor belongs to `shoal dev`. The table need not exist. */
 export async function isAbandoned(table: string): Promise<boolean> {
   if (readFileSync('/proc/net/unix', 'utf8').includes(`@${table}`)) return false;
-  return await attempt('nft', ['list', 'chain', 'ip', table, 'guard-loopback']) === null;
+  return (await attempt('nft', ['list', 'chain', 'ip', table, 'guard-loopback'])) === null;
 }
 
 /**
@@ -50,7 +50,7 @@ export async function isAbandoned(table: string): Promise<boolean> {
 export async function removeAbandoned(own: string, log: (line: string) => void): Promise<void> {
   const tables = (await attempt('nft', ['list', 'tables', 'ip']))?.match(tablePattern) ?? [];
   for (const table of tables) {
-    if (table === own || !await isAbandoned(table)) continue;
+    if (table === own || !(await isAbandoned(table))) continue;
     await removeNetwork(table);
     log(`removed the pod network of an earlier peer on this host (${table})`);
   }

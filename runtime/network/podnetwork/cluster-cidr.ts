@@ -20,6 +20,8 @@ export function overlappingNetwork(cidr: string, routes: readonly HostRoute[]): 
 export function chooseClusterCidr(routes: readonly HostRoute[], seed: string | null): string {
   const first = seed === null ? 244 : hashText(seed) >>> 0;
   const candidates = Array.from({ length: 128 }, (_, step) => `10.${128 + ((first + step) % 128)}.0.0/16`);
-  return [...candidates, '172.30.0.0/16', '100.96.0.0/16'].find((cidr) => overlappingNetwork(cidr, routes) === null)
-    ?? defaultNetworkConfig.clusterCIDR;
+  return (
+    [...candidates, '172.30.0.0/16', '100.96.0.0/16'].find((cidr) => overlappingNetwork(cidr, routes) === null) ??
+    defaultNetworkConfig.clusterCIDR
+  );
 }

@@ -25,6 +25,7 @@ export function ensureConntrackSize(dir = '/proc/sys/net/netfilter', cores = ava
   if (read('count') >= max * 0.9) {
     return `the kernel's connection table is nearly full (limit: ${max}), and then drops new connections; ${fix}`;
   }
-  return max >= conntrackEntriesMin ? null
+  return max >= conntrackEntriesMin
+    ? null
     : `the kernel tracks at most ${max} connections, and the peer may not change that; ${fix} to ${wanted}`;
 }

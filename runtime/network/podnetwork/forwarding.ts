@@ -37,12 +37,23 @@ export async function removeForwarding(names: KernelNames): Promise<void> {
 }
 
 /** By chain, spelled as `iptables -S` prints them. */
-function acceptRules({ bridge, wireguard, table }: KernelNames, hasWireguard: boolean): ReadonlyMap<string, readonly string[]> {
+function acceptRules(
+  { bridge, wireguard, table }: KernelNames,
+  hasWireguard: boolean,
+): ReadonlyMap<string, readonly string[]> {
   const accept = (match: string): string => `${match} -m comment --comment ${table} -j ACCEPT`;
   const marked = (mark: string): string => `-m connmark --mark ${mark}/${mark}`;
   return new Map([
     // The mark covers node ports whose endpoint is on another node.
-    ['FORWARD', [`-i ${bridge}`, `-o ${bridge}`, marked(masqueradeMark), ...hasWireguard ? [`-i ${wireguard} -o ${wireguard}`] : []].map(accept)],
+    [
+      'FORWARD',
+      [
+        `-i ${bridge}`,
+        `-o ${bridge}`,
+        marked(masqueradeMark),
+        ...(hasWireguard ? [`-i ${wireguard} -o ${wireguard}`] : []),
+      ].map(accept),
+    ],
     // A firewall that admits pods to port 53 would drop their queries after the redirect.
     ['INPUT', [accept(marked(dnsMark))]],
   ]);

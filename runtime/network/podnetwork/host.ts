@@ -43,22 +43,27 @@ export async function readRoutesInBackground(): Promise<readonly HostRoute[]> {
 
 /** Ignores their order. */
 export function sameRoutes(a: readonly HostRoute[], b: readonly HostRoute[]): boolean {
-  const describe = ({ to, device, via, metric }: HostRoute): string => `${to.base}/${to.prefix} ${device} ${via} ${metric}`;
+  const describe = ({ to, device, via, metric }: HostRoute): string =>
+    `${to.base}/${to.prefix} ${device} ${via} ${metric}`;
   const known = new Set(a.map(describe));
   return a.length === b.length && b.every((route) => known.has(describe(route)));
 }
 
 function parseRoutes(table: string): readonly HostRoute[] {
   const number = (hex = ''): number => Buffer.from(hex, 'hex')[`readUInt32${endianness()}`]();
-  return table.trim().split('\n').slice(1).map((line) => {
-    const [device = '', destination, gateway, , , , metric, mask] = line.split(/\s+/);
-    return {
-      to: subnetAround(number(destination), Math.clz32(~number(mask))),
-      device,
-      via: number(gateway) === 0 ? null : formatAddress(number(gateway)),
-      metric: Number(metric),
-    };
-  });
+  return table
+    .trim()
+    .split('\n')
+    .slice(1)
+    .map((line) => {
+      const [device = '', destination, gateway, , , , metric, mask] = line.split(/\s+/);
+      return {
+        to: subnetAround(number(destination), Math.clz32(~number(mask))),
+        device,
+        via: number(gateway) === 0 ? null : formatAddress(number(gateway)),
+        metric: Number(metric),
+      };
+    });
 }
 
 /** Whether the route was added by something other than a Shoal peer. */
@@ -69,8 +74,11 @@ export function isForeignRoute({ device, metric }: HostRoute): boolean {
 
 /** Without the floating addresses that it holds. */
 export function hostAddresses(): ReadonlySet<string> {
-  return new Set(Object.entries(networkInterfaces())
-    .flatMap(([label, all = []]) => (isFloatingLabel(label) ? [] : all.map(({ address }) => address))));
+  return new Set(
+    Object.entries(networkInterfaces()).flatMap(([label, all = []]) =>
+      isFloatingLabel(label) ? [] : all.map(({ address }) => address),
+    ),
+  );
 }
 
 interface ListedLink {
@@ -86,9 +94,18 @@ interface ListedLink {
 
 export async function readLinks(): Promise<readonly HostLink[]> {
   const listed = JSON.parse(await run('ip', ['-json', '-details', 'address', 'show'])) as readonly ListedLink[];
-  return listed.map(({ ifname, mtu, flags, master, ifalias, link_type: type, linkinfo, addr_info: addresses = [] }) => ({
-    name: ifname, mtu, up: flags.includes('UP'), ethernet: type === 'ether', master, alias: ifalias,
-    options: linkinfo?.info_data,
-    addresses: addresses.filter(({ family, label = '' }) => family === 'inet' && !isFloatingLabel(label)).map(({ local }) => local),
-  }));
+  return listed.map(
+    ({ ifname, mtu, flags, master, ifalias, link_type: type, linkinfo, addr_info: addresses = [] }) => ({
+      name: ifname,
+      mtu,
+      up: flags.includes('UP'),
+      ethernet: type === 'ether',
+      master,
+      alias: ifalias,
+      options: linkinfo?.info_data,
+      addresses: addresses
+        .filter(({ family, label = '' }) => family === 'inet' && !isFloatingLabel(label))
+        .map(({ local }) => local),
+    }),
+  );
 }

@@ -11,7 +11,10 @@ import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { probeAddress } from '../../../cluster/objects/node-network.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 
-export interface Lease { readonly uid: string; readonly ip: string }
+export interface Lease {
+  readonly uid: string;
+  readonly ip: string;
+}
 
 export interface Leases {
   addressOf(uid: string): string | undefined;
@@ -22,7 +25,8 @@ export interface Leases {
 }
 
 export function openLeases(
-  file: string, save: (text: string) => unknown = (text) => replaceFile(file, text, { durable: false }),
+  file: string,
+  save: (text: string) => unknown = (text) => replaceFile(file, text, { durable: false }),
 ): Leases {
   mkdirSync(dirname(file), { recursive: true });
   /** Least recently used first. */
@@ -64,10 +68,12 @@ export function* podAddresses({ base, size }: Subnet): Generator<string> {
 
 function readLeases(file: string): readonly Lease[] {
   try {
-    return readFileSync(file, 'utf8').split('\n').flatMap((line) => {
-      const [ip = '', uid = ''] = line.split(' ');
-      return isIpv4(ip) && uid !== '' ? [{ ip, uid }] : [];
-    });
+    return readFileSync(file, 'utf8')
+      .split('\n')
+      .flatMap((line) => {
+        const [ip = '', uid = ''] = line.split(' ');
+        return isIpv4(ip) && uid !== '' ? [{ ip, uid }] : [];
+      });
   } catch {
     return [];
   }

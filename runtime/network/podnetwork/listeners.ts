@@ -23,7 +23,10 @@ export interface ListenerWatch {
 
 export function watchListeners(changed: () => void, warn: (message: string) => void): ListenerWatch {
   const seen = new Map<string, { readonly listener: Listener; readonly atMs: number }>();
-  let current: readonly Listener[] | null = null, contested = false, closed = false, looking = false;
+  let current: readonly Listener[] | null = null,
+    contested = false,
+    closed = false,
+    looking = false;
   let timer: NodeJS.Timeout | undefined;
 
   async function look(): Promise<void> {
@@ -45,7 +48,8 @@ export function watchListeners(changed: () => void, warn: (message: string) => v
 
   /** Returns whether a listener has come or gone. */
   function record(listeners: readonly Listener[]): boolean {
-    const atMs = performance.now(), before = seen.size;
+    const atMs = performance.now(),
+      before = seen.size;
     for (const listener of listeners) seen.set(JSON.stringify(listener), { listener, atMs });
     const gone = [...seen].filter(([, entry]) => atMs - entry.atMs > podNetworkLimits.listenerLingerMs);
     for (const [key] of gone) seen.delete(key);
@@ -81,14 +85,22 @@ export function parseListeners(listing: string): readonly Listener[] {
 
 /** The ports to publish for the node's address. Those that a Service wants come first, in case the list is cut. */
 export function reportedPorts(
-  listeners: readonly Listener[] | null, address: string, routes: readonly Route[],
+  listeners: readonly Listener[] | null,
+  address: string,
+  routes: readonly Route[],
 ): readonly string[] | null {
   if (listeners === null) return null;
-  const wanted = new Set(routes.filter(({ nodePort, externalAddresses }) => nodePort > 0 || externalAddresses)
-    .flatMap(({ port, nodePort }) => [port, nodePort]));
-  const relevant = listeners.filter(({ ip, port }) =>
-    (ip === '' || ip === address) && (port < podNetworkLimits.ephemeralPortMin || wanted.has(port)));
-  const kept = relevant.toSorted((a, b) => Number(wanted.has(b.port)) - Number(wanted.has(a.port)) || a.port - b.port)
-    .slice(0, podNetworkLimits.reportedPortsMax).sort((a, b) => a.port - b.port || (a.protocol < b.protocol ? -1 : 1));
+  const wanted = new Set(
+    routes
+      .filter(({ nodePort, externalAddresses }) => nodePort > 0 || externalAddresses)
+      .flatMap(({ port, nodePort }) => [port, nodePort]),
+  );
+  const relevant = listeners.filter(
+    ({ ip, port }) => (ip === '' || ip === address) && (port < podNetworkLimits.ephemeralPortMin || wanted.has(port)),
+  );
+  const kept = relevant
+    .toSorted((a, b) => Number(wanted.has(b.port)) - Number(wanted.has(a.port)) || a.port - b.port)
+    .slice(0, podNetworkLimits.reportedPortsMax)
+    .sort((a, b) => a.port - b.port || (a.protocol < b.protocol ? -1 : 1));
   return [...new Set(kept.map(({ port, protocol }) => portName(port, protocol)))];
 }

@@ -41,8 +41,13 @@ export function kernelNames(table: string): KernelNames {
   const id = table.slice(-12, -4);
   const metric = routeMetrics.first + (Number.parseInt(id, 16) % routeMetrics.count);
   return {
-    table, bridge: `${bridgePrefix}${id}`, tunnel: `shoalv${id}`, wireguard: `shoalw${id}`,
-    metric, overlayMetric: metric - routeMetrics.count, blackholeMetric: metric + routeMetrics.count,
+    table,
+    bridge: `${bridgePrefix}${id}`,
+    tunnel: `shoalv${id}`,
+    wireguard: `shoalw${id}`,
+    metric,
+    overlayMetric: metric - routeMetrics.count,
+    blackholeMetric: metric + routeMetrics.count,
   };
 }
 

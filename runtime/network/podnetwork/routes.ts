@@ -14,13 +14,20 @@ const vxlanId = 83;
 
 /** `known` are the host's routes. Returns them as they are afterwards. */
 export async function ensureRoutes(
-  names: KernelNames, remotes: readonly Remote[], known: readonly HostRoute[] = readRoutes(),
+  names: KernelNames,
+  remotes: readonly Remote[],
+  known: readonly HostRoute[] = readRoutes(),
 ): Promise<readonly HostRoute[]> {
   const { metric } = names;
-  const routes = remotes.map(({ address, subnet, device, nextHop = address }): HostRoute =>
-    ({ to: subnet, device: device ?? names.tunnel, via: device === null ? formatAddress(subnet.base) : nextHop, metric }));
+  const routes = remotes.map(({ address, subnet, device, nextHop = address }): HostRoute => ({
+    to: subnet,
+    device: device ?? names.tunnel,
+    via: device === null ? formatAddress(subnet.base) : nextHop,
+    metric,
+  }));
   const describe = ({ to, via, device }: HostRoute): string => `${formatSubnet(to)} via ${via} dev ${device}`;
-  const present = new Set(known.filter((route) => route.metric === metric).map(describe)), wanted = new Set(routes.map(describe));
+  const present = new Set(known.filter((route) => route.metric === metric).map(describe)),
+    wanted = new Set(routes.map(describe));
   await runBatch('ip', [
     ...missingFrom(wanted, present).map((route) => `route delete ${route} metric ${metric}`),
     ...missingFrom(present, wanted).map((route) => `route replace ${route} metric ${metric} onlink`),
@@ -33,14 +40,18 @@ export async function ensureRoutes(
  * is written, and its tables aren't listed. Returns whether a tunnel was removed, and with it the routes through it.
  */
 export async function ensureTunnel(
-  name: string, topology: Topology, links: readonly HostLink[], before?: readonly Remote[],
+  name: string,
+  topology: Topology,
+  links: readonly HostLink[],
+  before?: readonly Remote[],
 ): Promise<boolean> {
   const { subnet, source, mtu } = topology;
   const remotes = topology.remotes.filter(({ device }) => device === null);
   const found = links.find((link) => link.name === name);
   const removal = found === undefined ? [] : [`link delete ${name}`];
   if (subnet === null || remotes.length === 0) return runBatch('ip', removal).then(() => found !== undefined);
-  const ip = formatAddress(subnet.base), alias = `from-${source ?? 'any'}`;
+  const ip = formatAddress(subnet.base),
+    alias = `from-${source ?? 'any'}`;
   const isNew = found?.up !== true || found.alias !== alias || found.mtu !== mtu || !found.addresses.includes(ip);
   const known = isNew ? [] : before?.filter(({ device }) => device === null);
   if (isNew) {
@@ -62,9 +73,15 @@ export async function ensureTunnel(
 
 /** Makes `entries` the permanent entries of the device's forwarding or neighbour table. */
 async function ensureEntries(
-  program: 'ip' | 'bridge', table: string, device: string, entries: readonly string[], known?: readonly string[],
+  program: 'ip' | 'bridge',
+  table: string,
+  device: string,
+  entries: readonly string[],
+  known?: readonly string[],
 ): Promise<void> {
-  const present = new Set(known ?? (await run(program, [table, 'show', 'dev', device])).match(/^\S+ (dst|lladdr) \S+(?=.* permanent)/gim));
+  const present = new Set(
+    known ?? (await run(program, [table, 'show', 'dev', device])).match(/^\S+ (dst|lladdr) \S+(?=.* permanent)/gim),
+  );
   const wanted = new Set(entries);
   await runBatch(program, [
     ...missingFrom(wanted, present).map((entry) => `${table} delete ${entry} dev ${device}`),

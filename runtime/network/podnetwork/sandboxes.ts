@@ -19,7 +19,10 @@ export interface SandboxNetwork {
   adopt(lease: Lease): boolean;
 }
 
-export interface RunningSandbox extends Lease { readonly id: string; readonly pid: number }
+export interface RunningSandbox extends Lease {
+  readonly id: string;
+  readonly pid: number;
+}
 
 export interface BridgeKeeper {
   /** The node's subnet, if it is known. */
@@ -39,7 +42,7 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
   const fresh = new Set<string>();
 
   async function attach({ id, pid, uid, ip }: RunningSandbox): Promise<void> {
-    if (!fresh.delete(ip) && await isConnected({ id, pid, ip })) return;
+    if (!fresh.delete(ip) && (await isConnected({ id, pid, ip }))) return;
     await connect(await prepare({ uid, ip }), { id, pid, ip });
   }
 
@@ -59,7 +62,8 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
   }
 
   return {
-    prepare, adopt,
+    prepare,
+    adopt,
     settled: () => keeper.bridgeFor(null).catch(() => null),
     async allocate(uid, inUse) {
       const bridge = await keeper.bridgeFor(uid);
@@ -70,7 +74,8 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
     },
     attach(sandbox) {
       if (!adopt(sandbox)) return Promise.reject(outsideSubnet(sandbox.ip));
-      const process = `${sandbox.id}/${sandbox.pid}`, known = attachments.get(sandbox.ip);
+      const process = `${sandbox.id}/${sandbox.pid}`,
+        known = attachments.get(sandbox.ip);
       if (known?.process === process) return known.done;
       const done = attach(sandbox);
       attachments.set(sandbox.ip, { process, done });

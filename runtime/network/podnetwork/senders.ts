@@ -17,7 +17,9 @@ export interface Sender {
 }
 
 /** Returns a function that finds the senders in the host's routes and its ARP table. */
-export function trackSenders(names: KernelNames): (nodes: readonly NetworkNode[], routes: readonly HostRoute[]) => readonly Sender[] {
+export function trackSenders(
+  names: KernelNames,
+): (nodes: readonly NetworkNode[], routes: readonly HostRoute[]) => readonly Sender[] {
   let macs: ReadonlyMap<string, string> = new Map();
   return (nodes, routes) => {
     macs = readMacs(new Set([...nodes.map(({ address }) => address), ...routes.flatMap(({ via }) => via ?? [])]), macs);
@@ -27,11 +29,17 @@ export function trackSenders(names: KernelNames): (nodes: readonly NetworkNode[]
 
 /** Leaves out subnets that this peer doesn't route, or for which the host has a route of its own. */
 export function sendersOf(
-  names: KernelNames, nodes: readonly NetworkNode[], routes: readonly HostRoute[], macs: ReadonlyMap<string, string>,
+  names: KernelNames,
+  nodes: readonly NetworkNode[],
+  routes: readonly HostRoute[],
+  macs: ReadonlyMap<string, string>,
 ): readonly Sender[] {
   const foreign = routes.filter(isForeignRoute);
-  const own = new Map(routes.filter(({ device, metric }) => device === names.bridge || metric === names.metric)
-    .map((route) => [route.to.base, route]));
+  const own = new Map(
+    routes
+      .filter(({ device, metric }) => device === names.bridge || metric === names.metric)
+      .map((route) => [route.to.base, route]),
+  );
   return nodes.flatMap(({ address, subnet }) => {
     const route = own.get(subnet?.base ?? -1);
     if (subnet === null || route === undefined) return [];

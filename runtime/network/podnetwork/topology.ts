@@ -39,13 +39,17 @@ export interface Remote {
   readonly nextHop?: string;
 }
 
-export interface DetourRemote extends Remote { readonly path: PodPath }
+export interface DetourRemote extends Remote {
+  readonly path: PodPath;
+}
 
 /** Pods leave room for a tunnel's header even on one LAN, because a distant node can join while they run. */
 export const vxlanOverhead = 50;
 
 export function topologyOf(
-  { config, self, nodes, routing }: NetworkPlan, links: readonly HostLink[], all: readonly HostRoute[],
+  { config, self, nodes, routing }: NetworkPlan,
+  links: readonly HostLink[],
+  all: readonly HostRoute[],
 ): Topology {
   const routes = all.filter(isForeignRoute);
   const linkWith = (ip: string): HostLink | undefined =>
@@ -55,8 +59,10 @@ export function topologyOf(
   const warnings: string[] = [];
   const overlap = overlappingNetwork(config?.clusterCIDR ?? '', routes);
   if (overlap !== null) {
-    warnings.push(`the pod range ${config?.clusterCIDR} overlaps this host's network ${overlap}, so some addresses `
-      + 'will be unreachable; move that network, or create the cluster with another --cluster-cidr');
+    warnings.push(
+      `the pod range ${config?.clusterCIDR} overlaps this host's network ${overlap}, so some addresses ` +
+        'will be unreachable; move that network, or create the cluster with another --cluster-cidr',
+    );
   }
 
   const vital = [self?.address ?? '', ...new Set(routes.flatMap(({ via }) => via ?? []))];
@@ -71,7 +77,8 @@ export function topologyOf(
   function wayTo({ name, address, lans }: NetworkNode): Pick<Remote, 'device' | 'nextHop'> {
     if (config?.backend === 'vxlan') return { device: null };
     if (self?.lans === undefined || lans === undefined) return { device: lanDevice(address) };
-    const shared = sharedLan({ ...self, lans: self.lans }, { name, address, lans }), link = linkWith(shared?.own ?? '');
+    const shared = sharedLan({ ...self, lans: self.lans }, { name, address, lans }),
+      link = linkWith(shared?.own ?? '');
     return shared === null || link === undefined ? { device: null } : { device: link.name, nextHop: shared.other };
   }
 
@@ -83,26 +90,34 @@ export function topologyOf(
   }
 
   const paths = new Map(routing?.paths.map((path) => [path.node, path]));
-  const remotes: Remote[] = [], detours: DetourRemote[] = [];
+  const remotes: Remote[] = [],
+    detours: DetourRemote[] = [];
   for (const node of nodes) {
-    const { name, address, subnet } = node, path = paths.get(name);
+    const { name, address, subnet } = node,
+      path = paths.get(name);
     // Behind another NAT, a node may have the same address as this host.
     const sharesHost = linkWith(address) !== undefined && routing?.behindNat !== true;
-    if (name === self?.name || isLoopback(address) || sharesHost || subnet === null || !isSafe(subnet, address)) continue;
-    const remote = { address, subnet, ...wayTo(node) }, mayBeDirect = remote.device !== null && (path?.way ?? 'direct') === 'direct';
+    if (name === self?.name || isLoopback(address) || sharesHost || subnet === null || !isSafe(subnet, address))
+      continue;
+    const remote = { address, subnet, ...wayTo(node) },
+      mayBeDirect = remote.device !== null && (path?.way ?? 'direct') === 'direct';
     if (routing === undefined || mayBeDirect) remotes.push(remote);
     if (path !== undefined) detours.push({ ...remote, path });
   }
   const bound = config?.mtu === undefined ? Infinity : parseMtu(config.mtu);
   if (typeof bound === 'string') {
-    warnings.push(`the mtu ${JSON.stringify(config?.mtu)} in the ConfigMap kube-system/shoal-network is ignored: it ${bound}`);
+    warnings.push(
+      `the mtu ${JSON.stringify(config?.mtu)} in the ConfigMap kube-system/shoal-network is ignored: it ${bound}`,
+    );
   }
-  const fitting = Math.min(uplink?.mtu ?? 1500, podNetworkLimits.mtuMax) - (routing ? wireguardLimits.overheadBytes : vxlanOverhead);
+  const fitting =
+    Math.min(uplink?.mtu ?? 1500, podNetworkLimits.mtuMax) - (routing ? wireguardLimits.overheadBytes : vxlanOverhead);
   return {
     subnet: self?.subnet && isSafe(self.subnet, self.address) ? self.subnet : null,
     mtu: typeof bound === 'string' ? fitting : Math.min(fitting, bound),
-    source: ownLink === undefined ? null : self?.address ?? null,
-    remotes, detours,
+    source: ownLink === undefined ? null : (self?.address ?? null),
+    remotes,
+    detours,
     podRanges: overlap === null ? podRanges(config?.clusterCIDR ?? '') : [],
     lans: lansIn(self?.address ?? '', links, routes),
     warnings,

@@ -19,10 +19,13 @@ export function createBalancer(): Balancer {
   let turn = 0;
   return ({ backends, sourceRanges, affinitySeconds }, client) => {
     if (sourceRanges?.some((range) => contains(range, client)) === false) return null;
-    const session = sessions.get(client), nowMs = performance.now();
+    const session = sessions.get(client),
+      nowMs = performance.now();
     sessions.delete(client);
-    const previous = session === undefined || session.untilMs < nowMs ? undefined
-      : backends.find(({ ip, port }) => ip === session.backend.ip && port === session.backend.port);
+    const previous =
+      session === undefined || session.untilMs < nowMs
+        ? undefined
+        : backends.find(({ ip, port }) => ip === session.backend.ip && port === session.backend.port);
     const backend = previous ?? backends[turn++ % backends.length];
     if (backend === undefined || affinitySeconds === undefined) return backend ?? null;
     sessions.set(client, { backend, untilMs: nowMs + affinitySeconds * 1000 });

@@ -36,19 +36,28 @@ export function withoutConflicts(routes: readonly Route[], context: ClaimContext
       if (refusal !== null) context.warn(`Service ${route.name} is not served on ${address.ip}: ${refusal}`);
       return refusal === null;
     });
-    return allowed === undefined || allowed.length === route.externalAddresses?.length ? route
+    return allowed === undefined || allowed.length === route.externalAddresses?.length
+      ? route
       : { ...route, externalAddresses: allowed };
   });
 }
 
 function createJudge(
-  routes: readonly Route[], claimants: readonly Route[], { plan, listeners, hostAddresses }: ClaimContext,
+  routes: readonly Route[],
+  claimants: readonly Route[],
+  { plan, listeners, hostAddresses }: ClaimContext,
 ): (route: Route, address: ExternalAddress) => string | null {
   const { access = defaultNetworkAccess, internalRanges = [], portsInUse } = plan;
-  const own = hostAddresses(), nodes = new Set(plan.nodes.map(({ address }) => address));
-  const programs = new Set(protectedListeners(listeners, plan).map(({ ip, port, protocol }) => `${ip}:${portName(port, protocol)}`));
-  const nodePorts = new Map(routes.filter(({ nodePort }) => nodePort > 0)
-    .map((route) => [portName(route.nodePort, route.protocol), serviceOf(route)]));
+  const own = hostAddresses(),
+    nodes = new Set(plan.nodes.map(({ address }) => address));
+  const programs = new Set(
+    protectedListeners(listeners, plan).map(({ ip, port, protocol }) => `${ip}:${portName(port, protocol)}`),
+  );
+  const nodePorts = new Map(
+    routes
+      .filter(({ nodePort }) => nodePort > 0)
+      .map((route) => [portName(route.nodePort, route.protocol), serviceOf(route)]),
+  );
   const owners = new Map<string, string>();
   for (const wantsExternalIPs of [false, true]) {
     for (const route of claimants) {
@@ -62,7 +71,8 @@ function createJudge(
   return (route, { ip }) => {
     const internal = internalAddressError(ip, internalRanges, access);
     if (internal !== null) return `${internal}; choose another address`;
-    const port = portName(route.port, route.protocol), service = serviceOf(route);
+    const port = portName(route.port, route.protocol),
+      service = serviceOf(route);
     const isOwn = !isLoopback(ip) && (own.has(ip) || ip === plan.self?.address);
     const isListening = isOwn && (programs.has(`:${port}`) || programs.has(`${ip}:${port}`));
     const user = portsInUse?.get(ip)?.get(port) ?? (isListening ? 'a program on the host' : undefined);
@@ -75,16 +85,21 @@ function createJudge(
 
 /** The listeners that a node port or host port would otherwise hide. The rules leave their connections alone. */
 export function contestedListeners(
-  routes: readonly Route[], pods: readonly AddressedPod[], { plan, listeners, warn }: ClaimContext,
+  routes: readonly Route[],
+  pods: readonly AddressedPod[],
+  { plan, listeners, warn }: ClaimContext,
 ): readonly Listener[] {
   const claims = new Map([
-    ...routes.filter(({ nodePort }) => nodePort > 0)
+    ...routes
+      .filter(({ nodePort }) => nodePort > 0)
       .map(({ nodePort, protocol, name }) => [portName(nodePort, protocol), `Service ${name}`] as const),
     ...pods.flatMap(({ ip, hostPorts }) =>
-      hostPorts.map(({ hostPort, protocol }) => [portName(hostPort, protocol), `the pod at ${ip}`] as const)),
+      hostPorts.map(({ hostPort, protocol }) => [portName(hostPort, protocol), `the pod at ${ip}`] as const),
+    ),
   ]);
   return protectedListeners(listeners, plan).filter(({ ip, port, protocol }) => {
-    const name = portName(port, protocol), claimant = claims.get(name);
+    const name = portName(port, protocol),
+      claimant = claims.get(name);
     if (claimant !== undefined && (ip === '' || ip === plan.self?.address)) {
       warn(`${claimant} can't have port ${name} of this node, because a program on the host uses it; ${takeoverHint}`);
     }

@@ -25,7 +25,9 @@ export interface HostFrontends {
 }
 
 export function frontendsOf(
-  routes: readonly Route[], pods: readonly AddressedPod[], { gateway, listeners = [] }: HostFrontends = {},
+  routes: readonly Route[],
+  pods: readonly AddressedPod[],
+  { gateway, listeners = [] }: HostFrontends = {},
 ): Frontends {
   const frontends = new Map<string, ReadonlySet<string>>();
   for (const route of routes) for (const [key, endpoints] of routeFrontends(route)) frontends.set(key, endpoints);
@@ -44,7 +46,9 @@ export function frontendsOf(
 const routeFrontends = memoize(({ protocol, clusterIP, port, nodePort, backends, local, externalAddresses }: Route) => {
   const addresses = [clusterIP, ...(externalAddresses ?? []).map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
   if (nodePort > 0) addresses.push(`:${nodePort}`);
-  const endpoints = new Set([...backends, ...local?.backends ?? []].map((backend) => `${backend.ip}:${backend.port}`));
+  const endpoints = new Set(
+    [...backends, ...(local?.backends ?? [])].map((backend) => `${backend.ip}:${backend.port}`),
+  );
   return addresses.map((address) => [`${protocol.toLowerCase()} ${address}`, endpoints] as const);
 });
 
@@ -52,7 +56,8 @@ const routeFrontends = memoize(({ protocol, clusterIP, port, nodePort, backends,
 export function affectedFrontends(before: Frontends, after: Frontends): Frontends {
   const affected = new Map<string, ReadonlySet<string>>();
   for (const key of new Set([...before.keys(), ...after.keys()])) {
-    const old = before.get(key), now = after.get(key) ?? new Set<string>();
+    const old = before.get(key),
+      now = after.get(key) ?? new Set<string>();
     if (old === now) continue;
     const changed = old === undefined || (old.size === 0 && now.size > 0) || [...old].some((each) => !now.has(each));
     if (changed) affected.set(key, now);
@@ -67,12 +72,12 @@ export async function sweepConntrack(frontends: Frontends): Promise<void> {
   if (frontends.size === 0) return;
   const own = new Set([...hostAddresses(), ...floatingAddresses()]);
   for (const protocol of new Set([...frontends.keys()].map((key) => key.slice(0, 3)))) {
-    const scope = ['-f', 'ipv4', '-p', protocol, ...protocol === 'tcp' ? ['--state', 'SYN_SENT'] : []];
+    const scope = ['-f', 'ipv4', '-p', protocol, ...(protocol === 'tcp' ? ['--state', 'SYN_SENT'] : [])];
     const listing = await run('conntrack', ['-L', ...scope]);
     const stale = new Set<string>();
     for (const [, , ip = '', port, endpoint, endpointPort] of listing.matchAll(entryPattern)) {
-      const current = frontends.get(`${protocol} ${ip}:${port}`)
-        ?? (own.has(ip) ? frontends.get(`${protocol} :${port}`) : undefined);
+      const current =
+        frontends.get(`${protocol} ${ip}:${port}`) ?? (own.has(ip) ? frontends.get(`${protocol} :${port}`) : undefined);
       if (isLoopback(ip) || current === undefined || current.has(`${endpoint}:${endpointPort}`)) continue;
       stale.add(`--orig-dst ${ip} --orig-port-dst ${port} --reply-src ${endpoint} --reply-port-src ${endpointPort}`);
     }

@@ -17,7 +17,8 @@ export function createHealthChecks(host: string, warn: (message: string) => void
       const [namespace, name] = route?.name.split(/[/:]/) ?? [];
       const localEndpoints = route?.healthCheck?.localEndpoints ?? 0;
       response.writeHead(localEndpoints > 0 ? 200 : 503, {
-        'Content-Type': 'application/json', 'X-Load-Balancing-Endpoint-Weight': localEndpoints,
+        'Content-Type': 'application/json',
+        'X-Load-Balancing-Endpoint-Weight': localEndpoints,
       });
       response.end(JSON.stringify({ service: { namespace, name }, localEndpoints, serviceProxyHealthy: true }));
     });

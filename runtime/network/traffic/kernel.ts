@@ -52,7 +52,8 @@ export interface KernelOptions {
 }
 
 /** The steps whose failure keeps a pod from starting. */
-const loadRules = 'load the nftables rules', setUpBridge = 'set up the pod bridge';
+const loadRules = 'load the nftables rules',
+  setUpBridge = 'set up the pod bridge';
 
 export class Kernel {
   readonly #options: KernelOptions;
@@ -132,15 +133,19 @@ export class Kernel {
     }
     const plan = this.#wanted?.plan;
     if (plan === undefined || plan.self?.subnet) {
-      throw new Error(`the pod network is not ready: ${this.#failures.get(setUpBridge) ?? 'see the peer\'s log'}`);
+      throw new Error(`the pod network is not ready: ${this.#failures.get(setUpBridge) ?? "see the peer's log"}`);
     }
     if (plan.config === null) {
-      this.#options.warn('the leader has not set up a pod network, so new pods go on Docker\'s bridge; '
-        + 'upgrade all peers, then restart those pods');
+      this.#options.warn(
+        "the leader has not set up a pod network, so new pods go on Docker's bridge; " +
+          'upgrade all peers, then restart those pods',
+      );
       return null;
     }
-    throw new Error(`this node has no pod subnet; if the range ${JSON.stringify(plan.config.clusterCIDR)} is full `
-      + 'or invalid, change clusterCIDR in the ConfigMap kube-system/shoal-network');
+    throw new Error(
+      `this node has no pod subnet; if the range ${JSON.stringify(plan.config.clusterCIDR)} is full ` +
+        'or invalid, change clusterCIDR in the ConfigMap kube-system/shoal-network',
+    );
   }
 
   /** Finishes pending work and leaves everything in force. */
@@ -167,18 +172,26 @@ export class Kernel {
     const stretch = Math.max(1, Math.ceil(wanted.plan.nodes.length / podNetworkLimits.nodesPerCheck));
     const inspect = check && ++this.#checks % stretch === 0;
     const overdue = check && performance.now() - this.#repairedAtMs >= stretch * podNetworkLimits.fullRepairIntervalMs;
-    const flushed = check && (overdue || !await isCanaryDropped(this.#options.names.bridge)) && await this.#table.wasFlushed();
+    const flushed =
+      check && (overdue || !(await isCanaryDropped(this.#options.names.bridge))) && (await this.#table.wasFlushed());
     if (flushed) {
       this.#options.log('the Service rules were flushed, probably by a firewall reload; restoring them');
       this.#swept = new Map();
     }
-    if (check && await this.#bridgeTable.wasFlushed()) this.#loaded = null;
+    if (check && (await this.#bridgeTable.wasFlushed())) this.#loaded = null;
     if (check && wanted.bridged) this.#keepBridgeNetfilter();
-    const linked = this.#linked, own = ({ plan, bridged }: Wanted): unknown => [plan.config, plan.self, bridged];
-    const nodesChanged = wanted.plan.nodes !== linked?.plan.nodes || !sameContent(wanted.plan.routing, linked.plan.routing);
-    const isDue = flushed || overdue || linked === null || !sameContent(own(wanted), own(linked))
-      || (nodesChanged && this.#remotes === undefined);
-    const routesChanged = (inspect || isDue) && await this.#readRoutes(), repair = isDue || routesChanged;
+    const linked = this.#linked,
+      own = ({ plan, bridged }: Wanted): unknown => [plan.config, plan.self, bridged];
+    const nodesChanged =
+      wanted.plan.nodes !== linked?.plan.nodes || !sameContent(wanted.plan.routing, linked.plan.routing);
+    const isDue =
+      flushed ||
+      overdue ||
+      linked === null ||
+      !sameContent(own(wanted), own(linked)) ||
+      (nodesChanged && this.#remotes === undefined);
+    const routesChanged = (inspect || isDue) && (await this.#readRoutes()),
+      repair = isDue || routesChanged;
     if (repair || nodesChanged) await this.#relink(wanted, repair);
     if (inspect || this.#loaded === null) await this.#step('read the ARP table', async () => this.#syncSenders(wanted));
     if (this.#loaded !== wanted) await this.#step(loadRules, () => this.#syncRules(wanted));
@@ -188,7 +201,9 @@ export class Kernel {
   /** Returns whether the routes differ from what was known. */
   async #readRoutes(): Promise<boolean> {
     const known = this.#routes;
-    await this.#step('read the host\'s routes', async () => { this.#routes = await readRoutesInBackground(); });
+    await this.#step("read the host's routes", async () => {
+      this.#routes = await readRoutesInBackground();
+    });
     return !sameRoutes(known, this.#routes);
   }
 
@@ -196,7 +211,7 @@ export class Kernel {
   async #relink(wanted: Wanted, repair: boolean): Promise<void> {
     const before = repair ? undefined : this.#remotes;
     this.#remotes = undefined;
-    await this.#step('read the host\'s interfaces', () => this.#syncLinks(wanted, before));
+    await this.#step("read the host's interfaces", () => this.#syncLinks(wanted, before));
     this.#linked = wanted;
     this.#loaded = null;
     if (!repair) return;
@@ -227,7 +242,8 @@ export class Kernel {
     for (const warning of topology.warnings) warn(warning);
     const hasWireguard = topology.detours.some(({ path }) => path.publicKey !== null);
     if (before === undefined || hasWireguard !== this.#forwardsWireguard) {
-      if (await this.#step('allow forwarding', () => allowForwarding(names, hasWireguard))) this.#forwardsWireguard = hasWireguard;
+      if (await this.#step('allow forwarding', () => allowForwarding(names, hasWireguard)))
+        this.#forwardsWireguard = hasWireguard;
     }
     if (!onLoopback && wireguard) {
       const hadOverlay = wireguard.overlay() !== null;
@@ -254,16 +270,34 @@ export class Kernel {
   }
 
   async #syncRules(wanted: Wanted): Promise<void> {
-    const { names: { bridge }, onLoopback } = this.#options;
-    const { plan: { nodes, access, balancerIPs }, routes, pods, listeners = [] } = wanted;
+    const {
+      names: { bridge },
+      onLoopback,
+    } = this.#options;
+    const {
+      plan: { nodes, access, balancerIPs },
+      routes,
+      pods,
+      listeners = [],
+    } = wanted;
     const subnet = this.#bridge?.subnet ?? null;
     const input = {
-      bridge, subnet, onLoopback, hasTunnel: this.#hasTunnel, nodes, routes, pods, access, listeners, senders: this.#senders,
+      bridge,
+      subnet,
+      onLoopback,
+      hasTunnel: this.#hasTunnel,
+      nodes,
+      routes,
+      pods,
+      access,
+      listeners,
+      senders: this.#senders,
       balancerIPs,
     };
-    await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)',
-      () => this.#bridgeTable.load(bridgeRuleset(input)));
-    await this.#table.load([...ruleset(input), ...this.#options.wireguard?.rules() ?? []]);
+    await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)', () =>
+      this.#bridgeTable.load(bridgeRuleset(input)),
+    );
+    await this.#table.load([...ruleset(input), ...(this.#options.wireguard?.rules() ?? [])]);
     this.#loaded = wanted;
     const frontends = frontendsOf(routes, pods, { listeners, gateway: subnet && firstAddress(subnet) });
     await this.#step('move clients off removed endpoints (is the package conntrack installed?)', async () => {

@@ -9,7 +9,9 @@ import type { ProxyRoute } from './proxy.ts';
 
 /** `address` is where the proxy listens. `nodePort` in the result is the port to listen on. */
 export function relayedRoutes(
-  address: string, routes: readonly Route[], pods: readonly AddressedPod[],
+  address: string,
+  routes: readonly Route[],
+  pods: readonly AddressedPod[],
 ): readonly ProxyRoute[] {
   const services = routes.flatMap((route): readonly ProxyRoute[] => {
     // A client on a loopback address is on this node, where the external policy doesn't apply.
@@ -19,22 +21,37 @@ export function relayedRoutes(
     if (external) relayed.push({ ...route, backends, nodePort: route.port, sourceRanges: external.sourceRanges });
     return relayed;
   });
-  const hostPorts = pods.flatMap(({ ip, hostPorts: all }) => all
-    .filter(({ hostIP }) => hostIP === '' || isLoopback(hostIP))
-    .map(({ protocol, hostIP, hostPort, containerPort: port }): ProxyRoute => ({
-      name: `the pod at ${ip}`, protocol, clusterIP: '', port, nodePort: hostPort, backends: [{ ip, port }],
-      address: hostIP || address,
-    })));
+  const hostPorts = pods.flatMap(({ ip, hostPorts: all }) =>
+    all
+      .filter(({ hostIP }) => hostIP === '' || isLoopback(hostIP))
+      .map(({ protocol, hostIP, hostPort, containerPort: port }): ProxyRoute => ({
+        name: `the pod at ${ip}`,
+        protocol,
+        clusterIP: '',
+        port,
+        nodePort: hostPort,
+        backends: [{ ip, port }],
+        address: hostIP || address,
+      })),
+  );
   return [...hostPorts, ...services];
 }
 
 /** Applies the cluster's `externalSourceRanges`, on top of a Service's own ranges. */
-export function forAllowedClients(routes: readonly ProxyRoute[], { access, nodes }: NetworkPlan): readonly ProxyRoute[] {
+export function forAllowedClients(
+  routes: readonly ProxyRoute[],
+  { access, nodes }: NetworkPlan,
+): readonly ProxyRoute[] {
   if (!access?.externalSourceRanges) return routes;
-  const allowed = [...access.externalSourceRanges, ...nodes.flatMap(({ address }) => parseSubnet(`${address}/32`) ?? [])];
+  const allowed = [
+    ...access.externalSourceRanges,
+    ...nodes.flatMap(({ address }) => parseSubnet(`${address}/32`) ?? []),
+  ];
   return routes.map((route) => ({
     ...route,
-    sourceRanges: route.sourceRanges?.flatMap((own) =>
-      allowed.filter((range) => overlaps(range, own)).map((range) => (range.size < own.size ? range : own))) ?? allowed,
+    sourceRanges:
+      route.sourceRanges?.flatMap((own) =>
+        allowed.filter((range) => overlaps(range, own)).map((range) => (range.size < own.size ? range : own)),
+      ) ?? allowed,
   }));
 }

@@ -23,14 +23,16 @@ export interface Surroundings {
 }
 
 /** The last result for each route, with a hash of the surroundings for which it holds. */
-const checked = new WeakMap<Route, {
-  readonly context: string; readonly nodes: readonly NetworkNode[] | null; readonly usable: Route | null;
-}>();
+const checked = new WeakMap<
+  Route,
+  { readonly context: string; readonly nodes: readonly NetworkNode[] | null; readonly usable: Route | null }
+>();
 
 /** The result for a route is the same object as long as its content is the same. */
 export function usableRoutes(routes: readonly Route[], around: Surroundings): readonly Route[] {
   const { hostIP, nodes, dockerSubnet, warn } = around;
-  const summary = summarize(nodes, hostIP), { nodeAddresses, remoteNodes } = summary;
+  const summary = summarize(nodes, hostIP),
+    { nodeAddresses, remoteNodes } = summary;
   const gateway = around.subnet ? firstAddress(around.subnet) : summary.gateway;
   /** Whether the result for the current route depends on the other nodes. Few do. */
   let usesNodes = false;
@@ -41,14 +43,16 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     if (dockerSubnet === undefined || !contains(dockerSubnet, ip)) return true;
     usesNodes = true;
     if (!remoteNodes.has(node) || nodeAddresses.has(ip)) return true;
-    warn(`Service ${name} skips its pods on node ${node}, which are on that host's Docker bridge; `
-      + 'restart them to move them to the pod network');
+    warn(
+      `Service ${name} skips its pods on node ${node}, which are on that host's Docker bridge; ` +
+        'restart them to move them to the pod network',
+    );
     return false;
   }
 
   // A connection is redirected only once, so a Service that leads to cluster DNS must name the server's own port.
   const redirected = (backend: Backend): Backend =>
-    (backend.port === 53 && backend.ip === gateway ? { ...backend, port: dnsServerPort } : backend);
+    backend.port === 53 && backend.ip === gateway ? { ...backend, port: dnsServerPort } : backend;
 
   function mayRedirect(route: Route, { ip }: ExternalAddress): boolean {
     // A pod on the host's network answers there itself. A redirect would bounce connections between nodes.
@@ -65,19 +69,22 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
       nodePort: isReserved(around, protocol, nodePort, `Service ${name}`) ? 0 : nodePort,
       backends: route.backends.filter((backend) => isReachable(route, backend)).map(redirected),
       externalAddresses: externalAddresses.filter((address) => mayRedirect(route, address)),
-      ...local === undefined ? {} : { local: { ...local, backends: local.backends.filter(isEndpoint) } },
+      ...(local === undefined ? {} : { local: { ...local, backends: local.backends.filter(isEndpoint) } }),
     };
   }
 
   const context = shortHash(JSON.stringify([hostIP, gateway, dockerSubnet, around.reservedPorts]));
-  return routes.map((route) => {
-    const known = checked.get(route);
-    if (known?.context === context && (known.nodes ?? nodes) === nodes) return known.usable;
-    usesNodes = false;
-    const fresh = usablePart(route), usable = known && sameContent(known.usable, fresh) ? known.usable : fresh;
-    checked.set(route, { context, usable, nodes: usesNodes ? nodes : null });
-    return usable;
-  }).filter((route) => route !== null);
+  return routes
+    .map((route) => {
+      const known = checked.get(route);
+      if (known?.context === context && (known.nodes ?? nodes) === nodes) return known.usable;
+      usesNodes = false;
+      const fresh = usablePart(route),
+        usable = known && sameContent(known.usable, fresh) ? known.usable : fresh;
+      checked.set(route, { context, usable, nodes: usesNodes ? nodes : null });
+      return usable;
+    })
+    .filter((route) => route !== null);
 }
 
 interface NodeSummary {
@@ -95,7 +102,8 @@ function summarize(nodes: readonly NetworkNode[], hostIP: string): NodeSummary {
   const elsewhere = nodes.filter(({ address }) => address !== hostIP && !isLoopback(address));
   const ownSubnet = nodes.find(({ address }) => address === hostIP)?.subnet;
   const summary = {
-    hostIP, gateway: ownSubnet ? firstAddress(ownSubnet) : null,
+    hostIP,
+    gateway: ownSubnet ? firstAddress(ownSubnet) : null,
     nodeAddresses: new Set([hostIP, ...nodes.map(({ address }) => address)]),
     remoteNodes: new Set(elsewhere.map(({ name }) => name)),
   };
@@ -104,21 +112,32 @@ function summarize(nodes: readonly NetworkNode[], hostIP: string): NodeSummary {
 }
 
 function isWellFormed({ clusterIP, protocol, port, nodePort, affinitySeconds = 1 }: Route): boolean {
-  return isEndpoint({ ip: clusterIP, port }) && isProtocol(protocol) && (nodePort === 0 || isPort(nodePort))
-    && Number.isInteger(affinitySeconds) && affinitySeconds > 0;
+  return (
+    isEndpoint({ ip: clusterIP, port }) &&
+    isProtocol(protocol) &&
+    (nodePort === 0 || isPort(nodePort)) &&
+    Number.isInteger(affinitySeconds) &&
+    affinitySeconds > 0
+  );
 }
 
 /** The pods that have an address on the bridge. */
 export function usablePods(
-  pods: readonly NetworkPod[], addressOf: (uid: string) => string | undefined, around: Surroundings,
+  pods: readonly NetworkPod[],
+  addressOf: (uid: string) => string | undefined,
+  around: Surroundings,
 ): readonly AddressedPod[] {
   function isUsable({ protocol, hostIP, hostPort, containerPort }: HostPort): boolean {
     if (hostIP !== '' && !isIpv4(hostIP)) {
       around.warn(`host port ${hostPort} is not served on ${JSON.stringify(hostIP)}, which is not an IPv4 address`);
       return false;
     }
-    return isProtocol(protocol) && isPort(hostPort) && isPort(containerPort)
-      && !isReserved(around, protocol, hostPort, 'a pod');
+    return (
+      isProtocol(protocol) &&
+      isPort(hostPort) &&
+      isPort(containerPort) &&
+      !isReserved(around, protocol, hostPort, 'a pod')
+    );
   }
   return pods.flatMap((pod) => {
     const ip = addressOf(pod.uid);

@@ -35,15 +35,22 @@ export interface HostInput {
   readonly routes: readonly HostRoute[];
 }
 
-export interface OverlayInput extends HostInput { readonly keys: KeyPair | null }
+export interface OverlayInput extends HostInput {
+  readonly keys: KeyPair | null;
+}
 
 export function createOverlay(names: KernelNames, peerPort: number | undefined): Overlay {
   const device = openDevice(names.wireguard);
-  let problem: string | null = null, address: string | null = null, onTrialAt: string | null = null;
+  let problem: string | null = null,
+    address: string | null = null,
+    onTrialAt: string | null = null;
   let rules: readonly TableObject[] = [];
 
   /** Returns what the device had before. Null if it isn't needed. */
-  async function syncDevice({ plan, topology: { subnet, mtu }, links, keys }: OverlayInput, { peers }: Layout): Promise<DeviceState | null> {
+  async function syncDevice(
+    { plan, topology: { subnet, mtu }, links, keys }: OverlayInput,
+    { peers }: Layout,
+  ): Promise<DeviceState | null> {
     const found = links.find(({ name }) => name === names.wireguard);
     if (subnet === null || keys === null || peers.length === 0) {
       await runBatch('ip', found === undefined ? [] : [`link delete ${names.wireguard}`]);
@@ -57,10 +64,16 @@ export function createOverlay(names: KernelNames, peerPort: number | undefined):
 
   async function sync(input: OverlayInput): Promise<void> {
     const { plan, topology } = input;
-    const closesRange = plan.routing?.backend === 'wireguard' || topology.detours.some(({ path }) => path.way !== 'direct');
+    const closesRange =
+      plan.routing?.backend === 'wireguard' || topology.detours.some(({ path }) => path.way !== 'direct');
     const routers = input.routes.filter(isForeignRoute).flatMap(({ via }) => via ?? []);
     const layoutWith = (endpoints: readonly string[]): Layout =>
-      layoutOf({ names, topology, podRanges: closesRange ? topology.podRanges : [], outside: new Set([...routers, ...endpoints]) });
+      layoutOf({
+        names,
+        topology,
+        podRanges: closesRange ? topology.podRanges : [],
+        outside: new Set([...routers, ...endpoints]),
+      });
     const draft = layoutWith([]);
     rules = draft.encrypted.length === 0 ? [] : tunnelObjects(names.wireguard, draft, peerPort);
     let present: DeviceState | null = null;
@@ -70,9 +83,12 @@ export function createOverlay(names: KernelNames, peerPort: number | undefined):
     } catch (error) {
       problem = error instanceof Error ? error.message : String(error);
     }
-    const endpoints = [...draft.peers, ...present?.peers.values() ?? []].flatMap(({ endpoint }) => endpoint?.split(':')[0] ?? []);
+    const endpoints = [...draft.peers, ...(present?.peers.values() ?? [])].flatMap(
+      ({ endpoint }) => endpoint?.split(':')[0] ?? [],
+    );
     // A device that only failed to answer still carries traffic.
-    const isUp = present !== null || (problem !== null && input.links.some(({ name, up }) => name === names.wireguard && up));
+    const isUp =
+      present !== null || (problem !== null && input.links.some(({ name, up }) => name === names.wireguard && up));
     const routes = layoutWith(endpoints).routes.filter((route) => isUp || route.device !== names.wireguard);
     await ensureOverlayRoutes(names, routes);
     address = isUp && topology.subnet !== null ? firstAddress(topology.subnet) : null;

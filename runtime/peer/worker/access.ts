@@ -34,12 +34,23 @@ export interface WorkerAccess {
 
 export function createAccess({ dir, settings, worker, kubeletPort, warn }: AccessOptions): WorkerAccess {
   const kubeconfig = workerKubeconfig(dir);
-  const port = !kubeletPort ? null : createKubeletPort({
-    node: settings.name, hosts: settings.apiHosts, port: kubeletPort, worker, warn, client: () => openClient({ kubeconfig }),
-  });
-  let credentials: Credentials | null = null, applied = '', work = Promise.resolve();
+  const port = !kubeletPort
+    ? null
+    : createKubeletPort({
+        node: settings.name,
+        hosts: settings.apiHosts,
+        port: kubeletPort,
+        worker,
+        warn,
+        client: () => openClient({ kubeconfig }),
+      });
+  let credentials: Credentials | null = null,
+    applied = '',
+    work = Promise.resolve();
   const renewal = createRenewal({
-    address: settings.hostIP, warn, request: worker.requestCertificate,
+    address: settings.hostIP,
+    warn,
+    request: worker.requestCertificate,
     renewed(latest) {
       credentials = latest;
       // Not from inside the worker's event.
@@ -53,21 +64,26 @@ export function createAccess({ dir, settings, worker, kubeletPort, warn }: Acces
   }
 
   function refresh(): void {
-    const trust = publicTrustIn(worker.state()), { servedBy } = worker.status();
+    const trust = publicTrustIn(worker.state()),
+      { servedBy } = worker.status();
     if (trust === null || typeof servedBy !== 'string') return;
     renewal.check(trust.cert);
     if (credentials === null) return;
-    const { client, serving } = credentials, contexts = memberContexts(worker), members = worker.log().members.map(({ id }) => id);
+    const { client, serving } = credentials,
+      contexts = memberContexts(worker),
+      members = worker.log().members.map(({ id }) => id);
     const wanted = JSON.stringify([client.cert, trust, contexts, members, servedBy]);
     if (wanted === applied) return;
     applied = wanted;
     // Starting with the serving member spreads the workers' requests as their links are spread.
     const current = contexts.find(({ name }) => name === servedBy) ?? contexts[0];
-    work = work.then(async () => {
-      const chain = { ...serving, cert: joinPem([serving.cert, ...trust.crossSigned]) };
-      await port?.serve({ serving: chain, trust: { ...trust, authority: trust }, members });
-      withRoom(dir, () => writeKubeconfig(kubeconfig, caBundle(), client, contexts, current?.name ?? '', 'worker'));
-    }).catch((error: unknown) => warn(`can't write ${kubeconfig}: ${String(error)}`));
+    work = work
+      .then(async () => {
+        const chain = { ...serving, cert: joinPem([serving.cert, ...trust.crossSigned]) };
+        await port?.serve({ serving: chain, trust: { ...trust, authority: trust }, members });
+        withRoom(dir, () => writeKubeconfig(kubeconfig, caBundle(), client, contexts, current?.name ?? '', 'worker'));
+      })
+      .catch((error: unknown) => warn(`can't write ${kubeconfig}: ${String(error)}`));
   }
 
   const timer = setInterval(refresh, workerHostLimits.checkMs).unref();

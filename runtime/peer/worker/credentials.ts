@@ -8,7 +8,10 @@ import type { CertificateResult } from '../../../cluster/protocol/workers.ts';
 import type { KeyPair } from '../../api/http/certificates.ts';
 import type { CertificateRequest, WorkerCertificates } from '../worker-certificates.ts';
 
-export interface Credentials { readonly client: KeyPair; readonly serving: KeyPair }
+export interface Credentials {
+  readonly client: KeyPair;
+  readonly serving: KeyPair;
+}
 
 export interface RenewalOptions {
   readonly address: string;
@@ -29,7 +32,8 @@ const { retryMsMin, retryMsMax, firstCertificateMs } = workerHostLimits;
 export function createRenewal({ address, request, renewed, warn }: RenewalOptions): Renewal {
   const first = Promise.withResolvers<void>();
   let held: { readonly credentials: Credentials; readonly authority: string; readonly atMs: number } | null = null;
-  let retryAtMs = 0, backoffMs = 0;
+  let retryAtMs = 0,
+    backoffMs = 0;
 
   function check(authority: string): void {
     // The clock can jump either way: a machine may start in 1970.
@@ -37,23 +41,32 @@ export function createRenewal({ address, request, renewed, warn }: RenewalOption
     if (isFresh || performance.now() < retryAtMs) return;
     retryAtMs = Infinity;
     const { publicKey, privateKey: key } = generateKeyPairSync('ec', {
-      namedCurve: 'P-256', publicKeyEncoding: { type: 'spki', format: 'der' }, privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+      namedCurve: 'P-256',
+      publicKeyEncoding: { type: 'spki', format: 'der' },
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
     });
-    request(JSON.stringify({ publicKey: publicKey.toString('base64'), address } satisfies CertificateRequest), (issued) => {
-      if (!issued.ok) return backOff(issued.message);
-      const { client, serving } = JSON.parse(issued.text) as WorkerCertificates;
-      held = { credentials: { client: { cert: client, key }, serving: { cert: serving, key } }, authority, atMs: Date.now() };
-      retryAtMs = backoffMs = 0;
-      first.resolve();
-      renewed(held.credentials);
-    });
+    request(
+      JSON.stringify({ publicKey: publicKey.toString('base64'), address } satisfies CertificateRequest),
+      (issued) => {
+        if (!issued.ok) return backOff(issued.message);
+        const { client, serving } = JSON.parse(issued.text) as WorkerCertificates;
+        held = {
+          credentials: { client: { cert: client, key }, serving: { cert: serving, key } },
+          authority,
+          atMs: Date.now(),
+        };
+        retryAtMs = backoffMs = 0;
+        first.resolve();
+        renewed(held.credentials);
+      },
+    );
   }
 
   function backOff(why: string): void {
     const next = Math.min(retryMsMax, Math.max(retryMsMin, backoffMs * 2));
     if (next === retryMsMax && backoffMs < next) warn(`can't get this worker's certificates: ${why}; trying again`);
     backoffMs = next;
-    retryAtMs = performance.now() + next * (1 + Math.random()) / 2;
+    retryAtMs = performance.now() + (next * (1 + Math.random())) / 2;
   }
 
   return {

@@ -21,15 +21,18 @@ export interface KubeletPort {
 export function createKubeletPort(options: KubeletPortOptions): KubeletPort {
   const listeners = new Map<string, Server>();
   const report = (error: unknown): void => options.warn(`can't serve the kubelet port: ${String(error)}`);
-  let server: Promise<KubeletServer> | null = null, latest: KubeletTls;
+  let server: Promise<KubeletServer> | null = null,
+    latest: KubeletTls;
 
   function accept(socket: Socket): void {
     socket.on('error', () => socket.destroy());
     server ??= import('./kubelet-server.ts').then(({ createKubeletServer }) => createKubeletServer(options, latest));
-    server.then((open) => socket.destroyed || open.accept(socket)).catch((error: unknown) => {
-      socket.destroy();
-      report(error);
-    });
+    server
+      .then((open) => socket.destroyed || open.accept(socket))
+      .catch((error: unknown) => {
+        socket.destroy();
+        report(error);
+      });
   }
 
   async function listen(host: string): Promise<void> {

@@ -37,7 +37,8 @@ export function createKubeletServer({ node, worker, client }: KubeletServerOptio
   const checkAccess = delegatedAccess(client);
   const clients = createClients((event) => {
     if (event.type !== 'request') return;
-    const { request } = event, respond = (response: ApiResponse): void => clients.respond(request.id, response);
+    const { request } = event,
+      respond = (response: ApiResponse): void => clients.respond(request.id, response);
     void checkAccess(request).then((refusal) => (refusal === null ? answer(request, respond) : respond(refusal)));
   });
 

@@ -22,32 +22,58 @@ import type { Settings } from '../settings.ts';
 import { createAccess } from './access.ts';
 
 /** Starts the worker that lives in `dir`. `serving` resolves once it runs its pods. */
-export async function startWorker(dir: string, given: Settings, log: (line: string) => void, hostProblem = (): string | null => null): Promise<RunningPeer> {
+export async function startWorker(
+  dir: string,
+  given: Settings,
+  log: (line: string) => void,
+  hostProblem = (): string | null => null,
+): Promise<RunningPeer> {
   countBuffersWithHeap();
   exposeCollector();
   protectFromOomKiller();
-  const warn = atLevel(log, 'warn'), events = createInbox(), { deliver } = events, { encryptionKeyFile: keyFile } = given;
+  const warn = atLevel(log, 'warn'),
+    events = createInbox(),
+    { deliver } = events,
+    { encryptionKeyFile: keyFile } = given;
   refuseForeignFiles(dir, given);
   if (given.membership !== 'none' && given.membership !== 'member') throw notAMember(dir, given.membership);
   // The identity comes first, because it marks the directory as a peer's.
   await loadIdentity(dir, given);
-  const disk = await openDisk(dir, deliver, { keepsReserve: true, ...keyFile !== null && { keyFile } });
-  const { snapshot, log: { entries } } = disk.recovery, isEmpty = snapshot === null && entries.length === 0;
+  const disk = await openDisk(dir, deliver, { keepsReserve: true, ...(keyFile !== null && { keyFile }) });
+  const {
+      snapshot,
+      log: { entries },
+    } = disk.recovery,
+    isEmpty = snapshot === null && entries.length === 0;
   if (!isEmpty && given.membership === 'member' && given.join !== null) throw alreadyJoined(dir, given.join.address);
   writeSettings(dir, given);
-  const network = await createNetwork({ dir, listen: [], hasFeed: false, isForwarded: given.hostIPSource === 'external', deliver });
-  const imageStore = createImageStore({
-    dir, settings: given, state: () => worker.state(), identity: () => access.identity(), deliver, warn,
+  const network = await createNetwork({
+    dir,
+    listen: [],
+    hasFeed: false,
+    isForwarded: given.hostIPSource === 'external',
+    deliver,
   });
-  const host = await openNodeHost({ dir, given, peerId: network.peerId, imageStore, deliver, log }), { settings } = host;
+  const imageStore = createImageStore({
+    dir,
+    settings: given,
+    state: () => worker.state(),
+    identity: () => access.identity(),
+    deliver,
+    warn,
+  });
+  const host = await openNodeHost({ dir, given, peerId: network.peerId, imageStore, deliver, log }),
+    { settings } = host;
   writeOwnFile(dir, 'pid', `${process.pid}\n`, { mode: 0o644 });
 
-  const serving = Promise.withResolvers<void>(), lifecycle = followLifecycle(dir, settings, () => worker.state(), log);
+  const serving = Promise.withResolvers<void>(),
+    lifecycle = followLifecycle(dir, settings, () => worker.state(), log);
   const ports = { ...host.ports, imageStore, network, disk: disk.port };
   releaseStartupMemory();
   const stopReleasingMemory = releaseMemoryWhenIdle();
   const worker: Worker = createWorker(ports, { ...host.config, hostProblem }, disk.recovery, (event) => {
-    if (event.type === 'stopped' && event.reason === promotedReason) lifecycle.store({ promotion: worker.promotion() ?? undefined });
+    if (event.type === 'stopped' && event.reason === promotedReason)
+      lifecycle.store({ promotion: worker.promotion() ?? undefined });
     lifecycle.hear(event);
     if (event.type !== 'caught-up' && event.type !== 'isolated') return;
     serving.resolve();
@@ -57,7 +83,10 @@ export async function startWorker(dir: string, given: Settings, log: (line: stri
   events.open(worker.deliver);
   worker.start();
   return {
-    peer: worker, id: network.peerId, serving: serving.promise, ended: lifecycle.ended,
+    peer: worker,
+    id: network.peerId,
+    serving: serving.promise,
+    ended: lifecycle.ended,
     async close() {
       worker.retire();
       await lifecycle.ended;

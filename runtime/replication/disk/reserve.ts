@@ -21,10 +21,15 @@ const newPath = (folder: string, kind: Kind): string => join(folder, `${kind}-${
 
 /** Sets space aside now, and again whenever some has been used and the disk has room. Returns the function that stops it. */
 export function keepReserve(folder: string): () => Promise<void> {
-  let filling: Promise<void> | null = null, stopped = false;
+  let filling: Promise<void> | null = null,
+    stopped = false;
   function refill(): void {
     // A reserve that can't be made now is tried again later.
-    filling ??= fill(folder, () => stopped).catch(() => undefined).finally(() => { filling = null; });
+    filling ??= fill(folder, () => stopped)
+      .catch(() => undefined)
+      .finally(() => {
+        filling = null;
+      });
   }
   const timer = setInterval(refill, limits.reserveRefillMs).unref();
   refill();
@@ -37,16 +42,21 @@ export function keepReserve(folder: string): () => Promise<void> {
 
 async function fill(folder: string, isStopped: () => boolean): Promise<void> {
   const draft = join(folder, 'reserve.tmp');
-  const wanted = [['slack', limits.slackFiles, limits.slackBytes], ['reserve', limits.reserveFiles, limits.segmentBytes]] as const;
+  const wanted = [
+    ['slack', limits.slackFiles, limits.slackBytes],
+    ['reserve', limits.reserveFiles, limits.segmentBytes],
+  ] as const;
   for (const [kind, count, bytes] of wanted) {
     for (let have = (await filesOf(folder, kind)).length; have < count && !isStopped(); have += 1) {
-      const { bavail, blocks, bsize, type } = await statfs(folder), { percent = 0, amount = 0 } = defaultThresholds['imagefs.available'];
+      const { bavail, blocks, bsize, type } = await statfs(folder),
+        { percent = 0, amount = 0 } = defaultThresholds['imagefs.available'];
       // On a large tmpfs, as in tests, the reserve would cost memory for a limit that is never reached.
       if (kind === 'reserve' && type === tmpfsMagic && blocks * bsize > amount) return;
       // The reserve must not itself cause disk pressure.
-      if (bavail * bsize - bytes < Math.min(amount, blocks * bsize * percent / 100) + limits.segmentBytes) return;
+      if (bavail * bsize - bytes < Math.min(amount, (blocks * bsize * percent) / 100) + limits.segmentBytes) return;
       try {
-        if (!(await runTool('fallocate', ['--length', String(bytes), draft])).ok) await writeFile(draft, Buffer.alloc(bytes));
+        if (!(await runTool('fallocate', ['--length', String(bytes), draft])).ok)
+          await writeFile(draft, Buffer.alloc(bytes));
         await rename(draft, newPath(folder, kind));
       } finally {
         await rm(draft, { force: true });
@@ -65,14 +75,23 @@ export async function takeReserve(folder: string, path: string): Promise<boolean
   for (const file of await filesOf(folder, 'reserve')) {
     // A snapshot and a segment may ask at the same time. A power cut may have left a file short.
     const stats = await stat(file).catch(() => null);
-    if (stats?.size === limits.segmentBytes && await rename(file, path).then(() => true, () => false)) return true;
+    if (
+      stats?.size === limits.segmentBytes &&
+      (await rename(file, path).then(
+        () => true,
+        () => false,
+      ))
+    )
+      return true;
   }
   return false;
 }
 
 /** Deletes a segment or snapshot, or returns it to the reserve while the disk is tight. */
 export async function retire(folder: string, path: string): Promise<void> {
-  const isNeeded = await isTight(folder) && (await stat(path)).size === limits.segmentBytes
-    && (await filesOf(folder, 'reserve')).length < limits.reserveFiles;
+  const isNeeded =
+    (await isTight(folder)) &&
+    (await stat(path)).size === limits.segmentBytes &&
+    (await filesOf(folder, 'reserve')).length < limits.reserveFiles;
   await (isNeeded ? rename(path, newPath(folder, 'reserve')) : rm(path));
 }

@@ -14,7 +14,10 @@ import type { Connection, Stream } from './types.ts';
 /** One JSON frame each way: a `CallBackRequest`, answered with a `CallBackReply`. */
 export const callBackProtocol = '/shoal/call-back/1';
 
-interface CallBackRequest { readonly port: number; readonly dialled: string }
+interface CallBackRequest {
+  readonly port: number;
+  readonly dialled: string;
+}
 
 export interface CallBackReply {
   /** The caller's IP address, as the member sees it. */
@@ -29,8 +32,9 @@ const answered = new WeakSet<Connection>();
 export async function answerCallBack(stream: Stream, connection: Connection): Promise<void> {
   if (answered.has(connection)) return stream.abort(new Error('one call per connection'));
   answered.add(connection);
-  const signal = AbortSignal.timeout(limits.dialTimeoutMs), seenAs = remoteHost(connection);
-  const { port = 0, dialled = '' } = (await read(stream, signal) ?? {}) as Partial<CallBackRequest>;
+  const signal = AbortSignal.timeout(limits.dialTimeoutMs),
+    seenAs = remoteHost(connection);
+  const { port = 0, dialled = '' } = ((await read(stream, signal)) ?? {}) as Partial<CallBackRequest>;
   if (!Number.isInteger(port) || port < 1 || port > 65_535) return stream.abort(new Error('not a port'));
   write(stream, { seenAs, isDirect: deviceOf(dialled) !== undefined } satisfies CallBackReply);
   // A caller on loopback is on this host, or behind a proxy here.
@@ -49,4 +53,5 @@ export async function requestCallBack(connection: Connection, port: number): Pro
   return typeof seenAs === 'string' && isIPv4(seenAs) ? { seenAs, isDirect: isDirect === true } : null;
 }
 
-export const remoteHost = ({ remoteAddr }: Connection): string => hostOf(formatAddress(remoteAddr)).replace(/^::ffff:/, '');
+export const remoteHost = ({ remoteAddr }: Connection): string =>
+  hostOf(formatAddress(remoteAddr)).replace(/^::ffff:/, '');

@@ -5,7 +5,11 @@
 // that is connected directly counts as reserved.
 
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
-import type { CircuitRelayServerComponents, CircuitRelayTransportComponents, RelayReservation } from '@libp2p/circuit-relay-v2';
+import type {
+  CircuitRelayServerComponents,
+  CircuitRelayTransportComponents,
+  RelayReservation,
+} from '@libp2p/circuit-relay-v2';
 import { relayLimits } from '../../../cluster/limits/relay.ts';
 import type { Connection, RemotePeer, Stream } from './types.ts';
 
@@ -22,26 +26,35 @@ export interface Circuits {
 /** `direct` lists the open connections to members that no relay carries, the newest first. */
 export function createCircuits(given: CircuitComponents, direct: () => readonly Connection[]): Circuits {
   const components = Object.create(given, {
-    connectionManager: { value: {
-      getConnections: (peer: RemotePeer) => direct().filter(({ remotePeer }) => remotePeer.equals(peer)),
-      openConnection: () => Promise.reject(new Error('the relay is no longer connected')),
-    } },
+    connectionManager: {
+      value: {
+        getConnections: (peer: RemotePeer) => direct().filter(({ remotePeer }) => remotePeer.equals(peer)),
+        openConnection: () => Promise.reject(new Error('the relay is no longer connected')),
+      },
+    },
     connectionGater: { value: { denyInboundRelayReservation: () => true } },
     transportManager: { value: { listen: () => Promise.resolve() } },
   }) as CircuitComponents;
   const server = circuitRelayServer({ maxOutboundStopStreams: relayLimits.circuitsPerConnectionMax })(components);
   const transport = circuitRelayTransport()(components);
   // The library would register these two handlers itself, for any caller, if it were started.
-  const handlers = { server, transport } as unknown as { server: Pick<Circuits, 'onHop'>; transport: Pick<Circuits, 'onStop'> };
+  const handlers = { server, transport } as unknown as {
+    server: Pick<Circuits, 'onHop'>;
+    transport: Pick<Circuits, 'onStop'>;
+  };
 
   return {
     dial(relay, to) {
       const address = relay.remoteAddr.encapsulate(`/p2p-circuit/p2p/${to.toString()}`);
-      return transport.dial(address, { upgrader: given.upgrader, signal: AbortSignal.timeout(relayLimits.dialTimeoutMs) });
+      return transport.dial(address, {
+        upgrader: given.upgrader,
+        signal: AbortSignal.timeout(relayLimits.dialTimeoutMs),
+      });
     },
     onHop(stream, connection) {
       server.reservations.clear();
-      for (const { remotePeer, remoteAddr } of direct()) server.reservations.set(remotePeer, standingReservation(remoteAddr));
+      for (const { remotePeer, remoteAddr } of direct())
+        server.reservations.set(remotePeer, standingReservation(remoteAddr));
       return handlers.server.onHop(withOneReader(stream), connection);
     },
     onStop: (stream, connection) => handlers.transport.onStop(stream, connection),

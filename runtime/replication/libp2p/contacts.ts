@@ -25,7 +25,8 @@ export interface ContactBook {
 
 /** `isForwarded`: the operator has given this node the address of a router that forwards its ports. */
 export function createContactBook(isMember: (connection: Connection) => boolean, isForwarded: boolean): ContactBook {
-  const known = new Map<PeerId, Contact>(), callers = new Set<PeerId>();
+  const known = new Map<PeerId, Contact>(),
+    callers = new Set<PeerId>();
   let published: Contacts | null = noContacts;
 
   function note(peer: PeerId, contact: Contact): void {
@@ -41,18 +42,22 @@ export function createContactBook(isMember: (connection: Connection) => boolean,
   }
 
   async function ask(connection: Connection, peer: PeerId, host: string): Promise<void> {
-    const { seenAs } = (await exchange(connection, observedProtocol, {}, connectionLimits.handshakeMs) ?? {}) as { seenAs?: unknown };
+    const { seenAs } = ((await exchange(connection, observedProtocol, {}, connectionLimits.handshakeMs)) ?? {}) as {
+      seenAs?: unknown;
+    };
     if (typeof seenAs !== 'string' || !isIPv4(seenAs)) return;
     // A loopback address is that of a proxy on the other host.
-    const isOwn = isForwarded || isLoopback(seenAs) || deviceOf(seenAs) !== undefined || floatingAddresses().includes(seenAs);
+    const isOwn =
+      isForwarded || isLoopback(seenAs) || deviceOf(seenAs) !== undefined || floatingAddresses().includes(seenAs);
     note(peer, { host, dialled: true, seenAs: isOwn || callers.has(peer) ? null : seenAs });
   }
 
   return {
-    contacts: () => published ??= new Map(known),
+    contacts: () => (published ??= new Map(known)),
     isBehindNat: () => known.values().some(({ seenAs }) => seenAs !== null),
     connectionOpened(connection) {
-      const peer = idOf(connection.remotePeer), host = remoteHost(connection);
+      const peer = idOf(connection.remotePeer),
+        host = remoteHost(connection);
       if (!connection.direct || !isIPv4(host) || isLoopback(host)) return;
       if (connection.direction === 'outbound') return void ask(connection, peer, host);
       if (!isMember(connection)) return;

@@ -21,26 +21,36 @@ export interface Dialler {
 }
 
 export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dialler {
-  let failingSinceMs: number | null = null, attempts = 0, wasRelayed = false;
-  let directRetryMs: number = relayLimits.directRetryMsMin, directAtMs = 0;
+  let failingSinceMs: number | null = null,
+    attempts = 0,
+    wasRelayed = false;
+  let directRetryMs: number = relayLimits.directRetryMsMin,
+    directAtMs = 0;
 
-  const throughRelay = (): Promise<Connection | null> => relayed?.(attempts++).catch(() => null) ?? Promise.resolve(null);
+  const throughRelay = (): Promise<Connection | null> =>
+    relayed?.(attempts++).catch(() => null) ?? Promise.resolve(null);
 
   async function retryDirect(): Promise<void> {
     directAtMs = Infinity;
     const connection = await direct().catch(() => null);
-    directRetryMs = connection?.direct === true ? relayLimits.directRetryMsMin : Math.min(2 * directRetryMs, relayLimits.directRetryMsMax);
+    directRetryMs =
+      connection?.direct === true
+        ? relayLimits.directRetryMsMin
+        : Math.min(2 * directRetryMs, relayLimits.directRetryMsMax);
     directAtMs = performance.now() + directRetryMs;
   }
 
   return {
     async dial() {
-      const sinceMs = failingSinceMs ??= performance.now();
+      const sinceMs = (failingSinceMs ??= performance.now());
       const first = wasRelayed ? await throughRelay() : null;
-      return first ?? direct().catch(async (error: unknown) => {
-        const isDue = !wasRelayed && performance.now() - sinceMs >= relayLimits.afterMs;
-        return (isDue ? await throughRelay() : null) ?? Promise.reject(error);
-      });
+      return (
+        first ??
+        direct().catch(async (error: unknown) => {
+          const isDue = !wasRelayed && performance.now() - sinceMs >= relayLimits.afterMs;
+          return (isDue ? await throughRelay() : null) ?? Promise.reject(error);
+        })
+      );
     },
     connected(connection) {
       failingSinceMs = null;
@@ -50,12 +60,15 @@ export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dial
     },
     tend(open) {
       if (open.every((connection) => connection.direct)) return;
-      const directSinceMs = Math.max(...open.filter((connection) => connection.direct).map(({ timeline }) => timeline.open));
+      const directSinceMs = Math.max(
+        ...open.filter((connection) => connection.direct).map(({ timeline }) => timeline.open),
+      );
       if (directSinceMs === -Infinity) return performance.now() >= directAtMs ? void retryDirect() : undefined;
       for (const connection of open.filter((each) => !each.direct)) {
         // An older direct connection may be dead, which takes its link this long to notice.
         const { open: sinceMs } = connection.timeline;
-        if (directSinceMs >= sinceMs || Date.now() - sinceMs > limits.streamSilenceMsMax + limits.keepaliveMs) hangUp(connection);
+        if (directSinceMs >= sinceMs || Date.now() - sinceMs > limits.streamSilenceMsMax + limits.keepaliveMs)
+          hangUp(connection);
       }
     },
   };

@@ -7,8 +7,14 @@ import { connectionLimits } from '../../../cluster/limits/connections.ts';
 import type { NetworkMember } from '../../../cluster/ports.ts';
 import { formatAddress, hostOf } from './addresses.ts';
 
-interface Caller { readonly remoteAddr: Multiaddr; readonly status: string }
-interface Waiting { readonly caller: Caller; proceed(): void }
+interface Caller {
+  readonly remoteAddr: Multiaddr;
+  readonly status: string;
+}
+interface Waiting {
+  readonly caller: Caller;
+  proceed(): void;
+}
 
 export interface Handshakes {
   setMembers(members: readonly NetworkMember[]): void;
@@ -22,7 +28,8 @@ export interface Handshakes {
 export function createHandshakes(): Handshakes {
   /** When each handshake in progress began. */
   const running = new Map<Caller, number>();
-  const voters: Waiting[] = [], others: Waiting[] = [];
+  const voters: Waiting[] = [],
+    others: Waiting[] = [];
   let voterHosts = new Set<string>();
 
   function tend(): void {
@@ -46,11 +53,12 @@ export function createHandshakes(): Handshakes {
     setMembers(members) {
       voterHosts = new Set(members.filter(({ voter }) => voter).flatMap(({ addresses }) => addresses.map(hostOf)));
     },
-    turn: (caller) => new Promise((proceed) => {
-      const queue = voterHosts.has(hostOf(formatAddress(caller.remoteAddr))) ? voters : others;
-      queue.push({ caller, proceed });
-      tend();
-    }),
+    turn: (caller) =>
+      new Promise((proceed) => {
+        const queue = voterHosts.has(hostOf(formatAddress(caller.remoteAddr))) ? voters : others;
+        queue.push({ caller, proceed });
+        tend();
+      }),
     finished(caller) {
       running.delete(caller);
       tend();

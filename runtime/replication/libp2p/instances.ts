@@ -15,8 +15,15 @@ import type { Connection, RemotePeer, Stream } from './types.ts';
 /** One JSON frame each way: `{}` or a `Verdict`, answered with an `Instance`. */
 export const instanceProtocol = '/shoal/instance/1';
 
-interface Instance { readonly run: string; readonly uptimeMs: number; readonly address: string }
-interface Verdict { readonly kept: Instance; readonly refused: Instance }
+interface Instance {
+  readonly run: string;
+  readonly uptimeMs: number;
+  readonly address: string;
+}
+interface Verdict {
+  readonly kept: Instance;
+  readonly refused: Instance;
+}
 
 export interface InstancesOptions {
   readonly self: PeerId;

@@ -6,7 +6,12 @@ import { createFrameReader, joinFrames } from './frames.ts';
 import type { Connection, Stream } from './types.ts';
 
 /** Returns null if the other end is dead, slow, or of a release without this protocol. */
-export async function exchange(connection: Connection, protocol: string, request: object, timeoutMs: number): Promise<unknown> {
+export async function exchange(
+  connection: Connection,
+  protocol: string,
+  request: object,
+  timeoutMs: number,
+): Promise<unknown> {
   const signal = AbortSignal.timeout(timeoutMs);
   let stream: Stream | undefined;
   try {

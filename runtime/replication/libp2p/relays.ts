@@ -6,7 +6,8 @@ import { relayLimits } from '../../../cluster/limits/relay.ts';
 import type { CircuitComponents, Circuits } from './circuits.ts';
 import type { Connection, RemotePeer, Stream } from './types.ts';
 
-const hopProtocol = '/libp2p/circuit/relay/0.2.0/hop', stopProtocol = '/libp2p/circuit/relay/0.2.0/stop';
+const hopProtocol = '/libp2p/circuit/relay/0.2.0/hop',
+  stopProtocol = '/libp2p/circuit/relay/0.2.0/stop';
 
 export interface RelaysOptions {
   node(): Libp2p;
@@ -23,31 +24,41 @@ export interface Relays {
 
 export function createRelays({ node, components, isMember, isVoter }: RelaysOptions): Relays {
   let loading: Promise<Circuits> | undefined;
-  const circuits = (): Promise<Circuits> => loading ??= import('./circuits.ts').then(({ createCircuits }) => createCircuits(components(), direct));
+  const circuits = (): Promise<Circuits> =>
+    (loading ??= import('./circuits.ts').then(({ createCircuits }) => createCircuits(components(), direct)));
 
   /** After a power cut, a member's older connections look as open as its new one. */
   function direct(): readonly Connection[] {
-    return node().getConnections().filter((each) => each.status === 'open' && each.direct && isMember(each.remotePeer))
+    return node()
+      .getConnections()
+      .filter((each) => each.status === 'open' && each.direct && isMember(each.remotePeer))
       .sort((a, b) => b.timeline.open - a.timeline.open);
   }
 
   /** Every member behind NAT keeps a connection to the voters, so every other attempt starts with them. */
   function relaysFor(to: RemotePeer, attempt: number): readonly Connection[] {
-    const byPeer = Map.groupBy(direct().filter(({ remotePeer }) => !remotePeer.equals(to)), ({ remotePeer }) => remotePeer.toString());
-    const all = [...byPeer.values()].flatMap(([newest]) => newest ?? []), voters = all.filter(({ remotePeer }) => isVoter(remotePeer));
+    const byPeer = Map.groupBy(
+      direct().filter(({ remotePeer }) => !remotePeer.equals(to)),
+      ({ remotePeer }) => remotePeer.toString(),
+    );
+    const all = [...byPeer.values()].flatMap(([newest]) => newest ?? []),
+      voters = all.filter(({ remotePeer }) => isVoter(remotePeer));
     const pool = attempt % 2 === 0 && voters.length > 0 ? voters : all;
     const first = (Math.floor(attempt / 2) * relayLimits.triedPerDial) % pool.length;
     return [...pool.slice(first), ...pool.slice(0, first)].slice(0, relayLimits.triedPerDial);
   }
 
-  const handler = (role: 'onHop' | 'onStop') => async (stream: Stream, connection: Connection): Promise<void> => {
-    if (!connection.direct || !isMember(connection.remotePeer)) return stream.abort(new Error('members only'));
-    await (await circuits())[role](stream, connection);
-  };
+  const handler =
+    (role: 'onHop' | 'onStop') =>
+    async (stream: Stream, connection: Connection): Promise<void> => {
+      if (!connection.direct || !isMember(connection.remotePeer)) return stream.abort(new Error('members only'));
+      await (await circuits())[role](stream, connection);
+    };
 
   return {
     async listen() {
-      const max = relayLimits.circuitsPerConnectionMax, options = { maxInboundStreams: max, maxOutboundStreams: max };
+      const max = relayLimits.circuitsPerConnectionMax,
+        options = { maxInboundStreams: max, maxOutboundStreams: max };
       await node().handle(hopProtocol, handler('onHop'), options);
       await node().handle(stopProtocol, handler('onStop'), options);
     },

@@ -19,9 +19,11 @@ export function transport(): ReturnType<typeof tcp> {
         return options.upgrader.upgradeOutbound(connection, upgrade);
       };
       const signal = AbortSignal.any([options.signal, connecting.signal]);
-      return dial(address, { ...options, upgrader, signal }).catch((error: unknown) => {
-        throw connecting.signal.aborted ? new Error('connect ETIMEDOUT') : error;
-      }).finally(() => clearTimeout(timer));
+      return dial(address, { ...options, upgrader, signal })
+        .catch((error: unknown) => {
+          throw connecting.signal.aborted ? new Error('connect ETIMEDOUT') : error;
+        })
+        .finally(() => clearTimeout(timer));
     };
     return inner;
   };

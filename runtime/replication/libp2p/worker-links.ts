@@ -30,7 +30,11 @@ export interface WorkerConnections {
   close(): void;
 }
 
-interface Session { readonly connection: Connection; readonly link: Link; opening: Promise<void> | null }
+interface Session {
+  readonly connection: Connection;
+  readonly link: Link;
+  opening: Promise<void> | null;
+}
 
 export function createWorkerLinks(options: WorkerLinksOptions): WorkerConnections {
   const sessions = new Map<PeerId, Session>();
@@ -42,7 +46,9 @@ export function createWorkerLinks(options: WorkerLinksOptions): WorkerConnection
     if (connection === undefined) return options.onDisconnected(peer);
     const link = createLink({
       // The core sends heartbeats, and closes a silent link.
-      frameBytesMax: limits.messageBytesMax, queueBytesMax: limits.sendQueueBytesMax, keepalive: false,
+      frameBytesMax: limits.messageBytesMax,
+      queueBytesMax: limits.sendQueueBytesMax,
+      keepalive: false,
       counters: options.counters,
       onFrame(frame) {
         if (sessions.get(peer)?.link === link) options.onFrame(peer, frame);
@@ -61,7 +67,10 @@ export function createWorkerLinks(options: WorkerLinksOptions): WorkerConnection
       return;
     }
     session.link.send(frame);
-    if (!session.link.isOpen()) session.opening ??= openStream(session).finally(() => { session.opening = null; });
+    if (!session.link.isOpen())
+      session.opening ??= openStream(session).finally(() => {
+        session.opening = null;
+      });
   }
 
   async function openStream({ connection, link }: Session): Promise<void> {
@@ -75,16 +84,20 @@ export function createWorkerLinks(options: WorkerLinksOptions): WorkerConnection
 
   /** Lets the last frames leave first, because they may say why. */
   function close(peer: PeerId): void {
-    const session = sessions.get(peer), connections = options.connectionsOf(peer);
+    const session = sessions.get(peer),
+      connections = options.connectionsOf(peer);
     sessions.delete(peer);
-    void Promise.resolve(session?.opening).then(() => setImmediate(() => {
-      session?.link.close();
-      for (const connection of connections) hangUp(connection);
-    }));
+    void Promise.resolve(session?.opening).then(() =>
+      setImmediate(() => {
+        session?.link.close();
+        for (const connection of connections) hangUp(connection);
+      }),
+    );
   }
 
   function connectionClosed(connection: Connection): void {
-    const peer = idOf(connection.remotePeer), session = sessions.get(peer);
+    const peer = idOf(connection.remotePeer),
+      session = sessions.get(peer);
     if (session?.connection !== connection) return;
     sessions.delete(peer);
     session.link.close();
@@ -92,7 +105,14 @@ export function createWorkerLinks(options: WorkerLinksOptions): WorkerConnection
   }
 
   return {
-    port: { expect(check) { isWorker = check; }, open, send, close },
+    port: {
+      expect(check) {
+        isWorker = check;
+      },
+      open,
+      send,
+      close,
+    },
     isWorker: (peer) => isWorker(peer),
     connectionOpened(connection) {
       const peer = idOf(connection.remotePeer);

@@ -9,7 +9,10 @@ type NodeService = typeof nodeService;
 
 /** Each call has its own connection, as in the kubelet, so none outlives a restart of the driver. */
 export async function callDriver<Method extends MethodOf<NodeService>>(
-  endpoint: string, method: Method, request: RequestTo<NodeService, Method>, timeoutMs: number = csiLimits.driverTimeoutMs,
+  endpoint: string,
+  method: Method,
+  request: RequestTo<NodeService, Method>,
+  timeoutMs: number = csiLimits.driverTimeoutMs,
 ): Promise<ReplyFrom<NodeService, Method>> {
   const client = (await import('../../host/grpc/client.ts')).connectGrpc(endpoint);
   try {
@@ -25,4 +28,5 @@ export async function callDriver<Method extends MethodOf<NodeService>>(
 
 /** Whether the driver may still be working on a call that failed in this way. */
 export const mayTakeEffect = (error: unknown): boolean =>
-  error instanceof GrpcError && ['CANCELLED', 'DEADLINE_EXCEEDED', 'UNAVAILABLE', 'RESOURCE_EXHAUSTED', 'ABORTED'].includes(error.code);
+  error instanceof GrpcError &&
+  ['CANCELLED', 'DEADLINE_EXCEEDED', 'UNAVAILABLE', 'RESOURCE_EXHAUSTED', 'ABORTED'].includes(error.code);

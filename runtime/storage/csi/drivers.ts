@@ -19,7 +19,10 @@ export interface Drivers {
   close(): void;
 }
 
-interface Instance { readonly plugin: PluginInfo; driver: RegisteredDriver }
+interface Instance {
+  readonly plugin: PluginInfo;
+  driver: RegisteredDriver;
+}
 
 export function watchDrivers(dir: string, changed: () => void, log: (line: string) => void): Drivers {
   /** Oldest first. During an upgrade a driver may have two, and the newer one gets the calls. */
@@ -32,14 +35,22 @@ export function watchDrivers(dir: string, changed: () => void, log: (line: strin
   }
 
   const close = watchPlugins({
-    dir, log, type: 'CSIPlugin',
+    dir,
+    log,
+    type: 'CSIPlugin',
     async register(plugin) {
       const { name, supportedVersions } = plugin;
-      if (name.length > csiLimits.driverNameLengthMax || nameErrors(name.toLowerCase(), 'subdomain').length > 0 || isBuiltInDriver(name)) {
+      if (
+        name.length > csiLimits.driverNameLengthMax ||
+        nameErrors(name.toLowerCase(), 'subdomain').length > 0 ||
+        isBuiltInDriver(name)
+      ) {
         throw new Error(`${JSON.stringify(name)} is not a valid name for a CSI driver`);
       }
       if (!supportedVersions.some((version) => /^v?1(\.|$)/.test(version))) {
-        throw new Error(`CSI driver ${name} supports the versions ${JSON.stringify(supportedVersions)}, but Shoal needs 1.x`);
+        throw new Error(
+          `CSI driver ${name} supports the versions ${JSON.stringify(supportedVersions)}, but Shoal needs 1.x`,
+        );
       }
       const driver = await describe(plugin);
       instances.push({ plugin, driver });
@@ -56,7 +67,8 @@ export function watchDrivers(dir: string, changed: () => void, log: (line: strin
     list: () => [...new Set(instances.map(({ plugin }) => plugin.name))].sort().map((name) => instanceOf(name).driver),
     endpointOf: (name) => instanceOf(name).plugin.endpoint,
     async refresh(name) {
-      const instance = instanceOf(name), driver = await describe(instance.plugin);
+      const instance = instanceOf(name),
+        driver = await describe(instance.plugin);
       if (sameContent(driver, instance.driver)) return;
       instance.driver = driver;
       changed();
@@ -70,6 +82,8 @@ async function describe({ name, endpoint }: PluginInfo): Promise<RegisteredDrive
     throw new Error(`CSI driver ${name} must give the node an id of 1 to ${csiLimits.nodeIdLengthMax} characters`);
   }
   const offered = (await callDriver(endpoint, 'NodeGetCapabilities', {})).capabilities.map(({ rpc }) => rpc?.type);
-  const capabilities = (Object.keys(capabilityNumbers) as CsiCapability[]).filter((each) => offered.includes(capabilityNumbers[each]));
+  const capabilities = (Object.keys(capabilityNumbers) as CsiCapability[]).filter((each) =>
+    offered.includes(capabilityNumbers[each]),
+  );
   return { name, nodeId, volumesMax: Math.max(0, volumesMax), topology: topology?.segments ?? {}, capabilities };
 }

@@ -16,21 +16,33 @@ import { sha256 } from './records.ts';
 
 export function mountPath(root: string, { mount: { volume, pod, name }, access }: MountCall): string {
   const plugins = join(root, 'plugins/kubernetes.io/csi');
-  if (access.fileSystem === null) return join(plugins, 'volumeDevices', ...pod === null ? ['staging', name] : ['publish', name, pod]);
-  return pod === null ? join(plugins, volume.driver, sha256(volume.handle), 'globalmount')
+  if (access.fileSystem === null)
+    return join(plugins, 'volumeDevices', ...(pod === null ? ['staging', name] : ['publish', name, pod]));
+  return pod === null
+    ? join(plugins, volume.driver, sha256(volume.handle), 'globalmount')
     : join(root, 'pods', pod, 'volumes/kubernetes.io~csi', name, 'mount');
 }
 
 /** Some drivers read this file, next to a file system's mount point, to find their volumes after a restart. */
 const volumeDataOf = (path: string): string | null =>
-  ['mount', 'globalmount'].includes(basename(path)) && !path.includes('/volumeDevices/') ? join(dirname(path), 'vol_data.json') : null;
+  ['mount', 'globalmount'].includes(basename(path)) && !path.includes('/volumeDevices/')
+    ? join(dirname(path), 'vol_data.json')
+    : null;
 
 /** The driver creates the path at which it publishes, but not the one at which it stages. */
-export async function prepareMountPath(path: string, { mount: { volume, pod, name }, isInline }: MountCall): Promise<void> {
+export async function prepareMountPath(
+  path: string,
+  { mount: { volume, pod, name }, isInline }: MountCall,
+): Promise<void> {
   if (await isMounted(path)) return;
   await mkdir(pod === null ? path : dirname(path), { recursive: true, mode: 0o750 });
   const file = volumeDataOf(path);
-  const data = { driverName: volume.driver, volumeHandle: volume.handle, specVolID: name, volumeLifecycleMode: isInline ? 'Ephemeral' : 'Persistent' };
+  const data = {
+    driverName: volume.driver,
+    volumeHandle: volume.handle,
+    specVolID: name,
+    volumeLifecycleMode: isInline ? 'Ephemeral' : 'Persistent',
+  };
   if (file !== null) await writeFile(file, JSON.stringify(data));
 }
 

@@ -31,8 +31,13 @@ export const sha256 = (text: string): string => createHash('sha256').update(text
 const fileOf = ({ volume, pod }: CsiMountId): string => `${sha256(`${uniqueVolumeName(volume)}\n${pod ?? ''}`)}.json`;
 
 export function openMountRecords(peerDir: string, log: (line: string) => void): MountRecords {
-  const dir = join(peerDir, 'runtime', 'csi'), records = new Map<string, MountRecord>();
-  for (const file of existsSync(dir) ? readdirSync(dir).filter((name) => /^[0-9a-f]{64}\.json$/.test(name)).sort() : []) {
+  const dir = join(peerDir, 'runtime', 'csi'),
+    records = new Map<string, MountRecord>();
+  for (const file of existsSync(dir)
+    ? readdirSync(dir)
+        .filter((name) => /^[0-9a-f]{64}\.json$/.test(name))
+        .sort()
+    : []) {
     try {
       const record = JSON.parse(readFileSync(join(dir, file), 'utf8')) as MountRecord;
       if (fileOf(record) !== file || typeof record.path !== 'string') throw new Error('it does not describe a mount');

@@ -16,7 +16,8 @@ export interface CsiLeftovers {
 }
 
 export function findCsiLeftovers(dir: string, log: (line: string) => void): CsiLeftovers {
-  const records = openMountRecords(dir, log), all = records.all();
+  const records = openMountRecords(dir, log),
+    all = records.all();
   const pods = new Set(all.flatMap(({ pod }) => pod ?? []));
   return {
     pods,
@@ -24,12 +25,21 @@ export function findCsiLeftovers(dir: string, log: (line: string) => void): CsiL
       const paths = storagePaths(dir, join(realpathSync(dir), 'pods'));
       for (const pod of pods) await unmountWithin(paths.podPath(pod, 'subpaths'));
       for (const isStaging of [false, true]) {
-        await Promise.all(all.filter(({ pod }) => (pod === null) === isStaging).map((record) =>
-          unmountVolume(records, record.endpoint, record, csiLimits.removalTimeoutMs).catch(async (error: Error) => {
-            log(`unmounting volume ${record.name} without its CSI driver ${record.volume.driver}: ${error.message}`);
-            await unmountWithin(record.path);
-            await forget(records, record);
-          }).catch((error: Error) => log(`can't unmount ${record.path}: ${error.message}`))));
+        await Promise.all(
+          all
+            .filter(({ pod }) => (pod === null) === isStaging)
+            .map((record) =>
+              unmountVolume(records, record.endpoint, record, csiLimits.removalTimeoutMs)
+                .catch(async (error: Error) => {
+                  log(
+                    `unmounting volume ${record.name} without its CSI driver ${record.volume.driver}: ${error.message}`,
+                  );
+                  await unmountWithin(record.path);
+                  await forget(records, record);
+                })
+                .catch((error: Error) => log(`can't unmount ${record.path}: ${error.message}`)),
+            ),
+        );
       }
       return records.all().length === 0;
     },

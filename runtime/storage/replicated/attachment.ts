@@ -18,17 +18,26 @@ import { failedNodes, runningWriter } from './writer.ts';
 export function frontStatus(paths: VolumePaths): FrontStatus | null {
   const front = recordedFront(paths);
   if (front === null || (front.phase === 'starting' && isAlive(front))) return null;
-  const { attachment, phase } = front, { mount, data } = attachmentPaths(paths, attachment), [failedNode] = failedNodes(paths);
-  const failure = front.failure ?? (!isAlive(front) ? 'the process that serves its block device has ended'
-    : failedNode !== undefined ? `the disk of its copy on ${failedNode} returned an I/O error`
-      : phase === 'mounted' ? mountProblem(mount) : null);
+  const { attachment, phase } = front,
+    { mount, data } = attachmentPaths(paths, attachment),
+    [failedNode] = failedNodes(paths);
+  const failure =
+    front.failure ??
+    (!isAlive(front)
+      ? 'the process that serves its block device has ended'
+      : failedNode !== undefined
+        ? `the disk of its copy on ${failedNode} returned an I/O error`
+        : phase === 'mounted'
+          ? mountProblem(mount)
+          : null);
   if (failure !== front.failure) updateRecord<Front>(frontDaemon(paths), { failure });
   return { attachment, failure, path: phase === 'mounted' ? data : null };
 }
 
 export async function attach(paths: VolumePaths, attachment: string): Promise<void> {
   const status = frontStatus(paths);
-  if (status !== null && status.attachment !== attachment) throw new Error(`attachment ${status.attachment} has not been detached`);
+  if (status !== null && status.attachment !== attachment)
+    throw new Error(`attachment ${status.attachment} has not been detached`);
   if (status !== null) return void requireDevice(paths);
   // What a peer that died has left half started.
   await removeFront(paths);
@@ -45,7 +54,8 @@ export async function attach(paths: VolumePaths, attachment: string): Promise<vo
 export const format = (paths: VolumePaths): Promise<void> => formatIfBlank(requireDevice(paths).device);
 
 export async function mount(paths: VolumePaths, grow: boolean): Promise<void> {
-  const { device, attachment, phase } = requireDevice(paths), where = attachmentPaths(paths, attachment);
+  const { device, attachment, phase } = requireDevice(paths),
+    where = attachmentPaths(paths, attachment);
   if (phase === 'mounted') return;
   if (phase === 'unmounting') throw new Error('the volume is being detached');
   await unmountWithin(where.mount);
@@ -62,7 +72,8 @@ export async function syncMount(paths: VolumePaths): Promise<void> {
 /** Writes out the file system first, unless the front has failed. */
 export async function detach(paths: VolumePaths): Promise<void> {
   if (frontStatus(paths)?.failure === null) {
-    const { device, attachment } = requireDevice(paths), where = attachmentPaths(paths, attachment);
+    const { device, attachment } = requireDevice(paths),
+      where = attachmentPaths(paths, attachment);
     updateRecord<Front>(frontDaemon(paths), { phase: 'unmounting' });
     if (optionsOf(where.mount) !== null) await writeOut(device, where.mount);
   }
@@ -89,7 +100,8 @@ export async function removeMountPoints({ root, mount: point, disk }: Attachment
 }
 
 function requireDevice(paths: VolumePaths): Front & { readonly device: string } {
-  const status = frontStatus(paths), front = recordedFront(paths);
+  const status = frontStatus(paths),
+    front = recordedFront(paths);
   if (status === null || front === null) throw new Error('the volume is not attached');
   if (status.failure !== null) throw new Error(`the volume has failed: ${status.failure}`);
   return { ...front, device: `/dev/${front.device}` };
@@ -98,13 +110,19 @@ function requireDevice(paths: VolumePaths): Front & { readonly device: string } 
 function mountProblem(point: string): string | null {
   const options = optionsOf(point);
   if (options === null) return 'its file system was unmounted';
-  return options.some((option) => ['ro', 'emergency_ro', 'shutdown'].includes(option)) ? 'its file system has stopped after an error' : null;
+  return options.some((option) => ['ro', 'emergency_ro', 'shutdown'].includes(option))
+    ? 'its file system has stopped after an error'
+    : null;
 }
 
 /** Null if nothing is mounted there. */
 function optionsOf(point: string): string[] | null {
-  const find = (): string[] | undefined => readText('/proc/self/mounts').split('\n').map((line) => line.split(' '))
-    .findLast(([, path = '']) => unescapePath(path) === point)?.[3]?.split(',');
+  const find = (): string[] | undefined =>
+    readText('/proc/self/mounts')
+      .split('\n')
+      .map((line) => line.split(' '))
+      .findLast(([, path = '']) => unescapePath(path) === point)?.[3]
+      ?.split(',');
   // Before Linux 5.8, a reader may miss a line while other mounts come and go.
   return find() ?? find() ?? null;
 }

@@ -23,27 +23,42 @@ import { tool } from './tools.ts';
 const daemonOf = ({ run }: VolumePaths, node: string): string =>
   join(run, `copier-${createHash('sha256').update(node).digest('hex').slice(0, 8)}`);
 
-export async function copyRanges(paths: VolumePaths, target: Remote, ranges: readonly Range[],
-  { target: { node }, bytesPerSecond, stallMs }: ResyncCall, signal: AbortSignal): Promise<void> {
-  const daemon = daemonOf(paths, node), source = readOnlyFile(requireStore(paths));
+export async function copyRanges(
+  paths: VolumePaths,
+  target: Remote,
+  ranges: readonly Range[],
+  { target: { node }, bytesPerSecond, stallMs }: ResyncCall,
+  signal: AbortSignal,
+): Promise<void> {
+  const daemon = daemonOf(paths, node),
+    source = readOnlyFile(requireStore(paths));
   await removeDaemon(daemon);
   if (ranges.length === 0) return;
   signal.throwIfAborted();
   let hasStalled = false;
   const kill = (): void => void killDaemon(daemon).catch(() => undefined);
-  const watch = (): NodeJS.Timeout => setTimeout(() => { hasStalled = true; kill(); }, stallMs);
+  const watch = (): NodeJS.Timeout =>
+    setTimeout(() => {
+      hasStalled = true;
+      kill();
+    }, stallMs);
   let timer = watch();
   signal.addEventListener('abort', kill);
   try {
-    startDaemon(daemon, storageDaemon(daemon, [
-      ...tlsArguments(target.keys, 'client'),
-      '--blockdev', JSON.stringify({ ...source, 'node-name': 'from', 'read-only': true }),
-      '--blockdev', JSON.stringify({ ...nbdOptions(target), 'node-name': 'to' }),
-    ]));
+    startDaemon(
+      daemon,
+      storageDaemon(daemon, [
+        ...tlsArguments(target.keys, 'client'),
+        '--blockdev',
+        JSON.stringify({ ...source, 'node-name': 'from', 'read-only': true }),
+        '--blockdev',
+        JSON.stringify({ ...nbdOptions(target), 'node-name': 'to' }),
+      ]),
+    );
     await awaitMonitor(daemon);
     await withMonitor(daemon, async (monitor) => {
       for (const piece of ranges.flatMap((range) => cut(range, volumeEngineLimits.pieceBytes))) {
-        const dueMs = performance.now() + (bytesPerSecond === null ? 0 : 1_000 * piece.length / bytesPerSecond);
+        const dueMs = performance.now() + (bytesPerSecond === null ? 0 : (1_000 * piece.length) / bytesPerSecond);
         timer.refresh();
         await copyPiece(monitor, piece, source);
         clearTimeout(timer);
@@ -63,10 +78,24 @@ export async function copyRanges(paths: VolumePaths, target: Remote, ranges: rea
 
 async function copyPiece(monitor: Monitor, { start, length }: Range, source: object): Promise<void> {
   const ends = ['from', 'to'];
-  await Promise.all(ends.map((end) => monitor.execute('blockdev-add',
-    { 'driver': 'raw', 'node-name': `${end}-piece`, 'file': end, 'offset': start, 'size': length, 'read-only': end === 'from' })));
-  const { error } = await monitor.executeUntil<{ error?: string }>('BLOCK_JOB_COMPLETED', 'blockdev-backup',
-    { 'job-id': 'copy', 'device': 'from-piece', 'target': 'to-piece', 'sync': 'full' });
+  await Promise.all(
+    ends.map((end) =>
+      monitor.execute('blockdev-add', {
+        driver: 'raw',
+        'node-name': `${end}-piece`,
+        file: end,
+        offset: start,
+        size: length,
+        'read-only': end === 'from',
+      }),
+    ),
+  );
+  const { error } = await monitor.executeUntil<{ error?: string }>('BLOCK_JOB_COMPLETED', 'blockdev-backup', {
+    'job-id': 'copy',
+    device: 'from-piece',
+    target: 'to-piece',
+    sync: 'full',
+  });
   if (error !== undefined) {
     // The job doesn't say which end has failed.
     await tool('qemu-io', '-r', '-c', `read ${start} ${length}`, `json:${JSON.stringify(source)}`).catch(() => {

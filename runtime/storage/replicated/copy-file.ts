@@ -18,10 +18,10 @@ const stateFile = (file: string): string => file.replace(/img$/, 'state');
 /** Fails as `missing` only if the disk is there and answers, so that a sick disk never looks like an empty one. */
 export async function openCopy(home: string, file: string, createBytes: number | null): Promise<CopyState> {
   await requireDiskOf(home, file);
-  if (createBytes !== null && await sizeOf(file) === null) await createCopy(file, createBytes);
+  if (createBytes !== null && (await sizeOf(file)) === null) await createCopy(file, createBytes);
   const sizeBytes = await sizeOf(file);
   if (sizeBytes === null) throw new EngineError('missing', `the copy ${file} is missing`);
-  const text = await sizeOf(stateFile(file)) === null ? '' : await tool('cat', stateFile(file));
+  const text = (await sizeOf(stateFile(file))) === null ? '' : await tool('cat', stateFile(file));
   const [, servedBytes, lastSerial] = /^(\d+) (\d+)$/.exec(text) ?? [];
   if (lastSerial === undefined) throw new EngineError('missing', `${stateFile(file)} is missing or damaged`);
   if (sizeBytes < Number(servedBytes)) {
@@ -32,7 +32,13 @@ export async function openCopy(home: string, file: string, createBytes: number |
 
 /** Overwrites one sector in place, which is atomic and needs no free space. */
 export async function writeState(file: string, { sizeBytes, lastSerial }: CopyState): Promise<void> {
-  await tool('sh', '-c', 'printf "%-63s\\n" "$1" | dd of="$0" conv=notrunc,fsync status=none', stateFile(file), `${sizeBytes} ${lastSerial}`);
+  await tool(
+    'sh',
+    '-c',
+    'printf "%-63s\\n" "$1" | dd of="$0" conv=notrunc,fsync status=none',
+    stateFile(file),
+    `${sizeBytes} ${lastSerial}`,
+  );
 }
 
 /** After a crash, the copy is either missing or complete. */

@@ -30,10 +30,17 @@ export function startDaemon(daemon: Daemon, command: readonly string[], details:
   mkdirSync(dirname(daemon), { recursive: true, mode: 0o700 });
   rmSync(`${daemon}.qmp`, { force: true });
   const log = openSync(`${daemon}.log`, 'w', 0o600);
-  const child = spawn('/bin/sh', ['-c', gate, 'shoal-volume', ...command],
-    { cwd: '/', env: toolEnvironment(), detached: true, stdio: ['pipe', log, log, ...socket === undefined ? [] : [socket]] });
+  const child = spawn('/bin/sh', ['-c', gate, 'shoal-volume', ...command], {
+    cwd: '/',
+    env: toolEnvironment(),
+    detached: true,
+    stdio: ['pipe', log, log, ...(socket === undefined ? [] : [socket])],
+  });
   closeSync(log);
-  child.on('error', () => undefined).on('exit', () => daemonEvents.emit('exit', daemon)).unref();
+  child
+    .on('error', () => undefined)
+    .on('exit', () => daemonEvents.emit('exit', daemon))
+    .unref();
   child.stdin?.on('error', () => undefined);
   if (child.pid === undefined) throw new Error(`can't start ${command[0]}`);
   try {
@@ -45,19 +52,33 @@ export function startDaemon(daemon: Daemon, command: readonly string[], details:
 }
 
 /** The command line of a qemu-storage-daemon. Its monitor comes last, and so answers only once the rest has worked. */
-export const storageDaemon = (daemon: Daemon, args: readonly string[]): string[] =>
-  ['qemu-storage-daemon', ...args, '--chardev', `socket,id=qmp,path=${daemon}.qmp,server=on,wait=off`, '--monitor', 'chardev=qmp'];
+export const storageDaemon = (daemon: Daemon, args: readonly string[]): string[] => [
+  'qemu-storage-daemon',
+  ...args,
+  '--chardev',
+  `socket,id=qmp,path=${daemon}.qmp,server=on,wait=off`,
+  '--monitor',
+  'chardev=qmp',
+];
 
 export const awaitMonitor = (daemon: Daemon): Promise<void> =>
   awaitStart(daemon, () => withMonitor(daemon, () => Promise.resolve(true)).catch(() => false));
 
 /** Kills the daemon unless it becomes ready in time. */
-export async function awaitStart(daemon: Daemon, isReady: () => boolean | Promise<boolean>,
-  timeoutMs: number = volumeEngineLimits.startTimeoutMs): Promise<void> {
+export async function awaitStart(
+  daemon: Daemon,
+  isReady: () => boolean | Promise<boolean>,
+  timeoutMs: number = volumeEngineLimits.startTimeoutMs,
+): Promise<void> {
   let hasExited = false;
   const settled = async (): Promise<boolean> => (hasExited = !isRunning(daemon)) || isReady();
-  if (await poll(settled, timeoutMs) && !hasExited) return;
-  const reason = tailOf(`${daemon}.log`).trim().split('\n').slice(-3).join(' ').replace(/--blockdev \S+ /, '');
+  if ((await poll(settled, timeoutMs)) && !hasExited) return;
+  const reason = tailOf(`${daemon}.log`)
+    .trim()
+    .split('\n')
+    .slice(-3)
+    .join(' ')
+    .replace(/--blockdev \S+ /, '');
   await killDaemon(daemon);
   throw new Error(reason || (hasExited ? 'QEMU exited at its start' : 'QEMU did not start in time'));
 }
@@ -80,7 +101,7 @@ export async function killDaemon(daemon: Daemon): Promise<void> {
     send(record.pid, 'SIGKILL');
     // The process looks dead as soon as its first thread is, but the others still hold its files and their locks.
     const hasExited = (): boolean => !isAlive(record) && threadsOf(record.pid) <= 1;
-    if (!await poll(hasExited, volumeEngineLimits.exitTimeoutMs)) {
+    if (!(await poll(hasExited, volumeEngineLimits.exitTimeoutMs))) {
       throw new Error(`process ${record.pid} can't be killed; check whether a disk of this node hangs`);
     }
   }
@@ -97,7 +118,7 @@ export function isRunning(daemon: Daemon): boolean {
 
 export function readRecord<Details = object>(daemon: Daemon): (Details & ProcessIdentity) | null {
   const text = readText(`${daemon}.json`);
-  return text === '' ? null : JSON.parse(text) as Details & ProcessIdentity;
+  return text === '' ? null : (JSON.parse(text) as Details & ProcessIdentity);
 }
 
 export function updateRecord<Details>(daemon: Daemon, changes: Partial<Details>): void {
@@ -113,7 +134,7 @@ function writeRecord(daemon: Daemon, record: ProcessIdentity): void {
 /** Resolves to false if the time ran out. */
 export async function poll(condition: () => boolean | Promise<boolean>, timeoutMs: number): Promise<boolean> {
   const startMs = performance.now();
-  while (!await condition()) {
+  while (!(await condition())) {
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs) return false;
     await sleep(Math.max(volumeEngineLimits.pollMs, waitedMs / 10));
@@ -126,7 +147,8 @@ export function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    if (['ENOENT', 'ESRCH', 'ENXIO', 'ENODEV', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return '';
+    if (['ENOENT', 'ESRCH', 'ENXIO', 'ENODEV', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? ''))
+      return '';
     throw error;
   }
 }
@@ -135,7 +157,8 @@ export function tailOf(path: string): string {
   if (!existsSync(path)) return '';
   const file = openSync(path, 'r');
   try {
-    const { size } = fstatSync(file), bytes = Buffer.alloc(Math.min(size, volumeEngineLimits.outputBytesMax));
+    const { size } = fstatSync(file),
+      bytes = Buffer.alloc(Math.min(size, volumeEngineLimits.outputBytesMax));
     return bytes.toString('utf8', 0, readSync(file, bytes, 0, bytes.length, size - bytes.length));
   } finally {
     closeSync(file);

@@ -32,16 +32,22 @@ export function openEngine(dir: string, host: () => string, changed: (volume: st
   }
 
   function add(name: string): Volume {
-    const paths = volumePaths(dir, name), volume = { ...openVolume(paths, host), directory: paths.run };
+    const paths = volumePaths(dir, name),
+      volume = { ...openVolume(paths, host), directory: paths.run };
     volumes.set(name, volume);
     return volume;
   }
 
   return {
-    call: (call) => carryOut(call).then(
-      (result): StorageReply => ({ ok: true, ...result }),
-      (error: Error): StorageReply => ({ ok: false, message: error.message, ...error instanceof EngineError && { reason: error.reason } }),
-    ),
+    call: (call) =>
+      carryOut(call).then(
+        (result): StorageReply => ({ ok: true, ...result }),
+        (error: Error): StorageReply => ({
+          ok: false,
+          message: error.message,
+          ...(error instanceof EngineError && { reason: error.reason }),
+        }),
+      ),
     close() {
       daemonEvents.off('exit', onExit);
       for (const volume of volumes.values()) volume.close();

@@ -10,7 +10,8 @@ import { patientTool, timerMsMax } from './tools.ts';
 export async function formatIfBlank(device: string): Promise<void> {
   const type = await signatureOf(device);
   if (type === null) {
-    const mkfs = (option: string): Promise<string> => patientTool('mkfs.ext4', '-q', '-b', '4096', '-m', '0', '-E', `nodiscard,${option}`, device);
+    const mkfs = (option: string): Promise<string> =>
+      patientTool('mkfs.ext4', '-q', '-b', '4096', '-m', '0', '-E', `nodiscard,${option}`, device);
     // A new copy reads as zeros. e2fsprogs knows the first option since 1.47.
     await mkfs('assume_storage_prezeroed=1').catch(() => mkfs('lazy_journal_init=1'));
   } else if (type !== 'ext4') throw notExt4(type);
@@ -20,7 +21,13 @@ export async function formatIfBlank(device: string): Promise<void> {
 export async function mountFilesystem(device: string, { mount, data }: AttachmentPaths, grow: boolean): Promise<void> {
   await mountDevice(device, mount);
   // Growing online is journalled, but needs CAP_SYS_RESOURCE, which some containers lack.
-  if (grow && !await patientTool('resize2fs', device).then(() => true, () => false)) {
+  if (
+    grow &&
+    !(await patientTool('resize2fs', device).then(
+      () => true,
+      () => false,
+    ))
+  ) {
     await patientTool('umount', mount);
     // A container that has started meanwhile may have a copy of the mount. Removing the mount point unmounts that too.
     await patientTool('rmdir', mount);
@@ -47,10 +54,13 @@ async function growOffline(device: string): Promise<void> {
   const hasGrown = async (): Promise<boolean> => {
     // e2fsck also fails when it has corrected something. resize2fs refuses a file system that still has errors.
     await patientTool('e2fsck', '-f', '-p', device).catch(() => undefined);
-    failure = await patientTool('resize2fs', device).then(() => null, (error: unknown) => error);
+    failure = await patientTool('resize2fs', device).then(
+      () => null,
+      (error: unknown) => error,
+    );
     return failure === null;
   };
-  if (!await poll(hasGrown, volumeEngineLimits.releaseMs)) throw failure;
+  if (!(await poll(hasGrown, volumeEngineLimits.releaseMs))) throw failure;
 }
 
 /** Afterwards the file system is clean and writes nothing more, even if another mount namespace still has it. */
@@ -63,11 +73,15 @@ export async function writeOut(device: string, mount: string): Promise<void> {
 async function signatureOf(device: string): Promise<string | null> {
   const { code, stdout, stderr } = await launchNow(['blkid', '--probe', '--output', 'export', device], [], timerMsMax);
   if (code === 0) return /^(?:PT)?TYPE=(.+)$/m.exec(stdout)?.[1] ?? 'an unknown kind';
-  if (code !== 2 || stderr !== '') throw new Error(`can't examine ${device}: ${stderr || `blkid exited with code ${code}`}`);
+  if (code !== 2 || stderr !== '')
+    throw new Error(`can't examine ${device}: ${stderr || `blkid exited with code ${code}`}`);
   // blkid gives the same answer for a device that it can't read.
   await patientTool('dd', `if=${device}`, 'of=/dev/null', 'bs=1M', 'count=1', 'iflag=direct', 'status=none');
   return null;
 }
 
-const notExt4 = (type: string | null): Error => new Error(`the volume holds ${type === null ? 'no file system' : `a signature of ${type}`} `
-  + 'where ext4 should be. It may hold data, so it is not formatted; examine a copy with e2fsck, or restore the claim from a backup');
+const notExt4 = (type: string | null): Error =>
+  new Error(
+    `the volume holds ${type === null ? 'no file system' : `a signature of ${type}`} ` +
+      'where ext4 should be. It may hold data, so it is not formatted; examine a copy with e2fsck, or restore the claim from a backup',
+  );

@@ -24,34 +24,43 @@ export interface Front {
 export const frontDaemon = ({ run }: VolumePaths): string => join(run, 'front');
 
 /** It stays after the daemon has died. */
-export const recordedFront = (paths: VolumePaths): (Front & ProcessIdentity) | null => readRecord<Front>(frontDaemon(paths));
+export const recordedFront = (paths: VolumePaths): (Front & ProcessIdentity) | null =>
+  readRecord<Front>(frontDaemon(paths));
 
 export async function startFront(paths: VolumePaths, attachment: string): Promise<void> {
-  const client = `driver=nbd,server.type=unix,server.path=${writerSocket(paths)},export=v,`
-    + `reconnect-delay=${volumeEngineLimits.reconnectSeconds}`;
+  const client =
+    `driver=nbd,server.type=unix,server.path=${writerSocket(paths)},export=v,` +
+    `reconnect-delay=${volumeEngineLimits.reconnectSeconds}`;
   const front: Front = { attachment, phase: 'starting', device: null, failure: null };
   const { root, mount } = attachmentPaths(paths, attachment);
   await tool('install', '--directory', '--mode=700', root, mount);
-  const device = await connectNbd(paths, client, front) ?? await connectLoop(paths, client, front);
+  const device = (await connectNbd(paths, client, front)) ?? (await connectLoop(paths, client, front));
   updateRecord<Front>(frontDaemon(paths), { phase: 'started', device });
 }
 
 /** Null if the kernel has no free NBD device. */
 async function connectNbd(paths: VolumePaths, client: string, front: Front): Promise<string | null> {
-  if (!existsSync('/sys/block/nbd0')) await runTool('modprobe', ['nbd', `nbds_max=${volumeEngineLimits.nbdDevices}`, 'max_part=0']);
-  const daemon = frontDaemon(paths), socket = `${daemon}.sock`;
+  if (!existsSync('/sys/block/nbd0'))
+    await runTool('modprobe', ['nbd', `nbds_max=${volumeEngineLimits.nbdDevices}`, 'max_part=0']);
+  const daemon = frontDaemon(paths),
+    socket = `${daemon}.sock`;
   for (const device of namesIn('/sys/block').filter((name) => /^nbd\d+$/.test(name))) {
     const isConnected = (): boolean => readText(`/sys/block/${device}/pid`) !== '';
     // This fails while a file system is left on the device in any mount namespace, which would write into the new volume.
     // Holding it also keeps out other attachments, of this peer or another.
-    const claim = isConnected() ? null : await open(`/dev/${device}`, constants.O_RDONLY | constants.O_EXCL).catch(() => null);
+    const claim = isConnected()
+      ? null
+      : await open(`/dev/${device}`, constants.O_RDONLY | constants.O_EXCL).catch(() => null);
     if (claim === null) continue;
     try {
       if (isConnected() || devicesOfFronts().includes(device)) continue;
       rmSync(socket, { force: true });
       // Without --verbose, it would fork.
-      startDaemon(daemon, ['qemu-nbd', '--verbose', '--socket', socket, '--connect', `/dev/${device}`, '--image-opts', client],
-        { ...front, device });
+      startDaemon(
+        daemon,
+        ['qemu-nbd', '--verbose', '--socket', socket, '--connect', `/dev/${device}`, '--image-opts', client],
+        { ...front, device },
+      );
       await awaitStart(daemon, () => isConnected() && Number(readText(`/sys/block/${device}/size`)) > 0);
       return device;
     } finally {
@@ -62,15 +71,25 @@ async function connectNbd(paths: VolumePaths, client: string, front: Front): Pro
 }
 
 /** Includes those of dead fronts, at which a command may still be aimed until they are detached. */
-const devicesOfFronts = (): string[] => namesIn(runRoot).flatMap((peer) =>
-  namesIn(join(runRoot, peer)).flatMap((volume) => readRecord<Front>(join(runRoot, peer, volume, 'front'))?.device ?? []));
+const devicesOfFronts = (): string[] =>
+  namesIn(runRoot).flatMap((peer) =>
+    namesIn(join(runRoot, peer)).flatMap(
+      (volume) => readRecord<Front>(join(runRoot, peer, volume, 'front'))?.device ?? [],
+    ),
+  );
 
 async function connectLoop(paths: VolumePaths, client: string, front: Front): Promise<string> {
-  if (!existsSync('/dev/fuse')) throw new Error('replicated volumes need the kernel module nbd, or else fuse and loop; load one');
-  const daemon = frontDaemon(paths), { disk } = attachmentPaths(paths, front.attachment);
-  const fuse = { 'type': 'fuse', 'id': 'v', 'node-name': 'v', 'mountpoint': disk, 'writable': true, 'allow-other': 'off' };
+  if (!existsSync('/dev/fuse'))
+    throw new Error('replicated volumes need the kernel module nbd, or else fuse and loop; load one');
+  const daemon = frontDaemon(paths),
+    { disk } = attachmentPaths(paths, front.attachment);
+  const fuse = { type: 'fuse', id: 'v', 'node-name': 'v', mountpoint: disk, writable: true, 'allow-other': 'off' };
   await tool('touch', disk);
-  startDaemon(daemon, storageDaemon(daemon, ['--blockdev', `${client},node-name=v`, '--export', JSON.stringify(fuse)]), front);
+  startDaemon(
+    daemon,
+    storageDaemon(daemon, ['--blockdev', `${client},node-name=v`, '--export', JSON.stringify(fuse)]),
+    front,
+  );
   await awaitMonitor(daemon);
   // With direct I/O, QEMU's FUSE export before 10.2.2 silently corrupts data.
   return (await patientTool('losetup', '--find', '--show', '--direct-io=off', disk)).replace('/dev/', '');
@@ -80,6 +99,7 @@ async function connectLoop(paths: VolumePaths, client: string, front: Front): Pr
 export async function releaseLoop(disk: string): Promise<void> {
   for (const name of namesIn('/sys/block').filter((each) => each.startsWith('loop'))) {
     const read = (file: string): string => readText(`/sys/block/${name}/loop/${file}`);
-    if (read('backing_file') === `${disk}\n` && read('autoclear') === '0\n') await runTool('losetup', ['--detach', `/dev/${name}`]);
+    if (read('backing_file') === `${disk}\n` && read('autoclear') === '0\n')
+      await runTool('losetup', ['--detach', `/dev/${name}`]);
   }
 }

@@ -6,7 +6,9 @@ import { createServer } from 'node:net';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 
 /** Node has no public way to set an option on a listening socket, or to get its descriptor. */
-interface Internals { readonly _handle: { readonly fd: number; setNoDelay(on: boolean): void } }
+interface Internals {
+  readonly _handle: { readonly fd: number; setNoDelay(on: boolean): void };
+}
 
 /** Calls `handOver` with the first free port of the range, and closes this process's descriptor when that returns. */
 export async function withListener(host: string, handOver: (port: number, descriptor: number) => void): Promise<void> {
@@ -24,5 +26,7 @@ export async function withListener(host: string, handOver: (port: number, descri
       server.close();
     }
   }
-  throw new Error(`all TCP ports from ${portFirst} to ${portLast} are in use on ${host}, and each copy of a volume needs one`);
+  throw new Error(
+    `all TCP ports from ${portFirst} to ${portLast} are in use on ${host}, and each copy of a volume needs one`,
+  );
 }

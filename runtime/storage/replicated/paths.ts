@@ -19,7 +19,12 @@ export interface VolumePaths {
   readonly run: string;
 }
 
-export interface AttachmentPaths { readonly root: string; readonly disk: string; readonly mount: string; readonly data: string }
+export interface AttachmentPaths {
+  readonly root: string;
+  readonly disk: string;
+  readonly mount: string;
+  readonly data: string;
+}
 
 export const runRoot = '/run/shoal-volumes';
 
@@ -28,7 +33,8 @@ export function volumePaths(dir: string, volume: string): VolumePaths {
   return { home, volume, run: join(runDirectory(home), safeName(volume)) };
 }
 
-export const copyFile = ({ home, volume }: VolumePaths, copy: string): string => join(home, 'volumes', `${volume}.${safeName(copy)}.img`);
+export const copyFile = ({ home, volume }: VolumePaths, copy: string): string =>
+  join(home, 'volumes', `${volume}.${safeName(copy)}.img`);
 
 export function attachmentPaths({ home, volume }: VolumePaths, id: string): AttachmentPaths {
   const root = join(home, 'attachments', `${volume}.${safeName(id)}`);
@@ -56,8 +62,9 @@ export function namesIn(directory: string): string[] {
 
 /** Also safe in QEMU's options. */
 export function safeName(name: string): string {
-  if (!/^\w[\w-]*$/.test(name)) throw new Error(`${JSON.stringify(name)} can't name a replicated volume or a part of one`);
+  if (!/^\w[\w-]*$/.test(name))
+    throw new Error(`${JSON.stringify(name)} can't name a replicated volume or a part of one`);
   return name;
 }
 
-const withoutLinks = (dir: string): string => existsSync(dir) ? realpathSync(dir) : resolve(dir);
+const withoutLinks = (dir: string): string => (existsSync(dir) ? realpathSync(dir) : resolve(dir));

@@ -21,17 +21,25 @@ const sectorBytes = 512;
 
 /** Returns the path of the file. An export is made of whole sectors. */
 export function writePublication({ run }: VolumePaths, publication: Publication): string {
-  const path = join(run, 'published'), text = JSON.stringify(publication);
+  const path = join(run, 'published'),
+    text = JSON.stringify(publication);
   replaceFile(path, text.padEnd(Math.ceil(text.length / sectorBytes) * sectorBytes), { durable: false });
   return path;
 }
 
-export async function fetchPublication<Part extends 'ranges' | 'hashes'>(target: Remote, part: Part, sizeBytes: number,
-  timeoutMs: number): Promise<NonNullable<Publication[Part]>> {
-  const path = join(target.keys, 'published'), image = imageArguments({ ...target, export: publicationExport(target.export) });
+export async function fetchPublication<Part extends 'ranges' | 'hashes'>(
+  target: Remote,
+  part: Part,
+  sizeBytes: number,
+  timeoutMs: number,
+): Promise<NonNullable<Publication[Part]>> {
+  const path = join(target.keys, 'published'),
+    image = imageArguments({ ...target, export: publicationExport(target.export) });
   await toolWithin(timeoutMs, 'qemu-img', 'convert', '-O', 'raw', ...image, path);
-  const publication = JSON.parse(readFileSync(path, 'utf8')) as Publication, found = publication[part];
+  const publication = JSON.parse(readFileSync(path, 'utf8')) as Publication,
+    found = publication[part];
   if (found === undefined) throw new Error(`the other copy has published no ${part}`);
-  if (publication.sizeBytes !== sizeBytes) throw new Error(`the other copy has ${publication.sizeBytes} bytes, and this one ${sizeBytes}`);
+  if (publication.sizeBytes !== sizeBytes)
+    throw new Error(`the other copy has ${publication.sizeBytes} bytes, and this one ${sizeBytes}`);
   return found;
 }

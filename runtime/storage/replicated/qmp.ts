@@ -34,7 +34,8 @@ export async function openMonitor(path: string): Promise<Monitor> {
 function monitorOn(socket: Socket): Monitor {
   /** By the id of a command or the name of an event. */
   const waiting = new Map<number | string, PromiseWithResolvers<unknown>>();
-  let lastId = 0, failure = new Error('the connection to qemu-storage-daemon has closed');
+  let lastId = 0,
+    failure = new Error('the connection to qemu-storage-daemon has closed');
 
   function expect<Result>(key: number | string): Promise<Result> {
     if (socket.destroyed) return Promise.reject(failure);
@@ -44,7 +45,9 @@ function monitorOn(socket: Socket): Monitor {
   }
 
   function receive(line: string): void {
-    const message = parse(line), key = message.id ?? message.event ?? '', answer = waiting.get(key);
+    const message = parse(line),
+      key = message.id ?? message.event ?? '',
+      answer = waiting.get(key);
     waiting.delete(key);
     if (message.error === undefined) answer?.resolve(message.return ?? message.data);
     else answer?.reject(new Error(message.error.desc));
@@ -52,13 +55,19 @@ function monitorOn(socket: Socket): Monitor {
 
   function execute<Result>(command: string, args: object = {}): Promise<Result> {
     lastId += 1;
-    const timer = setTimeout(() => socket.destroy(new Error(`qemu-storage-daemon did not answer ${command}`)),
-      volumeEngineLimits.commandTimeoutMs);
+    const timer = setTimeout(
+      () => socket.destroy(new Error(`qemu-storage-daemon did not answer ${command}`)),
+      volumeEngineLimits.commandTimeoutMs,
+    );
     socket.write(`${JSON.stringify({ execute: command, arguments: args, id: lastId })}\n`);
     return expect<Result>(lastId).finally(() => clearTimeout(timer));
   }
 
-  createInterface({ input: socket }).on('line', receive).on('error', (error: Error) => { failure = error; });
+  createInterface({ input: socket })
+    .on('line', receive)
+    .on('error', (error: Error) => {
+      failure = error;
+    });
   socket.on('close', () => {
     for (const { reject } of waiting.values()) reject(failure);
     waiting.clear();

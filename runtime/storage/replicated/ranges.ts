@@ -1,6 +1,9 @@
 // Ranges of a volume's bytes.
 
-export interface Range { readonly start: number; readonly length: number }
+export interface Range {
+  readonly start: number;
+  readonly length: number;
+}
 
 /** Sorted ranges that cover all of `ranges`, and the gaps of at most `gapBytes` between them. */
 export function merged(ranges: readonly Range[], gapBytes: number): Range[] {
@@ -14,8 +17,10 @@ export function merged(ranges: readonly Range[], gapBytes: number): Range[] {
 }
 
 export function cut({ start, length }: Range, lengthMax: number): Range[] {
-  return Array.from({ length: Math.ceil(length / lengthMax) }, (_, index) =>
-    ({ start: start + index * lengthMax, length: Math.min(lengthMax, length - index * lengthMax) }));
+  return Array.from({ length: Math.ceil(length / lengthMax) }, (_, index) => ({
+    start: start + index * lengthMax,
+    length: Math.min(lengthMax, length - index * lengthMax),
+  }));
 }
 
 /** The numbers of the blocks that `ranges` touch. */
@@ -27,7 +32,9 @@ export function blocksOf(ranges: readonly Range[], blockBytes: number): Set<numb
   return blocks;
 }
 
-export const blockRange = (block: number, blockBytes: number, sizeBytes: number): Range =>
-  ({ start: block * blockBytes, length: Math.min(blockBytes, sizeBytes - block * blockBytes) });
+export const blockRange = (block: number, blockBytes: number, sizeBytes: number): Range => ({
+  start: block * blockBytes,
+  length: Math.min(blockBytes, sizeBytes - block * blockBytes),
+});
 
 export const bytesIn = (ranges: readonly Range[]): number => ranges.reduce((sum, { length }) => sum + length, 0);

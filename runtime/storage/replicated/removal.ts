@@ -16,7 +16,8 @@ export async function stopVolumes(dir: string): Promise<void> {
   // A reboot leaves mount points that no record names.
   for (const name of namesIn(join(dir, 'attachments'))) {
     const [, volume, id] = /^(\w[\w-]*)\.(\w[\w-]*)$/.exec(name) ?? [];
-    if (volume !== undefined && id !== undefined) await removeMountPoints(attachmentPaths(volumePaths(dir, volume), id));
+    if (volume !== undefined && id !== undefined)
+      await removeMountPoints(attachmentPaths(volumePaths(dir, volume), id));
   }
   for (const directory of [join(dir, 'attachments'), runDirectory(dir)]) removeIfEmpty(directory);
 }
@@ -28,7 +29,9 @@ async function stopVolume(paths: VolumePaths): Promise<void> {
   await killFront(paths);
   await gently;
   await detach(paths);
-  const daemons = namesIn(paths.run).filter((name) => name.endsWith('.json')).map((name) => join(paths.run, name.slice(0, -'.json'.length)));
+  const daemons = namesIn(paths.run)
+    .filter((name) => name.endsWith('.json'))
+    .map((name) => join(paths.run, name.slice(0, -'.json'.length)));
   await Promise.all(daemons.map(removeDaemon));
   rmSync(paths.run, { recursive: true, force: true });
 }

@@ -2,7 +2,10 @@
 
 import { readText } from './daemon.ts';
 
-interface Direction { readonly pending: boolean; readonly completed: number }
+interface Direction {
+  readonly pending: boolean;
+  readonly completed: number;
+}
 
 /**
  * Returns a function to call at intervals. The kernel's counters leave out a pending flush, so when writes have ended,
@@ -10,24 +13,38 @@ interface Direction { readonly pending: boolean; readonly completed: number }
  */
 export function createStallMeter(flush: () => Promise<void>): (device: string) => number {
   const waiting: ({ completed: number; sinceMs: number } | null)[] = [null, null];
-  let lastWritten = -1, probedWritten = -1, isProbing = false;
+  let lastWritten = -1,
+    probedWritten = -1,
+    isProbing = false;
 
   return (device) => {
-    const numbers = (file: string): number[] => readText(`/sys/block/${device}/${file}`).trim().split(/\s+/).map(Number);
-    const [reads = 0, , , , writes = 0] = numbers('stat'), [pendingReads = 0, pendingWrites = 0] = numbers('inflight');
+    const numbers = (file: string): number[] =>
+      readText(`/sys/block/${device}/${file}`).trim().split(/\s+/).map(Number);
+    const [reads = 0, , , , writes = 0] = numbers('stat'),
+      [pendingReads = 0, pendingWrites = 0] = numbers('inflight');
     if (writes === lastWritten && writes !== probedWritten && pendingWrites === 0 && !isProbing) {
       [probedWritten, isProbing] = [writes, true];
-      void flush().catch(() => undefined).then(() => { isProbing = false; });
+      void flush()
+        .catch(() => undefined)
+        .then(() => {
+          isProbing = false;
+        });
     }
     lastWritten = writes;
     const directions: Direction[] = [
-      { pending: pendingReads > 0, completed: reads }, { pending: pendingWrites > 0 || isProbing, completed: writes },
+      { pending: pendingReads > 0, completed: reads },
+      { pending: pendingWrites > 0 || isProbing, completed: writes },
     ];
     const nowMs = performance.now();
-    return Math.round(Math.max(...directions.map(({ pending, completed }, index) => {
-      const earlier = waiting[index], sinceMs = pending && earlier?.completed === completed ? earlier.sinceMs : nowMs;
-      waiting[index] = pending ? { completed, sinceMs } : null;
-      return nowMs - sinceMs;
-    })));
+    return Math.round(
+      Math.max(
+        ...directions.map(({ pending, completed }, index) => {
+          const earlier = waiting[index],
+            sinceMs = pending && earlier?.completed === completed ? earlier.sinceMs : nowMs;
+          waiting[index] = pending ? { completed, sinceMs } : null;
+          return nowMs - sinceMs;
+        }),
+      ),
+    );
   };
 }

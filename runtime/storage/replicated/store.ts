@@ -10,7 +10,16 @@ import type { StoreCall, StoreStatus } from '../../../cluster/ports/replicated-s
 import { isAlive } from '../../host/proc.ts';
 import { openCopy, reserve, writeState } from './copy-file.ts';
 import type { CopyState } from './copy-file.ts';
-import { awaitMonitor, poll, readRecord, removeDaemon, startDaemon, storageDaemon, updateRecord, withMonitor } from './daemon.ts';
+import {
+  awaitMonitor,
+  poll,
+  readRecord,
+  removeDaemon,
+  startDaemon,
+  storageDaemon,
+  updateRecord,
+  withMonitor,
+} from './daemon.ts';
 import { withListener } from './listener.ts';
 import { tlsArguments, writeDhParameters, writeKey } from './nbd.ts';
 import type { Remote } from './nbd.ts';
@@ -48,25 +57,56 @@ export function requireStore(paths: VolumePaths): Store {
 }
 
 /** The store, as this node's own programs reach it. */
-export const ownExport = (paths: VolumePaths, name: string): Remote =>
-  ({ address: requireStore(paths).address, export: name, keys: keysOf(paths) });
+export const ownExport = (paths: VolumePaths, name: string): Remote => ({
+  address: requireStore(paths).address,
+  export: name,
+  keys: keysOf(paths),
+});
 
-export async function openStore(paths: VolumePaths, host: string, { copy, sizeBytes, create }: Call<'open-store'>): Promise<void> {
-  const daemon = daemonOf(paths), running = runningStore(paths), file = copyFile(paths, copy);
+export async function openStore(
+  paths: VolumePaths,
+  host: string,
+  { copy, sizeBytes, create }: Call<'open-store'>,
+): Promise<void> {
+  const daemon = daemonOf(paths),
+    running = runningStore(paths),
+    file = copyFile(paths, copy);
   if (running?.copy === copy && running.address.host === host) return;
   await closeStore(paths);
   const state = await openCopy(paths.home, file, create ? sizeBytes : null);
   writeKey(keysOf(paths), randomBytes(32).toString('hex'));
   writeDhParameters(keysOf(paths));
   async function start(isDirect: boolean): Promise<void> {
-    const disk = { 'driver': 'file', 'node-name': 'disk', 'filename': file, ...isDirect && { cache: { direct: true }, aio: 'native' } };
+    const disk = {
+      driver: 'file',
+      'node-name': 'disk',
+      filename: file,
+      ...(isDirect && { cache: { direct: true }, aio: 'native' }),
+    };
     const command = storageDaemon(daemon, [
-      ...tlsArguments(keysOf(paths), 'server'), '--blockdev', JSON.stringify(disk),
-      '--nbd-server', 'addr.type=fd,addr.str=3,tls-creds=tls',
-      '--chardev', `socket,id=backup,path=${join(paths.run, 'backup.qmp')},server=on,wait=off`, '--monitor', 'chardev=backup',
+      ...tlsArguments(keysOf(paths), 'server'),
+      '--blockdev',
+      JSON.stringify(disk),
+      '--nbd-server',
+      'addr.type=fd,addr.str=3,tls-creds=tls',
+      '--chardev',
+      `socket,id=backup,path=${join(paths.run, 'backup.qmp')},server=on,wait=off`,
+      '--monitor',
+      'chardev=backup',
     ]);
-    const store = { ...state, copy, file, isDirect, run: randomBytes(8).toString('hex'), export: null, marks: [], isStarted: false };
-    await withListener(host, (port, socket) => startDaemon(daemon, command, { ...store, address: { host, port } } satisfies Store, socket));
+    const store = {
+      ...state,
+      copy,
+      file,
+      isDirect,
+      run: randomBytes(8).toString('hex'),
+      export: null,
+      marks: [],
+      isStarted: false,
+    };
+    await withListener(host, (port, socket) =>
+      startDaemon(daemon, command, { ...store, address: { host, port } } satisfies Store, socket),
+    );
     await awaitMonitor(daemon);
   }
   await start(true).catch((error: Error) => {
@@ -80,7 +120,8 @@ export const closeStore = (paths: VolumePaths): Promise<void> => removeDaemon(da
 
 /** Resolves once no write to an earlier export can reach the copy any more. */
 export async function serve(paths: VolumePaths, { export: name, key, sizeBytes }: Call<'serve'>): Promise<void> {
-  const daemon = daemonOf(paths), store = requireStore(paths);
+  const daemon = daemonOf(paths),
+    store = requireStore(paths);
   if (store.export === name) return;
   updateRecord<Store>(daemon, { export: null });
   writeKey(keysOf(paths), key);
@@ -89,18 +130,19 @@ export async function serve(paths: VolumePaths, { export: name, key, sizeBytes }
     await cancelSnapshot(monitor);
     if (store.sizeBytes < sizeBytes) {
       await reserve(store.file, sizeBytes);
-      await monitor.execute('block_resize', { 'node-name': 'disk', 'size': sizeBytes });
+      await monitor.execute('block_resize', { 'node-name': 'disk', size: sizeBytes });
       await tool('sync', store.file);
       await writeState(store.file, { ...store, sizeBytes });
       updateRecord<Store>(daemon, { sizeBytes });
     }
-    await monitor.execute('block-export-add', { 'type': 'nbd', 'id': 'volume', name, 'node-name': 'disk', 'writable': true });
+    await monitor.execute('block-export-add', { type: 'nbd', id: 'volume', name, 'node-name': 'disk', writable: true });
   });
   updateRecord<Store>(daemon, { export: name });
 }
 
 export async function addMark(paths: VolumePaths, { mark, serial }: Call<'mark'>): Promise<void> {
-  const daemon = daemonOf(paths), store = requireStore(paths);
+  const daemon = daemonOf(paths),
+    store = requireStore(paths);
   if (serial !== undefined && serial !== store.lastSerial) {
     await writeState(store.file, { ...store, lastSerial: serial });
     updateRecord<Store>(daemon, { lastSerial: serial });
@@ -108,7 +150,11 @@ export async function addMark(paths: VolumePaths, { mark, serial }: Call<'mark'>
   if (store.marks.includes(mark)) return;
   await withMonitor(daemon, async (monitor) => {
     await dropMark(monitor, mark);
-    await monitor.execute('block-dirty-bitmap-add', { node: 'disk', name: mark, granularity: volumeEngineLimits.chunkBytes });
+    await monitor.execute('block-dirty-bitmap-add', {
+      node: 'disk',
+      name: mark,
+      granularity: volumeEngineLimits.chunkBytes,
+    });
   });
   updateRecord<Store>(daemon, { marks: [...store.marks, mark] });
 }
@@ -123,7 +169,10 @@ export async function removeMarks(paths: VolumePaths, removed: readonly string[]
 
 /** By mark, the bytes that have changed since. */
 export const changedBytes = (paths: VolumePaths): Promise<Map<string, number>> =>
-  withMonitor(daemonOf(paths), async (monitor) => new Map((await bitmapsOf(monitor)).map(({ name, count }) => [name, count])));
+  withMonitor(
+    daemonOf(paths),
+    async (monitor) => new Map((await bitmapsOf(monitor)).map(({ name, count }) => [name, count])),
+  );
 
 const markExport = (mark: string): string => `mark-${safeName(mark)}`;
 export const publicationExport = (name: string): string => `${name}.published`;
@@ -134,8 +183,9 @@ export async function servePublication(paths: VolumePaths, name: string, filenam
   await withMonitor(daemonOf(paths), async (monitor) => {
     const node = { 'node-name': 'published' };
     if ((await exportsOf(monitor)).includes('published')) await removeExport(monitor, 'published');
-    if ((await nodesOf(monitor)).some((each) => each['node-name'] === 'published')) await monitor.execute('blockdev-del', node);
-    await monitor.execute('blockdev-add', { ...node, 'driver': 'file', filename, 'read-only': true });
+    if ((await nodesOf(monitor)).some((each) => each['node-name'] === 'published'))
+      await monitor.execute('blockdev-del', node);
+    await monitor.execute('blockdev-add', { ...node, driver: 'file', filename, 'read-only': true });
     await monitor.execute('block-export-add', { ...node, type: 'nbd', id: 'published', name: publicationExport(name) });
   });
 }
@@ -143,9 +193,9 @@ export async function servePublication(paths: VolumePaths, name: string, filenam
 /** While a backup takes its snapshot, QEMU refuses new writable exports. The backup starts over. */
 async function cancelSnapshot(monitor: Monitor): Promise<void> {
   const isRunning = async (): Promise<boolean> => (await monitor.execute<unknown[]>('query-block-jobs')).length > 0;
-  if (!await isRunning()) return;
+  if (!(await isRunning())) return;
   await monitor.execute('block-job-cancel', { device: 'snapshot', force: true }).catch(() => undefined);
-  await poll(async () => !await isRunning(), volumeEngineLimits.commandTimeoutMs);
+  await poll(async () => !(await isRunning()), volumeEngineLimits.commandTimeoutMs);
 }
 
 /** Only an NBD client can read a bitmap, and QEMU exports one that is still recording only for writing. */
@@ -155,7 +205,14 @@ export function exportMark(paths: VolumePaths, mark: string): Promise<Remote> {
     if (!requireStore(paths).marks.includes(mark)) throw new Error(`the store has no mark ${mark}`);
     if (!(await exportsOf(monitor)).includes(name)) {
       await cancelSnapshot(monitor);
-      await monitor.execute('block-export-add', { 'type': 'nbd', 'id': name, name, 'node-name': 'disk', 'writable': true, 'bitmaps': [mark] });
+      await monitor.execute('block-export-add', {
+        type: 'nbd',
+        id: name,
+        name,
+        'node-name': 'disk',
+        writable: true,
+        bitmaps: [mark],
+      });
     }
     return ownExport(paths, name);
   });
@@ -173,15 +230,22 @@ async function removeExport(monitor: Monitor, id: string): Promise<void> {
   await monitor.executeUntil('BLOCK_EXPORT_DELETED', 'block-export-del', { id, mode: 'hard' });
 }
 
-interface Bitmap { readonly name: string; readonly count: number }
-interface BlockNode { readonly 'node-name': string; readonly 'dirty-bitmaps'?: readonly Partial<Bitmap>[] }
+interface Bitmap {
+  readonly name: string;
+  readonly count: number;
+}
+interface BlockNode {
+  readonly 'node-name': string;
+  readonly 'dirty-bitmaps'?: readonly Partial<Bitmap>[];
+}
 
 const nodesOf = (monitor: Monitor): Promise<BlockNode[]> => monitor.execute('query-named-block-nodes', { flat: true });
 
 /** A backup's bitmap has no name. */
 const bitmapsOf = async (monitor: Monitor): Promise<Bitmap[]> =>
-  ((await nodesOf(monitor)).find((node) => node['node-name'] === 'disk')?.['dirty-bitmaps'] ?? [])
-    .filter((bitmap): bitmap is Bitmap => bitmap.name !== undefined);
+  ((await nodesOf(monitor)).find((node) => node['node-name'] === 'disk')?.['dirty-bitmaps'] ?? []).filter(
+    (bitmap): bitmap is Bitmap => bitmap.name !== undefined,
+  );
 
 const exportsOf = async (monitor: Monitor): Promise<string[]> =>
   (await monitor.execute<{ id: string }[]>('query-block-exports')).map(({ id }) => id);

@@ -7,19 +7,30 @@ import { isLinuxRoot, runTool } from '../../host/command.ts';
 import { toolEnvironment } from '../../host/launcher.ts';
 
 const packages = {
-  'qemu-storage-daemon': 'qemu-system-common', 'qemu-img': 'qemu-utils', 'qemu-io': 'qemu-utils', 'qemu-nbd': 'qemu-utils',
-  'mkfs.ext4': 'e2fsprogs', 'resize2fs': 'e2fsprogs', 'losetup': 'mount', 'blkid': 'util-linux', 'fallocate': 'util-linux',
+  'qemu-storage-daemon': 'qemu-system-common',
+  'qemu-img': 'qemu-utils',
+  'qemu-io': 'qemu-utils',
+  'qemu-nbd': 'qemu-utils',
+  'mkfs.ext4': 'e2fsprogs',
+  resize2fs: 'e2fsprogs',
+  losetup: 'mount',
+  blkid: 'util-linux',
+  fallocate: 'util-linux',
 };
 
 /** Why this node can't hold or mount a replicated volume, as `problem; remedy`, or null if it can. Starts no process. */
 export function engineProblem(): string | null {
   if (!isLinuxRoot()) return 'replicated volumes need root on Linux; run the peer as root';
   const path = toolEnvironment()['PATH']?.split(':') ?? [];
-  const missing = Object.entries(packages).filter(([program]) => !path.some((directory) => existsSync(join(directory, program))));
+  const missing = Object.entries(packages).filter(
+    ([program]) => !path.some((directory) => existsSync(join(directory, program))),
+  );
   if (missing.length === 0) return null;
   const names = [...new Set(missing.map(([, name]) => name))];
-  return `replicated volumes need ${missing.map(([program]) => program).join(', ')}; `
-    + `install the package${names.length === 1 ? '' : 's'} ${names.join(' and ')}`;
+  return (
+    `replicated volumes need ${missing.map(([program]) => program).join(', ')}; ` +
+    `install the package${names.length === 1 ? '' : 's'} ${names.join(' and ')}`
+  );
 }
 
 /** Runs a program in a process of its own, so that a disk or a mount that hangs never holds the peer. */
@@ -27,7 +38,8 @@ export const tool = (program: string, ...args: string[]): Promise<string> =>
   toolWithin(volumeEngineLimits.toolTimeoutMs, program, ...args);
 
 /** For a program that waits for a stalled volume. Killing the front ends it. */
-export const patientTool = (program: string, ...args: string[]): Promise<string> => toolWithin(timerMsMax, program, ...args);
+export const patientTool = (program: string, ...args: string[]): Promise<string> =>
+  toolWithin(timerMsMax, program, ...args);
 
 export const timerMsMax = 2 ** 31 - 1;
 
@@ -35,6 +47,9 @@ export async function toolWithin(timeoutMs: number, program: string, ...args: st
   const { ok, output, error } = await runTool(program, args, timeoutMs);
   if (ok) return output;
   // qemu-io reports a failed request on its standard output, and QEMU's messages repeat all options of an image.
-  const reason = (program === 'qemu-io' && output.includes('failed') ? output : error).replace(/json:\{\S+\}/, 'the export');
+  const reason = (program === 'qemu-io' && output.includes('failed') ? output : error).replace(
+    /json:\{\S+\}/,
+    'the export',
+  );
   throw new Error(`${reason.startsWith(program) ? '' : `${program}: `}${reason.replace(/\s+/g, ' ').slice(0, 400)}`);
 }

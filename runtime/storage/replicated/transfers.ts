@@ -17,7 +17,8 @@ const { gapBytes, hashBlockBytes, commandTimeoutMs } = volumeEngineLimits;
 
 export function resync(paths: VolumePaths, call: ResyncCall, signal: AbortSignal): Promise<StorageResult> {
   return withKey(paths, call.key, async (keys) => {
-    const target = { ...call.target, keys }, served = requireStore(paths).export;
+    const target = { ...call.target, keys },
+      served = requireStore(paths).export;
     if (served === null) throw new Error('the store of this copy serves no export');
     const ranges = await rangesToCopy(paths, target, call, signal);
     await copyRanges(paths, target, ranges, call, signal);
@@ -31,32 +32,59 @@ export function resync(paths: VolumePaths, call: ResyncCall, signal: AbortSignal
   });
 }
 
-async function rangesToCopy(paths: VolumePaths, target: Remote, { ranges, stallMs }: ResyncCall, signal: AbortSignal): Promise<Range[]> {
+async function rangesToCopy(
+  paths: VolumePaths,
+  target: Remote,
+  { ranges, stallMs }: ResyncCall,
+  signal: AbortSignal,
+): Promise<Range[]> {
   const { sizeBytes } = requireStore(paths);
   if (ranges.kind === 'hashes') {
-    return merged((await differingBlocks(paths, target, stallMs, signal)).map((block) => blockRange(block, hashBlockBytes, sizeBytes)), 0);
+    return merged(
+      (await differingBlocks(paths, target, stallMs, signal)).map((block) =>
+        blockRange(block, hashBlockBytes, sizeBytes),
+      ),
+      0,
+    );
   }
   const both = await Promise.all([
-    changedRanges(paths, ranges.since, signal), ranges.kind === 'both' ? fetchPublication(target, 'ranges', sizeBytes, stallMs) : [],
+    changedRanges(paths, ranges.since, signal),
+    ranges.kind === 'both' ? fetchPublication(target, 'ranges', sizeBytes, stallMs) : [],
   ]);
   return merged(both.flat(), gapBytes);
 }
 
-export function compare(paths: VolumePaths, call: Extract<TransferCall, { call: 'compare' }>, signal: AbortSignal): Promise<StorageResult> {
+export function compare(
+  paths: VolumePaths,
+  call: Extract<TransferCall, { call: 'compare' }>,
+  signal: AbortSignal,
+): Promise<StorageResult> {
   return withKey(paths, call.key, async (keys) => {
     const { sizeBytes } = requireStore(paths);
     const differing = await differingBlocks(paths, { ...call.target, keys }, commandTimeoutMs, signal);
     const skipped = blocksOf(await changedRanges(paths, call.since, signal), hashBlockBytes);
-    const size = (blocks: readonly number[]): number => bytesIn(blocks.map((block) => blockRange(block, hashBlockBytes, sizeBytes)));
+    const size = (blocks: readonly number[]): number =>
+      bytesIn(blocks.map((block) => blockRange(block, hashBlockBytes, sizeBytes)));
     return { bytes: size(differing.filter((block) => !skipped.has(block))), skippedBytes: size([...skipped]) };
   });
 }
 
-async function differingBlocks(paths: VolumePaths, target: Remote, timeoutMs: number, signal: AbortSignal): Promise<number[]> {
-  const theirs = await fetchPublication(target, 'hashes', requireStore(paths).sizeBytes, timeoutMs), ours = await hashCopy(paths, signal);
-  return Object.keys({ ...ours, ...theirs }).map(Number).filter((block) => ours[block] !== theirs[block]);
+async function differingBlocks(
+  paths: VolumePaths,
+  target: Remote,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<number[]> {
+  const theirs = await fetchPublication(target, 'hashes', requireStore(paths).sizeBytes, timeoutMs),
+    ours = await hashCopy(paths, signal);
+  return Object.keys({ ...ours, ...theirs })
+    .map(Number)
+    .filter((block) => ours[block] !== theirs[block]);
 }
 
-export function probe(paths: VolumePaths, { target, key, timeoutMs }: Extract<TransferCall, { call: 'probe' }>): Promise<void> {
+export function probe(
+  paths: VolumePaths,
+  { target, key, timeoutMs }: Extract<TransferCall, { call: 'probe' }>,
+): Promise<void> {
   return withKey(paths, key, (keys) => request({ ...target, keys }, 'read 0 4096', timeoutMs));
 }

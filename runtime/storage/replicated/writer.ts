@@ -10,7 +10,16 @@ import type { WriterCall } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive, send } from '../../host/proc.ts';
 import type { ProcessIdentity } from '../../host/proc.ts';
 import {
-  awaitMonitor, awaitStart, killDaemon, readRecord, removeDaemon, startDaemon, storageDaemon, tailOf, updateRecord, withMonitor,
+  awaitMonitor,
+  awaitStart,
+  killDaemon,
+  readRecord,
+  removeDaemon,
+  startDaemon,
+  storageDaemon,
+  tailOf,
+  updateRecord,
+  withMonitor,
 } from './daemon.ts';
 import { nbdOptions, tlsArguments, writeKey } from './nbd.ts';
 import { namesIn } from './paths.ts';
@@ -35,16 +44,23 @@ export const runningWriter = (paths: VolumePaths): Writer | null =>
 /** The nodes whose stores have answered a writer with an error, also while the peer was down. */
 export function failedNodes(paths: VolumePaths, writers: readonly Writer[] = writersOf(paths)): string[] {
   return writers.flatMap(({ epoch, nodes }) => {
-    const bad = tailOf(`${daemonOf(paths, epoch)}.events.out`).split('\n').map(parse)
-      .filter(({ event }) => event === 'QUORUM_REPORT_BAD').map(({ data }) => (data as Record<string, unknown>)['node-name']);
+    const bad = tailOf(`${daemonOf(paths, epoch)}.events.out`)
+      .split('\n')
+      .map(parse)
+      .filter(({ event }) => event === 'QUORUM_REPORT_BAD')
+      .map(({ data }) => (data as Record<string, unknown>)['node-name']);
     return nodes.filter((_, index) => bad.includes(`store${index}`));
   });
 }
 
 /** `beforeRemoval` is the last chance to read the errors of the writers that this one replaces. */
-export async function startWriter(paths: VolumePaths, { epoch, key, stores }: Extract<WriterCall, { call: 'start-writer' }>,
-  beforeRemoval: () => void): Promise<void> {
-  const daemon = daemonOf(paths, epoch), keys = join(paths.run, 'writer-key');
+export async function startWriter(
+  paths: VolumePaths,
+  { epoch, key, stores }: Extract<WriterCall, { call: 'start-writer' }>,
+  beforeRemoval: () => void,
+): Promise<void> {
+  const daemon = daemonOf(paths, epoch),
+    keys = join(paths.run, 'writer-key');
   if (runningWriter(paths)?.epoch !== epoch) {
     // Writes of the first one may still be on their way, and only a fence keeps them from overtaking newer ones.
     if (writersOf(paths).some((writer) => writer.epoch === epoch && writer.phase !== 'starting')) {
@@ -53,16 +69,37 @@ export async function startWriter(paths: VolumePaths, { epoch, key, stores }: Ex
     suspendWriter(paths);
     await removeWriter(daemon);
     writeKey(keys, key);
-    const children = stores.map((store, index) =>
-      ({ ...nbdOptions(store), 'node-name': `store${index}`, 'reconnect-delay': volumeEngineLimits.reconnectSeconds }));
-    const quorum = { 'driver': 'quorum', 'node-name': 'all', 'vote-threshold': children.length, 'read-pattern': 'fifo', children };
+    const children = stores.map((store, index) => ({
+      ...nbdOptions(store),
+      'node-name': `store${index}`,
+      'reconnect-delay': volumeEngineLimits.reconnectSeconds,
+    }));
+    const quorum = {
+      driver: 'quorum',
+      'node-name': 'all',
+      'vote-threshold': children.length,
+      'read-pattern': 'fifo',
+      children,
+    };
     await tool('mkfifo', '--mode=600', `${daemon}.events.in`);
     writeFileSync(`${daemon}.events.out`, '', { mode: 0o600 });
-    startDaemon(daemon, storageDaemon(daemon, [
-      ...tlsArguments(keys, 'client'), '--blockdev', JSON.stringify(quorum),
-      '--nbd-server', `addr.type=unix,addr.path=${daemon}.sock`, '--export', 'nbd,id=v,name=v,node-name=all,writable=on',
-      '--chardev', `pipe,id=events,path=${daemon}.events`, '--monitor', 'chardev=events',
-    ]), { epoch, phase: 'starting', nodes: stores.map(({ node }) => node) } satisfies Details);
+    startDaemon(
+      daemon,
+      storageDaemon(daemon, [
+        ...tlsArguments(keys, 'client'),
+        '--blockdev',
+        JSON.stringify(quorum),
+        '--nbd-server',
+        `addr.type=unix,addr.path=${daemon}.sock`,
+        '--export',
+        'nbd,id=v,name=v,node-name=all,writable=on',
+        '--chardev',
+        `pipe,id=events,path=${daemon}.events`,
+        '--monitor',
+        'chardev=events',
+      ]),
+      { epoch, phase: 'starting', nodes: stores.map(({ node }) => node) } satisfies Details,
+    );
     await awaitMonitor(daemon);
     // From then on this monitor appends its events to the file. Opening a FIFO for reading too never blocks.
     writeFileSync(`${daemon}.events.in`, '{"execute":"qmp_capabilities"}\n', { flag: 'r+' });
@@ -71,7 +108,11 @@ export async function startWriter(paths: VolumePaths, { epoch, key, stores }: Ex
   }
   if (existsSync(`${daemon}.sock`)) renameSync(`${daemon}.sock`, writerSocket(paths));
   beforeRemoval();
-  await Promise.all(writersOf(paths).filter((old) => old.epoch !== epoch).map((old) => removeWriter(daemonOf(paths, old.epoch))));
+  await Promise.all(
+    writersOf(paths)
+      .filter((old) => old.epoch !== epoch)
+      .map((old) => removeWriter(daemonOf(paths, old.epoch))),
+  );
 }
 
 /** From now on no write is sent or acknowledged, and the front holds them all. */
@@ -84,7 +125,8 @@ export function suspendWriter(paths: VolumePaths): void {
 
 /** Ends the start of any other epoch's writer, which may be waiting for a store that is cut off. */
 export async function abortStart(paths: VolumePaths, keptEpoch: number | null): Promise<void> {
-  for (const { epoch, phase } of writersOf(paths)) if (phase === 'starting' && epoch !== keptEpoch) await killDaemon(daemonOf(paths, epoch));
+  for (const { epoch, phase } of writersOf(paths))
+    if (phase === 'starting' && epoch !== keptEpoch) await killDaemon(daemonOf(paths, epoch));
 }
 
 /** For when there is no front left to keep connected. */
@@ -108,5 +150,7 @@ async function removeWriter(daemon: string): Promise<void> {
   for (const extension of ['sock', 'events.in', 'events.out']) rmSync(`${daemon}.${extension}`, { force: true });
 }
 
-const writersOf = (paths: VolumePaths): Writer[] => namesIn(paths.run)
-  .flatMap((name) => /^writer-\d+\.json$/.test(name) ? readRecord<Details>(join(paths.run, name.replace('.json', ''))) ?? [] : []);
+const writersOf = (paths: VolumePaths): Writer[] =>
+  namesIn(paths.run).flatMap((name) =>
+    /^writer-\d+\.json$/.test(name) ? (readRecord<Details>(join(paths.run, name.replace('.json', ''))) ?? []) : [],
+  );

@@ -15,7 +15,8 @@ process.stdout.on('error', () => {});
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => input.close());
 
 input.on('line', (line) => {
-  work = session.run(JSON.parse(line) as SessionRequest)
+  work = session
+    .run(JSON.parse(line) as SessionRequest)
     .catch((error: Error): TaskReply => ({ ok: false, message: error.message }))
     .then((reply) => void process.stdout.write(`${JSON.stringify(reply)}\n`));
 });

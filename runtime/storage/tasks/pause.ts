@@ -6,7 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const pollMs = 5;
 
 /** Runs `work` once every thread has stopped, and resumes them whatever happens. */
-export async function whilePaused(pids: readonly number[], signal: AbortSignal, work: () => Promise<unknown>): Promise<void> {
+export async function whilePaused(
+  pids: readonly number[],
+  signal: AbortSignal,
+  work: () => Promise<unknown>,
+): Promise<void> {
   const paused = new Set<number>();
   try {
     // A process may fork before it stops, and a write that has begun finishes first.
@@ -17,7 +21,8 @@ export async function whilePaused(pids: readonly number[], signal: AbortSignal, 
       if (found.length === 0) break;
     }
     await work();
-    if (![...paused].every(hasStopped)) throw new Error('something resumed the pod while its files were copied; try again');
+    if (![...paused].every(hasStopped))
+      throw new Error('something resumed the pod while its files were copied; try again');
   } finally {
     // Children first, so that a shell doesn't find its job stopped.
     for (const pid of [...paused].sort((a, b) => b - a)) send(pid, 'SIGCONT');
@@ -49,7 +54,9 @@ function statOf(path: string): string[] {
 
 function hasStopped(pid: number): boolean {
   try {
-    return readdirSync(`/proc/${pid}/task`).every((thread) => 'TtZX'.includes(statOf(`/proc/${pid}/task/${thread}`)[0] ?? 'X'));
+    return readdirSync(`/proc/${pid}/task`).every((thread) =>
+      'TtZX'.includes(statOf(`/proc/${pid}/task/${thread}`)[0] ?? 'X'),
+    );
   } catch (error) {
     if (!isGone(error)) throw error;
     return true;
@@ -57,4 +64,6 @@ function hasStopped(pid: number): boolean {
 }
 
 const childrenOf = (parents: ReadonlySet<number>): number[] =>
-  readdirSync('/proc').filter((name) => /^\d+$/.test(name) && parents.has(Number(statOf(`/proc/${name}`)[1]))).map(Number);
+  readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name) && parents.has(Number(statOf(`/proc/${name}`)[1])))
+    .map(Number);

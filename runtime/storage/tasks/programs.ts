@@ -23,7 +23,9 @@ export function runProgram([program = '', ...args]: readonly string[], options: 
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const child = spawn(program, args, { env, cwd: '/', detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '', errors = '', killer: NodeJS.Timeout | undefined;
+    let output = '',
+      errors = '',
+      killer: NodeJS.Timeout | undefined;
     const signalAll = (name: NodeJS.Signals): void => {
       try {
         if (child.pid !== undefined) process.kill(-child.pid, name);
@@ -36,15 +38,25 @@ export function runProgram([program = '', ...args]: readonly string[], options: 
       killer = setTimeout(signalAll, interruptMs, 'SIGKILL');
     };
     signal?.addEventListener('abort', interrupt);
-    child.stdout.setEncoding('utf8').on('data', (text: string) => { output = (output + text).slice(-outputCharsMax); });
-    child.stderr.setEncoding('utf8').on('data', (text: string) => { errors = (errors + text).slice(0, volumeTaskLimits.messageCharsMax); });
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      output = (output + text).slice(-outputCharsMax);
+    });
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      errors = (errors + text).slice(0, volumeTaskLimits.messageCharsMax);
+    });
     child.on('error', () => reject(new MissingProgram(`${program} is not installed`)));
     child.on('close', (code) => {
       clearTimeout(killer);
       signal?.removeEventListener('abort', interrupt);
       if (signal?.aborted === true) reject(signal.reason as Error);
       else if (code === 0 || tolerated.includes(code ?? 0)) resolve(output);
-      else reject(new Error((errors || output.slice(0, volumeTaskLimits.messageCharsMax)).replace(/\s+/g, ' ').trim() || `${program} failed`));
+      else
+        reject(
+          new Error(
+            (errors || output.slice(0, volumeTaskLimits.messageCharsMax)).replace(/\s+/g, ' ').trim() ||
+              `${program} failed`,
+          ),
+        );
     });
   });
 }

@@ -9,11 +9,17 @@ function environmentOf({ location, password, environment }: Repository): NodeJS.
   return { ...Object.fromEntries(inherited), ...environment, RESTIC_REPOSITORY: location, RESTIC_PASSWORD: password };
 }
 
-async function run(repository: Repository, command: readonly string[], signal?: AbortSignal, tolerated?: number[]): Promise<string> {
+async function run(
+  repository: Repository,
+  command: readonly string[],
+  signal?: AbortSignal,
+  tolerated?: number[],
+): Promise<string> {
   try {
-    return await runProgram(command, { env: environmentOf(repository), signal, ...tolerated && { tolerated } });
+    return await runProgram(command, { env: environmentOf(repository), signal, ...(tolerated && { tolerated }) });
   } catch (error) {
-    if (error instanceof MissingProgram && command[0] === 'restic') throw new Error('restic is not installed; install the package restic');
+    if (error instanceof MissingProgram && command[0] === 'restic')
+      throw new Error('restic is not installed; install the package restic');
     throw new Error(withoutCredentials((error as Error).message));
   }
 }
@@ -21,16 +27,22 @@ async function run(repository: Repository, command: readonly string[], signal?: 
 /** Returns the repository's id. It is created if there is none and no id is expected. */
 export async function openRepository(repository: Repository, signal?: AbortSignal): Promise<string> {
   const readId = async (): Promise<string> =>
-    (JSON.parse(await run(repository, ['restic', '--no-cache', '--no-lock', 'cat', 'config'], signal)) as { id: string }).id;
+    (
+      JSON.parse(await run(repository, ['restic', '--no-cache', '--no-lock', 'cat', 'config'], signal)) as {
+        id: string;
+      }
+    ).id;
   const where = withoutCredentials(repository.location);
   const advice = where.startsWith('/') ? '; a path must lead to the same shared directory on every node' : '';
   const id = await readId().catch(async (error: Error) => {
-    if (!error.message.includes('Is there a repository')) throw new Error(`can't open the repository ${where}: ${error.message}`);
+    if (!error.message.includes('Is there a repository'))
+      throw new Error(`can't open the repository ${where}: ${error.message}`);
     if (repository.id !== null) throw new Error(`can't find the repository ${where}${advice || `: ${error.message}`}`);
     await run(repository, ['restic', '--no-cache', 'init'], signal);
     return readId();
   });
-  if (repository.id !== null && id !== repository.id) throw new Error(`${where} is another repository than the backup's${advice}`);
+  if (repository.id !== null && id !== repository.id)
+    throw new Error(`${where} is another repository than the backup's${advice}`);
   return id;
 }
 
@@ -61,11 +73,20 @@ export interface Source {
 }
 
 /** Null if the directory is empty, which restic can't record. */
-export async function saveSnapshot(repository: Repository, source: Source, claim: string, signal: AbortSignal): Promise<Snapshot | null> {
+export async function saveSnapshot(
+  repository: Repository,
+  source: Source,
+  claim: string,
+  signal: AbortSignal,
+): Promise<Snapshot | null> {
   const { directory, image } = source;
-  const command = image === undefined ? script(saveScript, directory, claim)
-    : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, claim, image)];
-  const [first = '', ...lines] = (await run(repository, command, signal, source.isLive === true ? [3] : [])).trim().split('\n');
+  const command =
+    image === undefined
+      ? script(saveScript, directory, claim)
+      : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, claim, image)];
+  const [first = '', ...lines] = (await run(repository, command, signal, source.isLive === true ? [3] : []))
+    .trim()
+    .split('\n');
   if (lines.length === 0) return null;
   const [uid = '', gid = '', mode = ''] = first.split(' ');
   const summary = JSON.parse(lines.at(-1) ?? '') as { snapshot_id?: string; total_bytes_processed: number };
@@ -79,7 +100,12 @@ const restoreScript = `cd "$1"; find . -mindepth 1 -delete
 restic --no-cache --no-lock restore --quiet --verify --target /proc/self/cwd/. "$2"
 [ "$(id -u)" != 0 ] || chown "$3" .; chmod "$4" .; sync -f .`;
 
-export async function restoreSnapshot(repository: Repository, { id, root }: Snapshot, directory: string, signal: AbortSignal): Promise<void> {
+export async function restoreSnapshot(
+  repository: Repository,
+  { id, root }: Snapshot,
+  directory: string,
+  signal: AbortSignal,
+): Promise<void> {
   // With five digits, chmod also clears the setgid bit of a directory.
   const mode = root.mode.toString(8).padStart(5, '0');
   await run(repository, script(restoreScript, directory, id, `${root.uid}:${root.gid}`, mode), signal);

@@ -20,7 +20,10 @@ export interface Session {
   close(): Promise<void>;
 }
 
-interface Captured extends Omit<Saved, 'snapshot'> { readonly repository: Repository; readonly source: Source }
+interface Captured extends Omit<Saved, 'snapshot'> {
+  readonly repository: Repository;
+  readonly source: Source;
+}
 
 /** tar compares contents, sizes, owners, modes, times and links. It skips sockets. */
 const copyScript = `cd "$2"; find . -mindepth 1 -delete; cp -a "$1/." .; sync -f .
@@ -33,7 +36,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   const scratch = join(dir, 'volumes', 'shoal-snapshot');
   let captured: Captured | null = null;
 
-  const close = async (): Promise<void> => void await runProgram(['rm', '-rf', '--one-file-system', scratch]);
+  const close = async (): Promise<void> => void (await runProgram(['rm', '-rf', '--one-file-system', scratch]));
 
   function localPath(handle: string): string {
     const path = join(dir, 'volumes', handle);
@@ -44,7 +47,10 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   function requireRoom(bytes: number, advice = ''): void {
     const { bavail, bsize, blocks } = statfsSync(scratch);
     const roomBytes = Math.max(0, (bavail - Math.min(blocks * freeShareMin, bavail / 2)) * bsize);
-    if (bytes > roomBytes) throw new Error(`the snapshot needs ${mebibytes(bytes)} in ${scratch}, which can spare ${mebibytes(roomBytes)}${advice}`);
+    if (bytes > roomBytes)
+      throw new Error(
+        `the snapshot needs ${mebibytes(bytes)} in ${scratch}, which can spare ${mebibytes(roomBytes)}${advice}`,
+      );
   }
 
   async function capture({ repository, source }: CaptureCall, pids: SessionRequest['pids']): Promise<Captured> {
@@ -52,14 +58,17 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     if (source.kind === 'local' && source.pauseMsMax === 0) {
       return { ...known, consistency: 'file-by-file', source: { directory: localPath(source.handle), isLive: true } };
     }
-    const root = join(scratch, source.handle), directory = join(root, 'data');
+    const root = join(scratch, source.handle),
+      directory = join(root, 'data');
     await close();
     mkdirSync(root, { recursive: true, mode: 0o700 });
     if (source.kind === 'local') {
       const pausedMs = await copyPaused(localPath(source.handle), directory, pids, source.pauseMsMax);
       return { ...known, pausedMs, consistency: 'point-in-time', source: { directory } };
     }
-    const paths = volumePaths(dir, source.handle), { size } = statSync(requireStore(paths).file), image = `${root}.img`;
+    const paths = volumePaths(dir, source.handle),
+      { size } = statSync(requireStore(paths).file),
+      image = `${root}.img`;
     requireRoom(size);
     await runProgram(['fallocate', '--length', String(size), image], { signal });
     await snapshotStore(paths, image, signal);
@@ -67,17 +76,30 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   }
 
   /** Returns how long the pods were paused. */
-  async function copyPaused(from: string, to: string, pids: SessionRequest['pids'], pauseMsMax: number): Promise<number> {
+  async function copyPaused(
+    from: string,
+    to: string,
+    pids: SessionRequest['pids'],
+    pauseMsMax: number,
+  ): Promise<number> {
     const advice = 'pass --max-pause 0s to read the files while the pods run';
-    if (pids.some((each) => each.length === 0)) throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${advice}`);
-    requireRoom(Number.parseInt(await runProgram(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024, `; ${advice}`);
-    const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax), bounded = AbortSignal.any([signal, ...limit ? [limit] : []]);
+    if (pids.some((each) => each.length === 0))
+      throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${advice}`);
+    requireRoom(
+      Number.parseInt(await runProgram(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024,
+      `; ${advice}`,
+    );
+    const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax),
+      bounded = AbortSignal.any([signal, ...(limit ? [limit] : [])]);
     const startMs = performance.now();
-    await whilePaused(pids.flat(), bounded, () => runProgram(['cp', '-a', '--reflink=auto', from, to], { signal: bounded }))
-      .catch((error: Error) => {
-        if (limit?.aborted !== true) throw error;
-        throw new Error(`its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed; raise --max-pause, or ${advice}`);
-      });
+    await whilePaused(pids.flat(), bounded, () =>
+      runProgram(['cp', '-a', '--reflink=auto', from, to], { signal: bounded }),
+    ).catch((error: Error) => {
+      if (limit?.aborted !== true) throw error;
+      throw new Error(
+        `its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed; raise --max-pause, or ${advice}`,
+      );
+    });
     return pids.length === 0 ? 0 : Math.round(performance.now() - startMs);
   }
 
@@ -93,7 +115,12 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     else if (call.call === 'copy') await runProgram(script(copyScript, localPath(call.handle), call.path), { signal });
     else {
       await openRepository(call.repository, signal);
-      await restoreSnapshot(call.repository, call.snapshot, 'path' in call.target ? call.target.path : localPath(call.target.handle), signal);
+      await restoreSnapshot(
+        call.repository,
+        call.snapshot,
+        'path' in call.target ? call.target.path : localPath(call.target.handle),
+        signal,
+      );
     }
     return { ok: true };
   }

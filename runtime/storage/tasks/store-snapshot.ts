@@ -15,18 +15,30 @@ export async function snapshotStore({ run }: VolumePaths, target: string, signal
   const monitor = await openMonitor(join(run, 'backup.qmp'));
   try {
     await clear(monitor);
-    await monitor.execute('blockdev-add', { 'driver': 'file', 'node-name': name, 'filename': target });
-    await monitor.execute('blockdev-backup', { 'job-id': name, 'device': 'disk', 'target': name, 'sync': 'full', 'auto-dismiss': false });
+    await monitor.execute('blockdev-add', { driver: 'file', 'node-name': name, filename: target });
+    await monitor.execute('blockdev-backup', {
+      'job-id': name,
+      device: 'disk',
+      target: name,
+      sync: 'full',
+      'auto-dismiss': false,
+    });
     let job = await jobOf(monitor);
-    for (; job !== undefined && job.status !== 'concluded'; job = await jobOf(monitor)) await sleep(pollMs, undefined, { signal });
-    if (job === undefined || job.error !== undefined) throw new Error(`the snapshot of the copy failed: ${job?.error ?? 'it was cancelled'}`);
+    for (; job !== undefined && job.status !== 'concluded'; job = await jobOf(monitor))
+      await sleep(pollMs, undefined, { signal });
+    if (job === undefined || job.error !== undefined)
+      throw new Error(`the snapshot of the copy failed: ${job?.error ?? 'it was cancelled'}`);
   } finally {
     await clear(monitor).catch(() => {});
     monitor.close();
   }
 }
 
-interface Job { readonly id: string; readonly status: string; readonly error?: string }
+interface Job {
+  readonly id: string;
+  readonly status: string;
+  readonly error?: string;
+}
 
 const jobOf = async (monitor: Monitor): Promise<Job | undefined> =>
   (await monitor.execute<Job[]>('query-jobs')).find(({ id }) => id === name);

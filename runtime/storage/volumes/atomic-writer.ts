@@ -4,7 +4,19 @@
 //     ..data -> ..2026_01_31_12_00_00.abcdef
 //     app.conf -> ..data/app.conf
 
-import { chmod, lstat, mkdir, mkdtemp, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  lstat,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  readlink,
+  rename,
+  rm,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { descendingPathErrors, pathSegments } from '../../../cluster/objects/volumes.ts';
 import type { FilesSource, VolumeFile } from '../../../cluster/ports/volumes.ts';
@@ -22,7 +34,7 @@ export async function writeAtomically(volume: string, source: FilesSource, group
     const [first = '..'] = pathSegments(path);
     if (first.startsWith('..') || descendingPathErrors(path).length > 0) throw new Error(`invalid path: ${path}`);
   }
-  if (!await holds(join(volume, dataLink), files)) await publish(volume, files, group);
+  if (!(await holds(join(volume, dataLink), files))) await publish(volume, files, group);
 
   const visible = new Set(files.map(({ path }) => pathSegments(path)[0] ?? ''));
   for (const name of visible) await ignoring(['EEXIST'], symlink(join(dataLink, name), join(volume, name)));
@@ -79,6 +91,6 @@ export async function createDirectories(root: string, path: string): Promise<voi
   let directory = root;
   for (const segment of pathSegments(path)) {
     directory = join(directory, segment);
-    if (await ignoring(['EEXIST'], mkdir(directory)) !== null) await chmod(directory, 0o755);
+    if ((await ignoring(['EEXIST'], mkdir(directory))) !== null) await chmod(directory, 0o755);
   }
 }

@@ -19,10 +19,14 @@ export async function requireDisk(storage: Pick<NodeStorage, 'dir'>, path: strin
   for (const record of ownedIn(recordsOf(storage), disksLayout)) {
     expected.push({ point: (await readFile(record, 'utf8')).trimEnd(), undo: `delete ${record}` });
   }
-  const missing = expected.find(({ point }) =>
-    point.startsWith('/') && isWithin(path, point) && !isWithin(storage.dir, point) && !mounts.includes(point));
+  const missing = expected.find(
+    ({ point }) =>
+      point.startsWith('/') && isWithin(path, point) && !isWithin(storage.dir, point) && !mounts.includes(point),
+  );
   if (missing === undefined) return rememberDisk(storage, path);
-  throw new Error(`the disk that belongs at ${missing.point} is not mounted; mount it, or, if it is gone for good, ${missing.undo}`);
+  throw new Error(
+    `the disk that belongs at ${missing.point} is not mounted; mount it, or, if it is gone for good, ${missing.undo}`,
+  );
 }
 
 /** Records the mount that holds `path`, unless it holds the peer too. Reads only the mount table, so it can't hang. */
@@ -30,7 +34,7 @@ export async function rememberDisk(storage: Pick<NodeStorage, 'dir'>, path: stri
   const point = (await mountsWithin('/')).findLast((each) => isWithin(path, each));
   if (point === undefined || isWithin(storage.dir, point)) return;
   const record = join(recordsOf(storage), createHash('sha256').update(point).digest('hex').slice(0, 16));
-  if (await exists(record) && await readFile(record, 'utf8') !== '') return;
+  if ((await exists(record)) && (await readFile(record, 'utf8')) !== '') return;
   await mkdir(recordsOf(storage), { recursive: true, mode: 0o700 });
   await writeFile(record, `${point}\n`, { flush: true });
 }

@@ -15,15 +15,19 @@ interface Written {
 /** A file that a container has edited stays as it is, until the pod gets a new sandbox. */
 export async function updateEtcFile(path: string, { text, sandbox }: WriteFileCall): Promise<string> {
   const recordPath = join(dirname(path), `.${basename(path)}.written`);
-  const written = await readFile(recordPath, 'utf8').then((json) => JSON.parse(json) as Written).catch(() => null);
+  const written = await readFile(recordPath, 'utf8')
+    .then((json) => JSON.parse(json) as Written)
+    .catch(() => null);
   const record = (texts: readonly string[]): Promise<void> =>
     writeFile(recordPath, JSON.stringify({ texts, sandbox: sandbox ?? written?.sandbox }));
   const stats = await ignoring(['ENOENT'], stat(path));
   // A container may have made it huge.
-  const current = stats === null || stats.size > 2 * Buffer.byteLength(text) + editSlackBytes ? null : await readFile(path, 'utf8');
+  const current =
+    stats === null || stats.size > 2 * Buffer.byteLength(text) + editSlackBytes ? null : await readFile(path, 'utf8');
   const isNewSandbox = sandbox !== undefined && sandbox !== written?.sandbox;
   // Earlier releases kept no record. Between two of their versions of a file, only the nameservers differ.
-  const isUntouched = current !== null && (written?.texts.includes(current) ?? withoutServers(current) === withoutServers(text));
+  const isUntouched =
+    current !== null && (written?.texts.includes(current) ?? withoutServers(current) === withoutServers(text));
   // An empty file without a record is what a crash leaves of the first write.
   if (stats !== null && !isNewSandbox && !isUntouched && (written !== null || stats.size > 0)) {
     await record(written?.texts ?? []);

@@ -47,13 +47,16 @@ export async function walk(root: string, visitor: Visitor): Promise<void> {
     if (depth > volumeLimits.directoryDepthMax) {
       throw new Error(`${root} has more than ${volumeLimits.directoryDepthMax} levels of directories`);
     }
-    await ignoring(['ENOENT', 'EACCES'], withPinned(path, async (file) => {
-      device ??= file.stats.dev;
-      if (file.stats.isSymbolicLink() || file.stats.dev !== device) return;
-      await visitor.before?.(file);
-      for (const entry of await entriesOf(file)) await visit(entry, depth + 1);
-      await visitor.after?.(file);
-    }));
+    await ignoring(
+      ['ENOENT', 'EACCES'],
+      withPinned(path, async (file) => {
+        device ??= file.stats.dev;
+        if (file.stats.isSymbolicLink() || file.stats.dev !== device) return;
+        await visitor.before?.(file);
+        for (const entry of await entriesOf(file)) await visit(entry, depth + 1);
+        await visitor.after?.(file);
+      }),
+    );
   }
   await visit(root, 0);
 }
@@ -76,10 +79,10 @@ export const usedBytes = async (root: string): Promise<number> => (await usageOf
 
 /** Resolves the links in the part of `path` that exists. */
 export async function resolveExisting(path: string): Promise<string> {
-  return await ignoring(['ENOENT'], realpath(path)) ?? join(await resolveExisting(dirname(path)), basename(path));
+  return (await ignoring(['ENOENT'], realpath(path))) ?? join(await resolveExisting(dirname(path)), basename(path));
 }
 
-export const exists = async (path: string): Promise<boolean> => await ignoring(['ENOENT'], lstat(path)) !== null;
+export const exists = async (path: string): Promise<boolean> => (await ignoring(['ENOENT'], lstat(path))) !== null;
 
 /** Resolves to null if `work` fails with one of these error codes. */
 export async function ignoring<T>(codes: readonly string[], work: Promise<T>): Promise<T | null> {

@@ -20,7 +20,7 @@ export async function checkHostPath(path: string, type: string): Promise<string>
     return path;
   }
   if (type === 'DirectoryOrCreate') await createDirectory(path);
-  if (type === 'FileOrCreate' && await ignoring(['EEXIST'], writeFile(path, '', { flag: 'wx' })) !== null) {
+  if (type === 'FileOrCreate' && (await ignoring(['EEXIST'], writeFile(path, '', { flag: 'wx' }))) !== null) {
     await chmod(path, 0o644);
   }
   const expected = types[type.replace(/OrCreate$/, '')];

@@ -21,7 +21,10 @@ export interface KubeletRoot {
 
 /** The kubelet's names. `kubernetes.io~csi` is not among them, because only a volume's driver may unmount it. */
 const folders = {
-  empty: 'kubernetes.io~empty-dir', files: 'kubernetes.io~projected', image: 'kubernetes.io~image', nfs: 'kubernetes.io~nfs',
+  empty: 'kubernetes.io~empty-dir',
+  files: 'kubernetes.io~projected',
+  image: 'kubernetes.io~image',
+  nfs: 'kubernetes.io~nfs',
 } as const satisfies Partial<Record<VolumeSource['kind'], string>>;
 
 export type StoredKind = keyof typeof folders;
@@ -31,7 +34,7 @@ const claimLinks = 'shoal.dev~claim';
 
 /** Call before the pod's `volumes` folder is created, which shows that the pod has been here before. */
 export async function linkNewPod(storage: StoragePaths, pod: string): Promise<void> {
-  if (storage.kubeletRoot?.holdsVolumes !== true || await exists(storage.podPath(pod, 'volumes'))) return;
+  if (storage.kubeletRoot?.holdsVolumes !== true || (await exists(storage.podPath(pod, 'volumes')))) return;
   const folder = join(storage.kubeletRoot.path, 'pods', pod);
   await mkdir(storage.podPath(pod), { recursive: true });
   await ignoring(['EEXIST'], symlink(folder, storage.podPath(pod, kubeletPodLink)));
@@ -49,7 +52,8 @@ function linkedFolder(storage: StoragePaths, pod: string): string | null {
 
 /** The place of a volume that Shoal creates. Its parent directory exists. */
 export async function volumePath(storage: StoragePaths, pod: string, name: string, kind: StoredKind): Promise<string> {
-  const own = storage.podPath(pod, 'volumes', name), folder = linkedFolder(storage, pod);
+  const own = storage.podPath(pod, 'volumes', name),
+    folder = linkedFolder(storage, pod);
   if (folder === null) return own;
   const path = join(folder, 'volumes', folders[kind], name);
   await mkdir(dirname(path), { recursive: true });
@@ -61,7 +65,8 @@ export async function linkClaim(storage: StoragePaths, pod: string, alias: strin
   const folder = linkedFolder(storage, pod);
   // An agent wants exactly one match.
   if (folder === null || path === join(folder, 'volumes', folders.nfs, alias)) return;
-  const link = join(folder, 'volumes', claimLinks, alias), target = await ignoring(['ENOENT'], readlink(link));
+  const link = join(folder, 'volumes', claimLinks, alias),
+    target = await ignoring(['ENOENT'], readlink(link));
   if (target === path) return;
   await (target === null ? mkdir(dirname(link), { recursive: true }) : unlink(link));
   await symlink(path, link);
@@ -69,14 +74,20 @@ export async function linkClaim(storage: StoragePaths, pod: string, alias: strin
 
 export function findVolume(storage: StoragePaths, pod: string, name: string): string {
   const own = storage.podPath(pod, 'volumes', name);
-  return linkedVolumeFolders(storage, pod).map((folder) => join(folder, name)).find((path) => existsSync(path)) ?? own;
+  return (
+    linkedVolumeFolders(storage, pod)
+      .map((folder) => join(folder, name))
+      .find((path) => existsSync(path)) ?? own
+  );
 }
 
 /** The folders in the kubelet's root that hold the pod's volumes. */
 export function linkedVolumeFolders(storage: StoragePaths, pod: string): string[] {
   const folder = linkedFolder(storage, pod);
   if (folder === null) return [];
-  return [...Object.values(folders), claimLinks].map((name) => join(folder, 'volumes', name)).filter((path) => existsSync(path));
+  return [...Object.values(folders), claimLinks]
+    .map((name) => join(folder, 'volumes', name))
+    .filter((path) => existsSync(path));
 }
 
 /** Leaves the pod's folder if a CSI volume is still in it. */
@@ -88,8 +99,10 @@ export async function removeLinkedFolder(storage: StoragePaths, pod: string): Pr
 
 /** A root in the data directory gets its shared mount only when a pod mounts the folders that CSI drivers use. */
 export async function shareFolderOfDriver({ kubeletRoot }: StoragePaths, hostPath: string): Promise<void> {
-  const root = kubeletRoot?.path, path = resolve(hostPath);
-  if (root !== undefined && (path === root || ['pods', 'plugins'].some((name) => isWithin(path, join(root, name))))) await shareMounts(root);
+  const root = kubeletRoot?.path,
+    path = resolve(hostPath);
+  if (root !== undefined && (path === root || ['pods', 'plugins'].some((name) => isWithin(path, join(root, name)))))
+    await shareMounts(root);
 }
 
 /** Mounts propagate only below a shared mount. systemd makes all mounts shared; other hosts need this one. */
@@ -108,12 +121,25 @@ export async function unmountKubeletRoot(root: string): Promise<void> {
   if ((await stat(root)).dev === (await stat(dirname(root))).dev) await unmountWithin(root);
 }
 
-interface Mount { readonly path: string; readonly source: string; readonly tags: readonly string[] }
+interface Mount {
+  readonly path: string;
+  readonly source: string;
+  readonly tags: readonly string[];
+}
 
 /** The mount that a directory is on. */
 async function mountOf(directory: string): Promise<Mount | undefined> {
-  const lines = (await ignoring(['ENOENT'], readFile('/proc/self/mountinfo', 'utf8')) ?? '').split('\n').filter((line) => line !== '');
-  return lines.map((line) => line.split(' - ')[0]?.split(' ') ?? [])
-    .map((fields) => ({ source: unescapePath(fields[3] ?? ''), path: unescapePath(fields[4] ?? ''), tags: fields.slice(6) }))
-    .filter(({ path }) => isWithin(directory, path)).sort((a, b) => a.path.length - b.path.length).at(-1);
+  const lines = ((await ignoring(['ENOENT'], readFile('/proc/self/mountinfo', 'utf8'))) ?? '')
+    .split('\n')
+    .filter((line) => line !== '');
+  return lines
+    .map((line) => line.split(' - ')[0]?.split(' ') ?? [])
+    .map((fields) => ({
+      source: unescapePath(fields[3] ?? ''),
+      path: unescapePath(fields[4] ?? ''),
+      tags: fields.slice(6),
+    }))
+    .filter(({ path }) => isWithin(directory, path))
+    .sort((a, b) => a.path.length - b.path.length)
+    .at(-1);
 }

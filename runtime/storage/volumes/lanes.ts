@@ -7,7 +7,9 @@ import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import type { VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
 import type { Runner } from './runner.ts';
 
-interface Job extends PromiseWithResolvers<VolumeResult> { readonly call: VolumeCall }
+interface Job extends PromiseWithResolvers<VolumeResult> {
+  readonly call: VolumeCall;
+}
 
 interface Lane {
   readonly waiting: Job[];
@@ -19,7 +21,10 @@ interface LaneOptions {
   readonly stallMs?: number;
 }
 
-export function createLanes(run: Runner, { log, stallMs = volumeLimits.stallMs }: LaneOptions): (call: VolumeCall) => Promise<VolumeResult> {
+export function createLanes(
+  run: Runner,
+  { log, stallMs = volumeLimits.stallMs }: LaneOptions,
+): (call: VolumeCall) => Promise<VolumeResult> {
   const lanes = new Map<string, Lane>();
 
   async function drain(key: string, lane: Lane): Promise<void> {
@@ -28,9 +33,13 @@ export function createLanes(run: Runner, { log, stallMs = volumeLimits.stallMs }
   }
 
   async function watch(lane: Lane, job: Job): Promise<void> {
-    const { call } = job, subject = subjectOf(call), owner = 'pod' in call ? ` of pod ${call.pod}` : '';
+    const { call } = job,
+      subject = subjectOf(call),
+      owner = 'pod' in call ? ` of pod ${call.pod}` : '';
     const timer = setTimeout(() => {
-      lane.stall = new Error(`${subject} has not responded for ${stallMs / 1000} s; check the disk or server that holds it`);
+      lane.stall = new Error(
+        `${subject} has not responded for ${stallMs / 1000} s; check the disk or server that holds it`,
+      );
       log(`${subject}${owner} has not responded for ${stallMs / 1000} s; only the pods that use it wait`);
       for (const each of [job, ...lane.waiting.splice(0)]) each.reject(lane.stall);
     }, stallMs);
@@ -45,9 +54,12 @@ export function createLanes(run: Runner, { log, stallMs = volumeLimits.stallMs }
   }
 
   return (call) => {
-    const key = keyOf(call), running = lanes.get(key), lane = running ?? { waiting: [], stall: null };
+    const key = keyOf(call),
+      running = lanes.get(key),
+      lane = running ?? { waiting: [], stall: null };
     if (lane.stall !== null) return Promise.reject(lane.stall);
-    if (lane.waiting.length >= volumeLimits.queuedCallsMax) return Promise.reject(new Error('too many volume operations are waiting'));
+    if (lane.waiting.length >= volumeLimits.queuedCallsMax)
+      return Promise.reject(new Error('too many volume operations are waiting'));
     const job = { call, ...Promise.withResolvers<VolumeResult>() };
     lane.waiting.push(job);
     lanes.set(key, lane);

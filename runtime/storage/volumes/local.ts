@@ -12,7 +12,10 @@ import { removeTree } from './removal.ts';
 /** Pods that share a claim may start together. */
 const creating = new Map<string, Promise<void>>();
 
-export async function openLocalVolume(storage: NodeStorage, { handle, mustExist = false }: LocalSource): Promise<string> {
+export async function openLocalVolume(
+  storage: NodeStorage,
+  { handle, mustExist = false }: LocalSource,
+): Promise<string> {
   const path = await locate(storage, handle);
   await requireDisk(storage, await resolveExisting(path));
   if (!mustExist) {
@@ -21,8 +24,10 @@ export async function openLocalVolume(storage: NodeStorage, { handle, mustExist 
     await creation;
   }
   if ((await ignoring(['ENOENT', 'ENOTDIR'], stat(path)))?.isDirectory()) return path;
-  throw new Error(`the volume's data is missing: there is no directory ${path}. Mount the disk that holds it, or copy `
-    + `the data there. To start with an empty volume instead, run: mkdir -m 777 ${path}`);
+  throw new Error(
+    `the volume's data is missing: there is no directory ${path}. Mount the disk that holds it, or copy ` +
+      `the data there. To start with an empty volume instead, run: mkdir -m 777 ${path}`,
+  );
 }
 
 /** Shoal mounts nothing in a claim's directory, so a mount there is someone else's and stops the deletion. */

@@ -10,7 +10,9 @@ import { ignoring } from './file-tree.ts';
 export async function createMountPoint({ volumePath, path, source }: MountPointCall): Promise<void> {
   if (descendingPathErrors(path).length > 0) throw new Error(`invalid path: ${path}`);
   // The engine may have access to a host path that a peer without root hasn't.
-  const isDirectory = source !== undefined && (await ignoring(['EACCES', 'ENOENT'], stat(source)))?.isDirectory() !== false;
+  const isDirectory =
+    source !== undefined && (await ignoring(['EACCES', 'ENOENT'], stat(source)))?.isDirectory() !== false;
   await createDirectories(volumePath, isDirectory ? path : dirname(path));
-  if (!isDirectory) await ignoring(['EEXIST'], writeFile(join(volumePath, path), '', { flag: 'wx', mode: mountPointMode }));
+  if (!isDirectory)
+    await ignoring(['EEXIST'], writeFile(join(volumePath, path), '', { flag: 'wx', mode: mountPointMode }));
 }

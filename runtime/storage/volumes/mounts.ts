@@ -12,8 +12,9 @@ export const mount = (...args: string[]): Promise<void> => run('mount', args);
 
 /** The mount points at or below `directory`, outermost first. */
 export async function mountsWithin(directory: string): Promise<string[]> {
-  const table = await ignoring(['ENOENT'], readFile('/proc/self/mountinfo', 'utf8')) ?? '';
-  return table.split('\n')
+  const table = (await ignoring(['ENOENT'], readFile('/proc/self/mountinfo', 'utf8'))) ?? '';
+  return table
+    .split('\n')
     .map((line) => unescapePath(line.split(' ')[4] ?? ''))
     .filter((path) => isWithin(path, directory))
     .sort();

@@ -80,8 +80,11 @@ export function openNodeStorage({ dir, engine, kubeletRoot, log }: NodeStorageOp
     const probe = join(pods, '.probe');
     await mkdir(probe, { recursive: true });
     try {
-      const mounted = await mount('-t', 'tmpfs', 'tmpfs', probe).then(() => true, () => false);
-      return mounted && await isSharedWithEngine(probe);
+      const mounted = await mount('-t', 'tmpfs', 'tmpfs', probe).then(
+        () => true,
+        () => false,
+      );
+      return mounted && (await isSharedWithEngine(probe));
     } finally {
       await unmountWithin(probe);
       await rmdir(probe);
@@ -90,7 +93,7 @@ export function openNodeStorage({ dir, engine, kubeletRoot, log }: NodeStorageOp
 
   async function findMemory(pod: string): Promise<string | null> {
     for (const root of await tmpfsMounts()) {
-      const names = await ignoring(['ENOENT'], readdir(root)) ?? [];
+      const names = (await ignoring(['ENOENT'], readdir(root))) ?? [];
       for (const name of names.filter((each) => each.startsWith(podPrefix(pod)))) {
         // Any user can create a name in /dev/shm.
         const stats = await ignoring(['ENOENT'], lstat(join(root, name)));
@@ -108,12 +111,12 @@ export function openNodeStorage({ dir, engine, kubeletRoot, log }: NodeStorageOp
     ...storagePaths(realpathSync(dir), pods),
     async createMemory(pod) {
       const root = await sharedTmpfs();
-      return root === null ? null : await findMemory(pod) ?? mkdtemp(join(root, podPrefix(pod)));
+      return root === null ? null : ((await findMemory(pod)) ?? mkdtemp(join(root, podPrefix(pod))));
     },
     async removeProbes() {
       await engine?.removeScratch?.();
       await unmountWithin(join(pods, '.probe'));
-      for (const root of [dir, ...await tmpfsMounts()]) {
+      for (const root of [dir, ...(await tmpfsMounts())]) {
         const prefix = root === dir ? '.probe' : `${memoryPrefix}.probe`;
         for (const name of (await readdir(root)).filter((each) => each.slice(0, -'XXXXXX'.length) === prefix)) {
           await ignoring(['ENOENT', 'ENOTDIR', 'ENOTEMPTY', 'EPERM'], rmdir(join(root, name)));
@@ -146,7 +149,10 @@ function fileName(name: string): string {
 async function writableTmpfsMounts(): Promise<string[]> {
   const found: string[] = [];
   for (const path of ['/run', '/dev/shm']) {
-    const writable = await access(path, constants.W_OK).then(() => true, () => false);
+    const writable = await access(path, constants.W_OK).then(
+      () => true,
+      () => false,
+    );
     if (writable && (await statfs(path)).type === tmpfsMagic) found.push(await realpath(path));
   }
   return found;

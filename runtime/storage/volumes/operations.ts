@@ -29,14 +29,18 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
       if (call.alias !== undefined) await linkClaim(storage, call.pod, call.alias, path);
       return { path };
     }
-    case 'sub-path': return { path: await prepareSubPath(storage, call) };
-    case 'write-file': return { path: await updateEtcFile(storage.podPath(call.pod, 'etc', call.name), call) };
-    case 'measure': return measure(storage, call.pod, call.names);
+    case 'sub-path':
+      return { path: await prepareSubPath(storage, call) };
+    case 'write-file':
+      return { path: await updateEtcFile(storage.podPath(call.pod, 'etc', call.name), call) };
+    case 'measure':
+      return measure(storage, call.pod, call.names);
     case 'measure-local': {
       const bytes = await whileBusy(diskUsage(storage.localPath(call.handle), 'bytes', volumeLimits.measureTimeoutMs));
       return { bytes: bytes === null ? {} : { [call.handle]: bytes } };
     }
-    case 'list': return { pods: listPods(storage) };
+    case 'list':
+      return { pods: listPods(storage) };
     case 'mount-point':
       await createMountPoint(call);
       return {};
@@ -49,16 +53,20 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
     case 'delete-local':
       await deleteLocalVolume(storage, call.handle);
       return {};
-    default: return unreachable(call);
+    default:
+      return unreachable(call);
   }
 }
 
 export const listPods = (storage: NodeStorage): string[] =>
-  ownedIn(storage.podPath(), podsLayout).filter(hasPodFiles).map((path) => basename(path));
+  ownedIn(storage.podPath(), podsLayout)
+    .filter(hasPodFiles)
+    .map((path) => basename(path));
 
 async function measure(storage: NodeStorage, pod: string, names: readonly string[]): Promise<VolumeResult> {
   const memory = await storage.findMemory(pod);
-  const bytes: Record<string, number> = {}, inodes: Record<string, number> = {};
+  const bytes: Record<string, number> = {},
+    inodes: Record<string, number> = {};
   for (const name of names) {
     const onDisk = await usageOf(name === etcVolumeName ? storage.podPath(pod, 'etc') : findVolume(storage, pod, name));
     bytes[name] = onDisk.bytes + (memory === null ? 0 : (await usageOf(join(memory, name))).bytes);

@@ -41,5 +41,5 @@ export async function setFileAccess(path: string, mode: number, owner = -1, grou
 
 /** EINVAL means that the id is outside this user namespace. */
 async function changeOwner(path: string, owner: number, group: number): Promise<boolean> {
-  return await ignoring(['EPERM', 'EINVAL'], chown(path, owner, group)) !== null;
+  return (await ignoring(['EPERM', 'EINVAL'], chown(path, owner, group))) !== null;
 }

@@ -12,9 +12,10 @@ import { noteProgress, whileBusy } from './progress.ts';
 
 export async function tearDownPod(storage: NodeStorage, pod: string): Promise<void> {
   const memory = await storage.findMemory(pod);
-  const home = storage.podPath(pod), owned = isPodDirectory(pod, storage.podPath()) ? ownedIn(home, podLayout) : [];
+  const home = storage.podPath(pod),
+    owned = isPodDirectory(pod, storage.podPath()) ? ownedIn(home, podLayout) : [];
   // The pod's directory goes last, because `list` finds the pod by it. Its marker sorts first.
-  const directories = [...memory === null ? [] : [memory], ...owned.reverse()];
+  const directories = [...(memory === null ? [] : [memory]), ...owned.reverse()];
   if (directories.length === 0 && !isPodDirectory(pod, storage.podPath())) return;
   // Unmounts inside a volume have to propagate, or its copies elsewhere in the mount table keep it busy.
   const linked = linkedVolumeFolders(storage, pod);
@@ -30,12 +31,14 @@ export async function tearDownPod(storage: NodeStorage, pod: string): Promise<vo
 
 /** False for the engine's probe, and for a pod's directory in which only the files of others are left. */
 export const hasPodFiles = (path: string): boolean =>
-  !basename(path).startsWith('.') && isDirectory(path) && (ownedIn(path, podLayout).length > 0 || foreignIn(path, podLayout).length === 0);
+  !basename(path).startsWith('.') &&
+  isDirectory(path) &&
+  (ownedIn(path, podLayout).length > 0 || foreignIn(path, podLayout).length === 0);
 
 export async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
   const [mounted] = await mountsWithin(root);
   if (mounted !== undefined) throw new Error(`can't delete ${root} while ${mounted} is mounted; unmount it`);
-  if (await ignoring(['EACCES', 'EPERM'], remove(Buffer.from(root))) !== null) return;
+  if ((await ignoring(['EACCES', 'EPERM'], remove(Buffer.from(root)))) !== null) return;
   // Containers create files as users that a peer without root has no power over.
   if (engine === undefined) throw new Error(`can't delete ${root}: permission denied`);
   await whileBusy(engine.erase(root));

@@ -38,7 +38,7 @@ export function createRunner(storage: NodeStorage): Runner {
     const here = (): Promise<VolumeResult> => withProgress(onProgress, () => perform(storage, call));
     // It only waits for `du`.
     if (call.call === 'measure-local') return here();
-    if (reachesOtherDisks(call) || !await takeTurn()) return inWorker(call, onProgress);
+    if (reachesOtherDisks(call) || !(await takeTurn())) return inWorker(call, onProgress);
     return here().finally(() => {
       busySinceMs = null;
       const [next] = waiting;

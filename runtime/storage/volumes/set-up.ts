@@ -31,24 +31,36 @@ export async function createPodDirectory(storage: NodeStorage, pod: string): Pro
 export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promise<string> {
   const { source } = call;
   switch (source.kind) {
-    case 'empty': return setUpEmpty(storage, call, source);
-    case 'files': return setUpFiles(storage, call, source);
-    case 'image': return setUpImage(storage, call, source);
-    case 'nfs': return setUpNfs(storage, call, source);
+    case 'empty':
+      return setUpEmpty(storage, call, source);
+    case 'files':
+      return setUpFiles(storage, call, source);
+    case 'image':
+      return setUpImage(storage, call, source);
+    case 'nfs':
+      return setUpNfs(storage, call, source);
     case 'host':
       if (source.persistent === true) await requireDisk(storage, await resolveExisting(source.path));
       await shareFolderOfDriver(storage, source.path);
       return withFsGroup(storage, call, await checkHostPath(source.path, source.type));
-    case 'local': return withFsGroup(storage, call, await openLocalVolume(storage, source));
-    case 'replicated': case 'csi': throw new Error(`a ${source.kind} volume is set up through its mount`);
-    default: return unreachable(source);
+    case 'local':
+      return withFsGroup(storage, call, await openLocalVolume(storage, source));
+    case 'replicated':
+    case 'csi':
+      throw new Error(`a ${source.kind} volume is set up through its mount`);
+    default:
+      return unreachable(source);
   }
 }
 
 const diskPath = (storage: NodeStorage, { pod, name }: SetUpCall, kind: StoredKind): Promise<string> =>
   volumePath(storage, pod, name, kind);
 
-async function directoryFor(storage: NodeStorage, call: SetUpCall, { kind, memory }: Source<'empty' | 'files'>): Promise<string> {
+async function directoryFor(
+  storage: NodeStorage,
+  call: SetUpCall,
+  { kind, memory }: Source<'empty' | 'files'>,
+): Promise<string> {
   const path = await diskPath(storage, call, kind);
   return memory ? memoryDirectory(storage, call, path) : createOpenDirectory(path, call.fsGroup);
 }
@@ -57,7 +69,7 @@ async function setUpEmpty(storage: NodeStorage, call: SetUpCall, source: Source<
   const path = await directoryFor(storage, call, source);
   if (source.shared === true) {
     await requireMounts(storage, 'mount propagation');
-    if (!await isMounted(path)) await mount('--bind', path, path);
+    if (!(await isMounted(path))) await mount('--bind', path, path);
     await mount('--make-shared', path);
   }
   return path;
@@ -70,7 +82,8 @@ async function setUpFiles(storage: NodeStorage, call: SetUpCall, source: Source<
 }
 
 async function setUpImage(storage: NodeStorage, call: SetUpCall, source: Source<'image'>): Promise<string> {
-  const path = await diskPath(storage, call, 'image'), draft = `${path}~`;
+  const path = await diskPath(storage, call, 'image'),
+    draft = `${path}~`;
   if (await exists(path)) return path;
   if (storage.engine?.unpack === undefined) throw new Error('image volumes need a node that uses Docker');
   if (source.pulled !== true) return '';
@@ -103,7 +116,7 @@ async function requireMounts(storage: NodeStorage, feature: string): Promise<voi
 /** Applies fsGroup once per pod. Repeating it after a restart of the peer would change modes under a running program. */
 async function withFsGroup(storage: NodeStorage, { pod, name, fsGroup }: SetUpCall, path: string): Promise<string> {
   const marker = storage.podPath(pod, 'ready', name);
-  if (fsGroup === undefined || await exists(marker)) return path;
+  if (fsGroup === undefined || (await exists(marker))) return path;
   await applyFsGroup(await realpath(path), fsGroup);
   await mkdir(dirname(marker), { recursive: true });
   await writeFile(marker, '');

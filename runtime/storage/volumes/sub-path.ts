@@ -24,25 +24,35 @@ export async function prepareSubPath(storage: NodeStorage, call: SubPathCall): P
   await unlink(pin).catch(() => ignoring(['ENOENT'], rmdir(pin)));
 
   const segments = pathSegments(relative(volume, resolved));
-  return withPinned(volume, (root) => descend(root, segments, root.stats.mode & 0o7777, async ({ path, stats }) => {
-    if (await storage.canMount()) {
-      await (stats.isDirectory() ? mkdir(pin) : writeFile(pin, ''));
-      await mount('--no-canonicalize', '--bind', path, pin);
-      return pin;
-    }
-    // A hard link keeps a ConfigMap's file mountable after an update has deleted its version of the volume.
-    return stats.isFile() ? link(resolved, pin).then(() => pin, () => resolved) : resolved;
-  }));
+  return withPinned(volume, (root) =>
+    descend(root, segments, root.stats.mode & 0o7777, async ({ path, stats }) => {
+      if (await storage.canMount()) {
+        await (stats.isDirectory() ? mkdir(pin) : writeFile(pin, ''));
+        await mount('--no-canonicalize', '--bind', path, pin);
+        return pin;
+      }
+      // A hard link keeps a ConfigMap's file mountable after an update has deleted its version of the volume.
+      return stats.isFile()
+        ? link(resolved, pin).then(
+            () => pin,
+            () => resolved,
+          )
+        : resolved;
+    }),
+  );
 }
 
 /** Opens each segment from the one before, and creates those that are missing as directories with this mode. */
 async function descend(
-  parent: Pinned, segments: readonly string[], mode: number, use: (file: Pinned) => Promise<string>,
+  parent: Pinned,
+  segments: readonly string[],
+  mode: number,
+  use: (file: Pinned) => Promise<string>,
 ): Promise<string> {
   const [name, ...rest] = segments;
   if (name === undefined) return use(parent);
   const path = join(parent.path, name);
-  const created = await ignoring(['EEXIST'], mkdir(path)) !== null;
+  const created = (await ignoring(['EEXIST'], mkdir(path))) !== null;
   return withPinned(path, async (child) => {
     if (child.stats.isSymbolicLink()) throw new Error('the path contains a link to nothing inside the volume');
     if (created && child.stats.isDirectory()) await chmod(child.path, mode);

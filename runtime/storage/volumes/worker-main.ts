@@ -24,10 +24,15 @@ function ask<Value>(service: Service, ...args: string[]): Promise<Value> {
 const storage: NodeStorage = {
   ...storagePaths(setup.dir, setup.pods),
   kubeletRoot: setup.kubeletRoot,
-  engine: setup.engine === 'none' ? undefined : {
-    erase: (path) => ask('erase', path),
-    ...setup.engine === 'unpacks' && { unpack: (image: string, path: string) => ask<void>('unpack', image, path) },
-  },
+  engine:
+    setup.engine === 'none'
+      ? undefined
+      : {
+          erase: (path) => ask('erase', path),
+          ...(setup.engine === 'unpacks' && {
+            unpack: (image: string, path: string) => ask<void>('unpack', image, path),
+          }),
+        },
   canMount: () => ask('canMount'),
   createMemory: (pod) => ask('createMemory', pod),
   findMemory: (pod) => ask('findMemory', pod),
@@ -43,6 +48,9 @@ process.on('message', (message: ToWorker) => {
     asked.delete(id);
     return;
   }
-  const work = withProgress(() => send({ type: 'progress', id }), () => perform(storage, message.call));
+  const work = withProgress(
+    () => send({ type: 'progress', id }),
+    () => perform(storage, message.call),
+  );
   void outcomeOf(work).then((outcome) => send({ type: 'done', id, outcome }));
 });

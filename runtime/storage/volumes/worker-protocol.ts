@@ -25,7 +25,10 @@ export interface WorkerSetup {
 }
 
 export const outcomeOf = <Value>(work: Promise<Value>): Promise<Outcome<Value>> =>
-  work.then((value) => ({ value }), (error: Error) => ({ error: error.message }));
+  work.then(
+    (value) => ({ value }),
+    (error: Error) => ({ error: error.message }),
+  );
 
 export function settle<Value>(pending: PromiseWithResolvers<Value> | undefined, outcome: Outcome<Value>): void {
   if ('error' in outcome) pending?.reject(new Error(outcome.error));

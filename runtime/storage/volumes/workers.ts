@@ -23,7 +23,8 @@ interface Worker {
 export function createWorkers(storage: NodeStorage): Run {
   const workers = new Set<Worker>();
   return (call, onProgress) => {
-    const worker: Worker = [...workers].find((each) => !each.isFull()) ?? startWorker(storage, () => workers.delete(worker));
+    const worker: Worker =
+      [...workers].find((each) => !each.isFull()) ?? startWorker(storage, () => workers.delete(worker));
     workers.add(worker);
     return worker.run(call, onProgress);
   };
@@ -32,10 +33,14 @@ export function createWorkers(storage: NodeStorage): Run {
 function startWorker(storage: NodeStorage, retire: () => void): Worker {
   const { dir, engine, kubeletRoot } = storage;
   const setup: WorkerSetup = {
-    dir, kubeletRoot, pods: storage.podPath(), engine: engine?.unpack ? 'unpacks' : engine ? 'erases' : 'none',
+    dir,
+    kubeletRoot,
+    pods: storage.podPath(),
+    engine: engine?.unpack ? 'unpacks' : engine ? 'erases' : 'none',
   };
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, JSON.stringify(setup)], {
-    cwd: '/', stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    cwd: '/',
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     env: { ...process.env, UV_THREADPOOL_SIZE: String(volumeLimits.workerCallsMax) },
   });
   const calls = new Map<number, PromiseWithResolvers<VolumeResult> & { onProgress(): void }>();
@@ -56,7 +61,9 @@ function startWorker(storage: NodeStorage, retire: () => void): Worker {
   function receive(message: FromWorker): void {
     const { id } = message;
     if (message.type === 'serve') {
-      void outcomeOf(serve(storage, message.service, message.args)).then((outcome) => send({ type: 'served', id, outcome }));
+      void outcomeOf(serve(storage, message.service, message.args)).then((outcome) =>
+        send({ type: 'served', id, outcome }),
+      );
     } else if (message.type === 'progress') {
       calls.get(id)?.onProgress();
     } else {
@@ -67,7 +74,11 @@ function startWorker(storage: NodeStorage, retire: () => void): Worker {
     }
   }
 
-  child.on('message', receive).on('disconnect', () => end('exited')).on('error', ({ message }) => end(`failed: ${message}`)).unref();
+  child
+    .on('message', receive)
+    .on('disconnect', () => end('exited'))
+    .on('error', ({ message }) => end(`failed: ${message}`))
+    .unref();
   return {
     isFull: () => calls.size >= volumeLimits.workerCallsMax,
     run(call, onProgress) {
@@ -81,7 +92,11 @@ function startWorker(storage: NodeStorage, retire: () => void): Worker {
   };
 }
 
-async function serve(storage: NodeStorage, service: Service, [first = '', second = '']: readonly string[]): Promise<unknown> {
+async function serve(
+  storage: NodeStorage,
+  service: Service,
+  [first = '', second = '']: readonly string[],
+): Promise<unknown> {
   if (service === 'erase') return storage.engine?.erase(first);
   return service === 'unpack' ? storage.engine?.unpack?.(first, second) : storage[service](first);
 }

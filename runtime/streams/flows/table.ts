@@ -42,18 +42,29 @@ export function createFlowTable(
   const flows = new Map<string, Entry>();
 
   function open(flow: string, target: FlowTarget, granted: number): void {
-    const entry: Entry = { flow, deliver, granted, closed: false, opened: null, early: [], over: () => flows.delete(flow) };
+    const entry: Entry = {
+      flow,
+      deliver,
+      granted,
+      closed: false,
+      opened: null,
+      early: [],
+      over: () => flows.delete(flow),
+    };
     flows.set(flow, entry);
-    begin(entry, target).then((opened) => {
-      if (entry.closed) return opened.close();
-      entry.opened = opened;
-      for (const action of entry.early.splice(0)) action(opened);
-    }, (error: unknown) => {
-      if (entry.closed) return;
-      entry.over();
-      const { message, missing } = explain(error);
-      deliver({ type: 'flow-end', flow, end: failedFlow(message, missing && target.kind !== 'dial') });
-    });
+    begin(entry, target).then(
+      (opened) => {
+        if (entry.closed) return opened.close();
+        entry.opened = opened;
+        for (const action of entry.early.splice(0)) action(opened);
+      },
+      (error: unknown) => {
+        if (entry.closed) return;
+        entry.over();
+        const { message, missing } = explain(error);
+        deliver({ type: 'flow-end', flow, end: failedFlow(message, missing && target.kind !== 'dial') });
+      },
+    );
   }
 
   function whenOpen(flow: string, action: (opened: OpenFlow) => void): void {
@@ -71,7 +82,8 @@ export function createFlowTable(
   }
 
   return {
-    open, close,
+    open,
+    close,
     input: (flow, input) => whenOpen(flow, (opened) => opened.input(input)),
     credit: (flow, bytes) => whenOpen(flow, (opened) => opened.credit(bytes)),
     closeAll() {
@@ -82,5 +94,12 @@ export function createFlowTable(
 
 /** An outlet that pauses `stream` while the flow has no credit. */
 export function outletOf({ flow, granted, deliver, over }: Opening, stream: Duplex): Outlet {
-  return createOutlet({ flow, credit: granted, deliver, over, pause: () => stream.pause(), resume: () => stream.resume() });
+  return createOutlet({
+    flow,
+    credit: granted,
+    deliver,
+    over,
+    pause: () => stream.pause(),
+    resume: () => stream.resume(),
+  });
 }

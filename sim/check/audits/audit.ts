@@ -34,7 +34,10 @@ export interface Audit {
   unsettled?(view: View): Finding | null;
 }
 
-export interface Finding { readonly oracle: OracleName; readonly what: string }
+export interface Finding {
+  readonly oracle: OracleName;
+  readonly what: string;
+}
 
 export interface Drift extends Finding {
   /** How long the same finding may last. */
@@ -100,16 +103,23 @@ export interface Commit {
 }
 
 /** `before` is null for a creation. After a deletion, `object` is the last version. */
-export interface Edit<T> { readonly type: Change['type']; readonly object: T; readonly before: T | null }
+export interface Edit<T> {
+  readonly type: Change['type'];
+  readonly object: T;
+  readonly before: T | null;
+}
 
 /** The edit deletes the object, or begins to. */
-export const deletes = ({ type, object, before }: Edit<KubeObject>): boolean => before !== null
-  && before.metadata.deletionTimestamp === undefined
-  && (type === 'DELETED' || object.metadata.deletionTimestamp !== undefined);
+export const deletes = ({ type, object, before }: Edit<KubeObject>): boolean =>
+  before !== null &&
+  before.metadata.deletionTimestamp === undefined &&
+  (type === 'DELETED' || object.metadata.deletionTimestamp !== undefined);
 
 /** The first problem that `check` finds, as a finding of `oracle`. */
 export function firstFinding<T>(
-  oracle: OracleName, items: Iterable<T>, check: (item: T) => string | null,
+  oracle: OracleName,
+  items: Iterable<T>,
+  check: (item: T) => string | null,
 ): Finding | null {
   for (const item of items) {
     const what = check(item);
@@ -123,7 +133,8 @@ export const lasting = (toleratedMs: number, finding: Finding | null): Drift | n
 
 /** Compares values as JSON, and describes the first that differs. */
 export function mismatch(
-  subject: string, pairs: Readonly<Record<string, readonly [found: unknown, wanted: unknown]>>,
+  subject: string,
+  pairs: Readonly<Record<string, readonly [found: unknown, wanted: unknown]>>,
 ): string | null {
   for (const [name, pair] of Object.entries(pairs)) {
     const [found, wanted] = pair.map((value) => JSON.stringify(value ?? null));

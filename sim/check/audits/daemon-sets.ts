@@ -19,24 +19,44 @@ export function auditDaemonSets(): Audit {
   return {
     committed: (commit) =>
       judgePods(commit, { oracle, kind: 'DaemonSet', resource: workloads.daemonSets, creation, deletion }),
-    unsettled: (view) => firstFinding(oracle, view.list<DaemonSet>(workloads.daemonSets), (set) =>
-      (isLeaving(view, set) ? null : wrongStatus(view, set) ?? surplusHistory(view, set))),
+    unsettled: (view) =>
+      firstFinding(oracle, view.list<DaemonSet>(workloads.daemonSets), (set) =>
+        isLeaving(view, set) ? null : (wrongStatus(view, set) ?? surplusHistory(view, set)),
+      ),
   };
 }
 
-const builtInTolerations = new Set([
-  'not-ready:NoExecute', 'unreachable:NoExecute', 'unschedulable:NoSchedule',
-  'disk-pressure:NoSchedule', 'memory-pressure:NoSchedule', 'pid-pressure:NoSchedule',
-].map((taint) => `node.kubernetes.io/${taint}`));
+const builtInTolerations = new Set(
+  [
+    'not-ready:NoExecute',
+    'unreachable:NoExecute',
+    'unschedulable:NoSchedule',
+    'disk-pressure:NoSchedule',
+    'memory-pressure:NoSchedule',
+    'pid-pressure:NoSchedule',
+  ].map((taint) => `node.kubernetes.io/${taint}`),
+);
 
 /** Whether the template selects the node and tolerates its taints of these effects. */
 function suits(
-  { spec: { template: { spec } } }: DaemonSet, node: Node | null, effects: readonly Taint['effect'][],
+  {
+    spec: {
+      template: { spec },
+    },
+  }: DaemonSet,
+  node: Node | null,
+  effects: readonly Taint['effect'][],
 ): boolean {
-  const repels = (taint: Taint): boolean => effects.includes(taint.effect)
-    && !builtInTolerations.has(`${taint.key}:${taint.effect}`) && !spec.tolerations?.some((each) => bears(each, taint));
-  return node !== null && !node.spec?.taints?.some(repels) && selects({ matchLabels: spec.nodeSelector ?? {} }, node)
-    && selectsNode(spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node);
+  const repels = (taint: Taint): boolean =>
+    effects.includes(taint.effect) &&
+    !builtInTolerations.has(`${taint.key}:${taint.effect}`) &&
+    !spec.tolerations?.some((each) => bears(each, taint));
+  return (
+    node !== null &&
+    !node.spec?.taints?.some(repels) &&
+    selects({ matchLabels: spec.nodeSelector ?? {} }, node) &&
+    selectsNode(spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node)
+  );
 }
 
 function targetOf({ spec }: Pod): string | undefined {
@@ -47,8 +67,12 @@ function targetOf({ spec }: Pod): string | undefined {
 /** The set's pods on each node that should have one, by the node's name. */
 function podsByNode(view: View, set: DaemonSet): ReadonlyMap<string | undefined, readonly Pod[]> {
   const pods = podsOwnedBy(view, set);
-  return new Map(view.list<Node>(resources.nodes).filter((node) => suits(set, node, ['NoSchedule', 'NoExecute']))
-    .map((node) => [nameOf(node), pods.filter((pod) => targetOf(pod) === nameOf(node))]));
+  return new Map(
+    view
+      .list<Node>(resources.nodes)
+      .filter((node) => suits(set, node, ['NoSchedule', 'NoExecute']))
+      .map((node) => [nameOf(node), pods.filter((pod) => targetOf(pod) === nameOf(node))]),
+  );
 }
 
 const isLatest = (view: View, set: DaemonSet, pod: Pod): boolean =>
@@ -62,26 +86,33 @@ function limitsOf({ spec: { updateStrategy } }: DaemonSet, nodes: number): { sur
 }
 
 function creation(view: View, set: DaemonSet, pod: Pod, wallMs: number): string | null {
-  const byNode = podsByNode(view, set), here = byNode.get(targetOf(pod));
+  const byNode = podsByNode(view, set),
+    here = byNode.get(targetOf(pod));
   if (here === undefined) return `node ${targetOf(pod)} is not eligible`;
   if (pod.spec.containers[0]?.image !== set.spec.template.spec.containers[0]?.image) {
     return 'the pod has an old template';
   }
-  const [old] = here, { surge } = limitsOf(set, byNode.size);
+  const [old] = here,
+    { surge } = limitsOf(set, byNode.size);
   if (old === undefined) return null;
   if (surge === 0 || here.length > 1 || isLatest(view, set, old)) return `the node already has pod ${nameOf(old)}`;
   if (!isAvailable(old, set.spec.minReadySeconds, wallMs - 1_000)) return null;
-  const surging = [...byNode.values()].filter((pods) => pods.filter((each) => isActive(each)).length > 1
-    && pods.every((each) => isLatest(view, set, each) !== isAvailable(each, set.spec.minReadySeconds, wallMs))).length;
+  const surging = [...byNode.values()].filter(
+    (pods) =>
+      pods.filter((each) => isActive(each)).length > 1 &&
+      pods.every((each) => isLatest(view, set, each) !== isAvailable(each, set.spec.minReadySeconds, wallMs)),
+  ).length;
   return surging < surge ? null : `${surging} nodes already have an extra pod, and maxSurge is ${surge}`;
 }
 
 function deletion(view: View, set: DaemonSet, pod: Pod, wallMs: number): string | null {
   if (isOver(pod) || !suits(set, view.get<Node>(resources.nodes, '', targetOf(pod)), ['NoExecute'])) return null;
-  const byNode = podsByNode(view, set), { surge, unavailable } = limitsOf(set, byNode.size);
+  const byNode = podsByNode(view, set),
+    { surge, unavailable } = limitsOf(set, byNode.size);
   const isUp = (each: Pod): boolean => isAvailable(each, set.spec.minReadySeconds, wallMs);
-  const others = podsOwnedBy(view, set)
-    .filter((each) => targetOf(each) === targetOf(pod) && isActive(each) && nameOf(each) !== nameOf(pod));
+  const others = podsOwnedBy(view, set).filter(
+    (each) => targetOf(each) === targetOf(pod) && isActive(each) && nameOf(each) !== nameOf(pod),
+  );
   if (others.some((other) => surge === 0 || isLatest(view, set, other) === isLatest(view, set, pod))) return null;
   if (isLatest(view, set, pod)) return 'the pod is up to date';
   if (surge > 0) {
@@ -90,12 +121,14 @@ function deletion(view: View, set: DaemonSet, pod: Pod, wallMs: number): string 
   if (unavailable === 0) return 'its strategy is OnDelete';
   if (!isAvailable(pod, set.spec.minReadySeconds, wallMs - 1_000)) return null;
   const down = [...byNode.values()].filter((pods) => !pods.some(isUp)).length;
-  return down < unavailable ? null
+  return down < unavailable
+    ? null
     : `${down} nodes already have no available pod, and maxUnavailable is ${unavailable}`;
 }
 
 function wrongStatus(view: View, set: DaemonSet): string | null {
-  const { status, metadata } = set, byNode = [...podsByNode(view, set).values()];
+  const { status, metadata } = set,
+    byNode = [...podsByNode(view, set).values()];
   if (byNode.some((pods) => pods.length > 1)) return null;
   const pods = byNode.flat();
   return mismatch(`DaemonSet ${metadata.name}`, {
@@ -104,7 +137,8 @@ function wrongStatus(view: View, set: DaemonSet): string | null {
     currentNumberScheduled: [status?.currentNumberScheduled, byNode.length],
     numberReady: [status?.numberReady, pods.filter(isReady).length],
     updatedNumberScheduled: [
-      status?.updatedNumberScheduled ?? 0, pods.filter((pod) => isLatest(view, set, pod)).length,
+      status?.updatedNumberScheduled ?? 0,
+      pods.filter((pod) => isLatest(view, set, pod)).length,
     ],
   });
 }

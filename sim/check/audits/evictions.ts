@@ -35,14 +35,23 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
       if (call.call !== 'remove-image') return;
       const image = node.host.images().find(({ id }) => id === call.id);
       if (image === undefined) return;
-      const user = node.view()?.list<Pod>(resources.pods).find((pod) =>
-        pod.spec.nodeName === node.name && !isOver(pod)
-          && allContainers(pod).some((each) => image.names.includes(each.image)));
-      const why = user !== undefined ? `pod ${nameOf(user)} uses it`
-        : !wasShort(node, 'images', nowMs() - 120_000) && !wasShort(node, 'disk', nowMs() - 120_000)
-          ? 'its disk has room'
-          : hasTrueClocks && worldEpochMs + nowMs() - image.usedAtMs < 120_000 * (1 - drift)
-          ? 'it was used in the last 2 minutes' : null;
+      const user = node
+        .view()
+        ?.list<Pod>(resources.pods)
+        .find(
+          (pod) =>
+            pod.spec.nodeName === node.name &&
+            !isOver(pod) &&
+            allContainers(pod).some((each) => image.names.includes(each.image)),
+        );
+      const why =
+        user !== undefined
+          ? `pod ${nameOf(user)} uses it`
+          : !wasShort(node, 'images', nowMs() - 120_000) && !wasShort(node, 'disk', nowMs() - 120_000)
+            ? 'its disk has room'
+            : hasTrueClocks && worldEpochMs + nowMs() - image.usedAtMs < 120_000 * (1 - drift)
+              ? 'it was used in the last 2 minutes'
+              : null;
       if (why !== null) report(oracle, `${node.name} removed image ${image.names[0]}, but ${why}`);
     },
     drift(node, view) {
@@ -51,17 +60,28 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
       const unreported = firstFinding(oracle, Object.entries(conditions), ([short, type]) => {
         // DiskPressure clears soon after the shortage, and the others last for five minutes.
         const last = node.pressure.lastSeen(short as Shortage);
-        const isDue = short !== 'disk' && last?.run === node.run && last.count >= 3
-          && last.atMs >= nowMs() - 300_000 * (1 - drift) + 5_000;
+        const isDue =
+          short !== 'disk' &&
+          last?.run === node.run &&
+          last.count >= 3 &&
+          last.atMs >= nowMs() - 300_000 * (1 - drift) + 5_000;
         const isTainted = own?.spec?.taints?.some(({ key }) =>
-          key.endsWith(`/${short.replace('pids', 'pid')}-pressure`));
+          key.endsWith(`/${short.replace('pids', 'pid')}-pressure`),
+        );
         return isDue && own !== null && !(conditionOf(own, type)?.status === 'True' && isTainted)
-          ? `the node was short of ${short}; expected the condition ${type} and its taint` : null;
+          ? `the node was short of ${short}; expected the condition ${type} and its taint`
+          : null;
       });
-      const pods = view.list<Pod>(resources.pods)
+      const pods = view
+        .list<Pod>(resources.pods)
         .filter((pod) => pod.spec.nodeName === node.name && isActive(pod) && !isCritical(pod));
-      return lasting(45_000, unreported ?? firstFinding(oracle, pods, (pod) =>
-        (isOverLimit(node, pod) ? `${nameOf(pod)} is over its storage limit, but has not been evicted` : null)));
+      return lasting(
+        45_000,
+        unreported ??
+          firstFinding(oracle, pods, (pod) =>
+            isOverLimit(node, pod) ? `${nameOf(pod)} is over its storage limit, but has not been evicted` : null,
+          ),
+      );
     },
   };
 }
@@ -73,15 +93,21 @@ const containersOf = (node: SimNode, { metadata }: Pod): ReturnType<SimNode['hos
 
 function isOverLimit(node: SimNode, pod: Pod): boolean {
   const limited = pod.spec.containers.filter(({ resources: own }) => own?.limits?.['ephemeral-storage'] !== undefined);
-  return limited.some(({ name, resources: own }) => containersOf(node, pod).some((each) =>
-    each.name === name && (node.host.usageOf(each.id)?.diskBytes ?? 0) > bytesOf(own?.limits?.['ephemeral-storage'])));
+  return limited.some(({ name, resources: own }) =>
+    containersOf(node, pod).some(
+      (each) =>
+        each.name === name &&
+        (node.host.usageOf(each.id)?.diskBytes ?? 0) > bytesOf(own?.limits?.['ephemeral-storage']),
+    ),
+  );
 }
 
 /** Why the node may not evict this pod now, or null if it may. */
 export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod): string | null {
   const sinceMs = nowMs() - decisionMs - (pod.spec.terminationGracePeriodSeconds ?? 0) * 1_000;
-  const shortages = (['memory', 'disk', 'pids'] as const)
-    .filter((short) => wasShort(node, short, node.suffered(['runtime', 'runtime-down'], 0) ? 0 : sinceMs));
+  const shortages = (['memory', 'disk', 'pids'] as const).filter((short) =>
+    wasShort(node, short, node.suffered(['runtime', 'runtime-down'], 0) ? 0 : sinceMs),
+  );
   const hasLimit = pod.spec.containers.some(({ resources: own }) => own?.limits?.['ephemeral-storage'] !== undefined);
   if (!isCritical(pod) && hasLimit && (isOverLimit(node, pod) || allContainers(pod).length > 1)) return null;
   if (shortages.length === 0) return 'the node was short of nothing, and the pod is within its limits';
@@ -90,12 +116,17 @@ export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod):
   // The order is judged only between pods of one container that have been running for a while.
   const rankOf = (each: Pod): readonly number[] | null => {
     const [only] = containersOf(node, each);
-    if (only === undefined || allContainers(each).length > 1 || only.startedAtMs > worldEpochMs + sinceMs
-      || node.host.isStopping(only.id)) {
+    if (
+      only === undefined ||
+      allContainers(each).length > 1 ||
+      only.startedAtMs > worldEpochMs + sinceMs ||
+      node.host.isStopping(only.id)
+    ) {
       return null;
     }
     const excess = (node.host.usageOf(only.id)?.memoryBytes ?? 0) - requestOf(each, 'memory') / 1_000;
-    return each.spec.containers[0]?.resizePolicy || each.spec.containers[0]?.lifecycle ? null
+    return each.spec.containers[0]?.resizePolicy || each.spec.containers[0]?.lifecycle
+      ? null
       : [Number(excess <= 0), each.spec.priority ?? 0, -excess];
   };
   const own = rankOf(pod);

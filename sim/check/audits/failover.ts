@@ -32,7 +32,8 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
     committed(commit) {
       if (!commit.byLeader) return;
       for (const edit of commit.of<Pod>(resources.pods)) {
-        const { object: pod, before } = edit, reason = conditionOf(pod, 'DisruptionTarget')?.reason;
+        const { object: pod, before } = edit,
+          reason = conditionOf(pod, 'DisruptionTarget')?.reason;
         if (!deletes(edit) || before === null || conditionOf(before, 'DisruptionTarget')?.status === 'True') continue;
         if (reason === 'EvictionByEvictionAPI') {
           commit.justify(oracle, `${nameOf(pod)} was evicted for rebalancing`, (view) => rebalancing(view, before));
@@ -42,18 +43,22 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
         if (hasDefaultTolerations(before)) judgeRate(commit, pod);
       }
     },
-    unsettled: (view) => firstFinding(oracle, view.list<Node>(resources.nodes), (node) => {
-      if (conditionOf(node, 'Ready')?.status !== 'Unknown') return null;
-      const effects = (node.spec?.taints ?? []).filter(({ key }) => key === outageTaints[1])
-        .map(({ effect }) => effect);
-      if (effects.toSorted().join() !== 'NoExecute,NoSchedule') {
-        return `node ${nameOf(node)} is unreachable, but lacks the NoSchedule or NoExecute taint`;
-      }
-      const ready = view.list<Pod>(resources.pods)
-        .find((pod) => pod.spec.nodeName === nameOf(node) && isReady(pod) && !isOver(pod));
-      return ready === undefined ? null
-        : `${nameOf(ready)} is still reported ready on the unreachable node ${nameOf(node)}`;
-    }),
+    unsettled: (view) =>
+      firstFinding(oracle, view.list<Node>(resources.nodes), (node) => {
+        if (conditionOf(node, 'Ready')?.status !== 'Unknown') return null;
+        const effects = (node.spec?.taints ?? [])
+          .filter(({ key }) => key === outageTaints[1])
+          .map(({ effect }) => effect);
+        if (effects.toSorted().join() !== 'NoExecute,NoSchedule') {
+          return `node ${nameOf(node)} is unreachable, but lacks the NoSchedule or NoExecute taint`;
+        }
+        const ready = view
+          .list<Pod>(resources.pods)
+          .find((pod) => pod.spec.nodeName === nameOf(node) && isReady(pod) && !isOver(pod));
+        return ready === undefined
+          ? null
+          : `${nameOf(ready)} is still reported ready on the unreachable node ${nameOf(node)}`;
+      }),
   };
 }
 
@@ -62,21 +67,26 @@ function setting(view: View, key: string, standard: number): number {
 }
 
 function isReplaceable(pod: Pod): boolean {
-  const written = allContainers(pod).flatMap(({ volumeMounts = [] }) => volumeMounts)
+  const written = allContainers(pod)
+    .flatMap(({ volumeMounts = [] }) => volumeMounts)
     .filter(({ readOnly }) => !readOnly);
-  const hasData = pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim !== undefined
-    || (('hostPath' in volume || 'nfs' in volume) && written.some(({ name }) => name === volume.name)));
+  const hasData = pod.spec.volumes?.some(
+    (volume) =>
+      volume.persistentVolumeClaim !== undefined ||
+      (('hostPath' in volume || 'nfs' in volume) && written.some(({ name }) => name === volume.name)),
+  );
   return ['ReplicaSet', 'ReplicationController'].includes(ownerOf(pod)?.kind ?? '') && !hasData;
 }
 
 /** Simulated users write their own tolerations without a key, or with other times than the defaults. */
 const hasDefaultTolerations = ({ spec: { tolerations = [] } }: Pod): boolean =>
-  tolerations.filter(({ key = '', tolerationSeconds = 0 }) =>
-    outageTaints.includes(key) && [5, 300].includes(tolerationSeconds)).length === 2
-  && tolerations.every(({ key }) => key !== undefined);
+  tolerations.filter(
+    ({ key = '', tolerationSeconds = 0 }) => outageTaints.includes(key) && [5, 300].includes(tolerationSeconds),
+  ).length === 2 && tolerations.every(({ key }) => key !== undefined);
 
 function eviction(view: View, pod: Pod, wallMs: number): string | null {
-  const nodes = view.list<Node>(resources.nodes), node = nodes.find((each) => nameOf(each) === pod.spec.nodeName);
+  const nodes = view.list<Node>(resources.nodes),
+    node = nodes.find((each) => nameOf(each) === pod.spec.nodeName);
   const taints = node?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? [];
   if (node === undefined || taints.length === 0) return 'its node has no NoExecute taint';
   if (taints.some(({ key }) => !outageTaints.includes(key))) return null;
@@ -87,10 +97,13 @@ function eviction(view: View, pod: Pod, wallMs: number): string | null {
   }
   if (!hasDefaultTolerations(pod)) return null;
   const isRestarting = node.metadata.annotations?.['shoal.dev/restarting'] !== undefined;
-  const seconds = Math.max(isReplaceable(pod) ? setting(view, 'tolerationSeconds', 5)
-    : 300, isRestarting ? setting(view, 'restartGraceSeconds', 120) : 0);
+  const seconds = Math.max(
+    isReplaceable(pod) ? setting(view, 'tolerationSeconds', 5) : 300,
+    isRestarting ? setting(view, 'restartGraceSeconds', 120) : 0,
+  );
   const taintedMs = wallMs - Math.min(...taints.map(({ timeAdded }) => timeOf(timeAdded)));
-  return taintedMs >= seconds * 1_000 ? null
+  return taintedMs >= seconds * 1_000
+    ? null
     : `it tolerates the taint for ${seconds} s, and its node was tainted only ${Math.round(taintedMs)} ms ago`;
 }
 
@@ -106,8 +119,13 @@ function rebalancing(view: View, pod: Pod): string | null {
     return 'not all replicas are available';
   }
   const countOn = (name: string | undefined): number => pods.filter(({ spec }) => spec.nodeName === name).length;
-  const hasTarget = view.list<Node>(resources.nodes).some((node) => isReady(node)
-    && countOn(nameOf(node)) <= countOn(pod.spec.nodeName) - 2
-    && timeOf(conditionOf(node, 'Ready')?.lastTransitionTime) > timeOf(creationTimestamp));
+  const hasTarget = view
+    .list<Node>(resources.nodes)
+    .some(
+      (node) =>
+        isReady(node) &&
+        countOn(nameOf(node)) <= countOn(pod.spec.nodeName) - 2 &&
+        timeOf(conditionOf(node, 'Ready')?.lastTransitionTime) > timeOf(creationTimestamp),
+    );
   return hasTarget ? null : 'no node that has returned has at least two replicas fewer';
 }

@@ -18,7 +18,11 @@ const killMs = 300;
 /** The shortest lease of a pod with a replicated volume, and the longest: that of a restart. */
 const volumeLeaseMs = { min: 8_000, max: 60_000 };
 
-interface Renewal { readonly appendedMs: number; readonly committedMs: number; readonly leaseMs: number }
+interface Renewal {
+  readonly appendedMs: number;
+  readonly committedMs: number;
+  readonly leaseMs: number;
+}
 
 export function auditFencing({ report, nowMs, drift, history }: AuditContext): Audit {
   /** By pod uid: when its Lease's last change was appended, which is after the node read its clock, and committed. */
@@ -30,23 +34,32 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
     const { appendedMs = -Infinity, leaseMs = 0 } = renewals.get(container.pod.uid) ?? {};
     const ageMs = nowMs() - appendedMs;
     if (ageMs <= leaseMs / (1 - drift) + killMs) return;
-    report(oracle,
-      `${container.id} of ${container.pod.name} was still running ${Math.round(ageMs)} ms after its last renewal; its `
-      + `lease lasts ${leaseMs} ms`);
+    report(
+      oracle,
+      `${container.id} of ${container.pod.name} was still running ${Math.round(ageMs)} ms after its last renewal; its ` +
+        `lease lasts ${leaseMs} ms`,
+    );
   }
 
   return {
     committed(commit) {
       for (const { type, object: lease } of commit.of<Lease>(resources.leases)) {
         if (type === 'DELETED' || !nameOf(lease).startsWith('fence-')) continue;
-        const uid = nameOf(lease).slice('fence-'.length), key = history.keyOfUid(uid);
-        const pod = key === null ? null : history.objectAt(key, history.applied()) as Pod | null;
+        const uid = nameOf(lease).slice('fence-'.length),
+          key = history.keyOfUid(uid);
+        const pod = key === null ? null : (history.objectAt(key, history.applied()) as Pod | null);
         // A renewal that arrives after the failover extends nothing.
         if (pod?.metadata.uid !== uid || isOver(pod)) continue;
-        const leaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000, asked = annotatedMsOf(pod);
-        const longestMs = lease.metadata.annotations?.['shoal.dev/fenced-volumes'] ? Math.max(asked, volumeLeaseMs.max) : asked;
+        const leaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000,
+          asked = annotatedMsOf(pod);
+        const longestMs = lease.metadata.annotations?.['shoal.dev/fenced-volumes']
+          ? Math.max(asked, volumeLeaseMs.max)
+          : asked;
         if (leaseMs < (asked || volumeLeaseMs.min) || leaseMs > longestMs) {
-          report(oracle, `${nameOf(pod)} took a lease of ${leaseMs} ms, which is not what its annotation or volume calls for`);
+          report(
+            oracle,
+            `${nameOf(pod)} took a lease of ${leaseMs} ms, which is not what its annotation or volume calls for`,
+          );
         }
         renewals.set(uid, { appendedMs: commit.appendedMs, committedMs: nowMs(), leaseMs });
         if (isTiedToNode(commit.view, pod)) {
@@ -57,11 +70,13 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
         if (pod.status?.reason !== 'FencedFailover' || before?.status?.reason === 'FencedFailover') continue;
         const { committedMs = Infinity, leaseMs = 0 } = renewals.get(pod.metadata.uid) ?? {};
         const waitedMs = commit.appendedMs - committedMs;
-        const dueMs = (leaseMs * 4 / 3 + 2_000) / (1 + drift) - 1;
+        const dueMs = ((leaseMs * 4) / 3 + 2_000) / (1 + drift) - 1;
         if (waitedMs < dueMs) {
-          report(oracle,
-            `${nameOf(pod)} failed over ${Math.round(waitedMs)} ms after its last renewal; expected at least `
-            + `${Math.round(dueMs)} ms`);
+          report(
+            oracle,
+            `${nameOf(pod)} failed over ${Math.round(waitedMs)} ms after its last renewal; expected at least ` +
+              `${Math.round(dueMs)} ms`,
+          );
         }
         commit.justify(oracle, `${nameOf(pod)} failed over`, (view) => {
           const node = view.get<Node>(resources.nodes, '', pod.spec.nodeName);
@@ -71,18 +86,24 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
     },
     container(node, what, container) {
       if (what !== 'started') return void running.delete(container.id);
-      const view = node.view() ?? viewOfState(history.state), pod = podOf(view, container.pod);
+      const view = node.view() ?? viewOfState(history.state),
+        pod = podOf(view, container.pod);
       if (pod === null || !isFenced(view, pod) || isTiedToNode(view, pod)) return;
       running.set(container.id, container);
       checkLease(container);
     },
-    everySecond() { for (const container of running.values()) checkLease(container); },
-    unsettled: (view) => firstFinding(oracle, view.list(resources.leases, 'kube-node-lease'), (lease) => {
-      const isUsed = view.list<Pod>(resources.pods)
-        .some((pod) => nameOf(lease) === `fence-${pod.metadata.uid}` && !isOver(pod));
-      return isUsed || !nameOf(lease).startsWith('fence-') ? null
-        : `Lease ${nameOf(lease)} still exists, although its pod has ended`;
-    }),
+    everySecond() {
+      for (const container of running.values()) checkLease(container);
+    },
+    unsettled: (view) =>
+      firstFinding(oracle, view.list(resources.leases, 'kube-node-lease'), (lease) => {
+        const isUsed = view
+          .list<Pod>(resources.pods)
+          .some((pod) => nameOf(lease) === `fence-${pod.metadata.uid}` && !isOver(pod));
+        return isUsed || !nameOf(lease).startsWith('fence-')
+          ? null
+          : `Lease ${nameOf(lease)} still exists, although its pod has ended`;
+      }),
   };
 }
 
@@ -91,8 +112,9 @@ const annotatedMsOf = ({ metadata }: Pod): number =>
 
 const volumesOf = (view: View, { metadata, spec }: Pod): readonly PersistentVolume[] =>
   (spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => {
-    const claim = persistentVolumeClaim
-      && view.get<PersistentVolumeClaim>(storage.claims, metadata.namespace, persistentVolumeClaim.claimName);
+    const claim =
+      persistentVolumeClaim &&
+      view.get<PersistentVolumeClaim>(storage.claims, metadata.namespace, persistentVolumeClaim.claimName);
     return (claim && view.get<PersistentVolume>(storage.volumes, '', claim.spec.volumeName)) ?? [];
   });
 

@@ -17,16 +17,19 @@ export function auditJobPolicies({ report }: AuditContext): Audit {
    * one.
    */
   const casualties = new Map<string, Map<string, Pod>>();
-  const casualtiesOf = (job: Job): readonly Pod[] => [...casualties.get(job.metadata.uid)?.values() ?? []];
+  const casualtiesOf = (job: Job): readonly Pod[] => [...(casualties.get(job.metadata.uid)?.values() ?? [])];
 
   function judgeStatus(commit: Commit, job: Job, before: Job): void {
-    const ending = ['FailureTarget', 'SuccessCriteriaMet'].find((type) =>
-      conditionOf(job, type) && !conditionOf(before, type));
-    const reason = ending === undefined ? '' : conditionOf(job, ending)?.reason ?? '';
+    const ending = ['FailureTarget', 'SuccessCriteriaMet'].find(
+      (type) => conditionOf(job, type) && !conditionOf(before, type),
+    );
+    const reason = ending === undefined ? '' : (conditionOf(job, ending)?.reason ?? '');
     if (reason !== '') {
       commit.justify(oracle, `Job ${nameOf(job)} ended with the reason ${reason}`, (view) =>
-        (isReason(reason, job, podsOwnedBy(view, job), casualtiesOf(job), commit.wallMs) ? null
-          : 'its pods and limits do not support that reason'));
+        isReason(reason, job, podsOwnedBy(view, job), casualtiesOf(job), commit.wallMs)
+          ? null
+          : 'its pods and limits do not support that reason',
+      );
     }
     const early = indexesIn(job.status?.failedIndexes).find((index) => !mayFailIndex(job, casualtiesOf(job), index));
     if (early !== undefined) {
@@ -46,7 +49,9 @@ export function auditJobPolicies({ report }: AuditContext): Audit {
   return {
     committed(commit) {
       for (const { type, object: pod } of commit.of<Pod>(resources.pods)) {
-        const owner = ownerOf(pod), { uid } = pod.metadata, hasFailed = pod.status?.phase === 'Failed';
+        const owner = ownerOf(pod),
+          { uid } = pod.metadata,
+          hasFailed = pod.status?.phase === 'Failed';
         if (owner?.kind !== 'Job' || !(hasFailed || isDeleting(pod) || type === 'DELETED')) continue;
         const known = casualties.get(owner.uid) ?? new Map<string, Pod>();
         casualties.set(owner.uid, known);
@@ -70,30 +75,40 @@ const earlierFailuresOf = ({ metadata }: Pod): number =>
   Number(metadata.annotations?.['batch.kubernetes.io/job-index-failure-count']);
 
 function indexesIn(text = ''): readonly number[] {
-  return text.split(',').filter((part) => part !== '').flatMap((part) => {
-    const [first = 0, last = first] = part.split('-').map(Number);
-    return Array.from({ length: last - first + 1 }, (_, n) => first + n);
-  });
+  return text
+    .split(',')
+    .filter((part) => part !== '')
+    .flatMap((part) => {
+      const [first = 0, last = first] = part.split('-').map(Number);
+      return Array.from({ length: last - first + 1 }, (_, n) => first + n);
+    });
 }
 
 /** The action of the first rule that matches. */
 function actionOn({ spec }: Job, { status }: Pod): FailureRule['action'] {
-  const containers = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
-  const matches = ({ onExitCodes: codes, onPodConditions = [] }: FailureRule): boolean => (codes === undefined
-    ? onPodConditions.some(({ type }) =>
-      status?.conditions?.some((each) => each.type === type && each.status === 'True'))
-    : containers.some(({ name, state }) => {
-      const code = state?.terminated?.exitCode ?? 0;
-      return code !== 0 && (codes.containerName ?? name) === name
-        && codes.values.includes(code) === (codes.operator === 'In');
-    }));
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const matches = ({ onExitCodes: codes, onPodConditions = [] }: FailureRule): boolean =>
+    codes === undefined
+      ? onPodConditions.some(({ type }) =>
+          status?.conditions?.some((each) => each.type === type && each.status === 'True'),
+        )
+      : containers.some(({ name, state }) => {
+          const code = state?.terminated?.exitCode ?? 0;
+          return (
+            code !== 0 &&
+            (codes.containerName ?? name) === name &&
+            codes.values.includes(code) === (codes.operator === 'In')
+          );
+        });
   return spec.podFailurePolicy?.rules.find(matches)?.action ?? 'Count';
 }
 
 function mayFailIndex(job: Job, casualties: readonly Pod[], index: number): boolean {
   const actions = casualties.filter((pod) => indexOf(pod) === index).map((pod) => actionOn(job, pod));
-  return actions.includes('FailIndex')
-    || actions.filter((each) => each !== 'Ignore').length > (job.spec.backoffLimitPerIndex ?? 0);
+  return (
+    actions.includes('FailIndex') ||
+    actions.filter((each) => each !== 'Ignore').length > (job.spec.backoffLimitPerIndex ?? 0)
+  );
 }
 
 const meetsSuccessPolicy = ({ spec }: Job, completed: readonly number[]): boolean =>
@@ -104,33 +119,44 @@ const meetsSuccessPolicy = ({ spec }: Job, completed: readonly number[]): boolea
 
 /** `job` has the status that gives this reason. */
 function isReason(reason: string, job: Job, pods: readonly Pod[], casualties: readonly Pod[], wallMs: number): boolean {
-  const { spec, status = {} } = job, { backoffLimit = 6 } = spec;
+  const { spec, status = {} } = job,
+    { backoffLimit = 6 } = spec;
   const failedIndexes = indexesIn(status.failedIndexes).length;
   switch (reason) {
-    case 'PodFailurePolicy': return casualties.some((pod) => actionOn(job, pod) === 'FailJob');
+    case 'PodFailurePolicy':
+      return casualties.some((pod) => actionOn(job, pod) === 'FailJob');
     case 'BackoffLimitExceeded': {
       const statuses = pods.flatMap((pod) => [
-        ...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? [],
+        ...(pod.status?.initContainerStatuses ?? []),
+        ...(pod.status?.containerStatuses ?? []),
       ]);
       // Pods that the failure itself ends are no cause of it.
-      const causes = casualties.filter((casualty) =>
-        !pods.some((pod) => isActive(pod) && nameOf(pod) === nameOf(casualty)));
-      return causes.filter((pod) => actionOn(job, pod) !== 'Ignore').length > backoffLimit
-        || (spec.template.spec.restartPolicy === 'OnFailure'
-          && sum(statuses.map((each) => each.restartCount)) >= Math.max(1, backoffLimit));
+      const causes = casualties.filter(
+        (casualty) => !pods.some((pod) => isActive(pod) && nameOf(pod) === nameOf(casualty)),
+      );
+      return (
+        causes.filter((pod) => actionOn(job, pod) !== 'Ignore').length > backoffLimit ||
+        (spec.template.spec.restartPolicy === 'OnFailure' &&
+          sum(statuses.map((each) => each.restartCount)) >= Math.max(1, backoffLimit))
+      );
     }
-    case 'DeadlineExceeded': return wallMs >= timeOf(status.startTime) + (spec.activeDeadlineSeconds
-      ?? Infinity) * 1_000;
-    case 'MaxFailedIndexesExceeded': return failedIndexes > (spec.maxFailedIndexes ?? Infinity);
-    case 'FailedIndexes': return failedIndexes > 0
-      && failedIndexes + (status.succeeded ?? 0) >= (spec.completions ?? 0);
-    case 'SuccessPolicy': return meetsSuccessPolicy(job, indexesIn(status.completedIndexes));
-    default: return failedIndexes === 0 && (status.succeeded ?? 0) >= (spec.completions ?? 1);
+    case 'DeadlineExceeded':
+      return wallMs >= timeOf(status.startTime) + (spec.activeDeadlineSeconds ?? Infinity) * 1_000;
+    case 'MaxFailedIndexesExceeded':
+      return failedIndexes > (spec.maxFailedIndexes ?? Infinity);
+    case 'FailedIndexes':
+      return failedIndexes > 0 && failedIndexes + (status.succeeded ?? 0) >= (spec.completions ?? 0);
+    case 'SuccessPolicy':
+      return meetsSuccessPolicy(job, indexesIn(status.completedIndexes));
+    default:
+      return failedIndexes === 0 && (status.succeeded ?? 0) >= (spec.completions ?? 1);
   }
 }
 
 function creation(view: View, job: Job, pod: Pod, wallMs: number): string | null {
-  const { spec, status = {} } = job, pods = podsOwnedBy(view, job), index = indexOf(pod);
+  const { spec, status = {} } = job,
+    pods = podsOwnedBy(view, job),
+    index = indexOf(pod);
   const failed = pods.filter((each) => each.status?.phase === 'Failed' && !isDeleting(each));
   const counted = failed.filter((each) => actionOn(job, each) !== 'Ignore');
   const succeeded = pods.filter((each) => each.status?.phase === 'Succeeded' && isTracked(each));
@@ -163,7 +189,8 @@ function creation(view: View, job: Job, pod: Pod, wallMs: number): string | null
     return `index ${index} has failed`;
   }
   return earlierFailuresOf(pod) < own.length
-    ? `the pod's annotation counts too few earlier failures of index ${index}` : null;
+    ? `the pod's annotation counts too few earlier failures of index ${index}`
+    : null;
 }
 
 /** Until a pod succeeds, a replacement waits 10 s after a failure, and twice as long after each further one. */
@@ -173,7 +200,9 @@ function tooSoon(failed: readonly Pod[], pods: readonly Pod[], wallMs: number): 
     const times = (status?.containerStatuses ?? []).map(({ state }) => timeOf(state?.terminated?.finishedAt));
     return times.length > 0 && times.every((ms) => ms <= wallMs) ? [Math.max(...times)] : [];
   });
-  const waitedMs = wallMs - Math.max(...ends), dueMs = Math.min(600_000, 10_000 * 2 ** (ends.length - 1));
-  return ends.length === 0 || waitedMs >= dueMs ? null
+  const waitedMs = wallMs - Math.max(...ends),
+    dueMs = Math.min(600_000, 10_000 * 2 ** (ends.length - 1));
+  return ends.length === 0 || waitedMs >= dueMs
+    ? null
     : `failure ${ends.length} was only ${waitedMs} ms ago; expected a back-off of ${dueMs} ms`;
 }

@@ -25,10 +25,12 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
 
   function staleFiles(view: View, pod: Pod): string | null {
     for (const volume of pod.spec.volumes ?? []) {
-      const call = setUps.get(`${pod.metadata.uid}/${volume.name}`), wanted = filesOf(view, pod, volume);
+      const call = setUps.get(`${pod.metadata.uid}/${volume.name}`),
+        wanted = filesOf(view, pod, volume);
       if (call?.source.kind !== 'files' || wanted === null) continue;
       const found = call.source.files.map(({ path, mode, data, encoding }) =>
-        fileText(path, mode, Buffer.from(data, encoding).toString()));
+        fileText(path, mode, Buffer.from(data, encoding).toString()),
+      );
       const wrong = mismatch(`volume ${volume.name} of ${nameOf(pod)}`, {
         'the files': [found.sort(), wanted.toSorted()],
         'memory backing': [call.source.memory, volume.configMap === undefined],
@@ -40,32 +42,54 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
   }
 
   return {
-    volumeCall(_, call) { if (call.call === 'set-up') setUps.set(`${call.pod}/${call.name}`, call); },
+    volumeCall(_, call) {
+      if (call.call === 'set-up') setUps.set(`${call.pod}/${call.name}`, call);
+    },
     runtimeCall(node, call) {
       if (call.call !== 'create-container') return;
-      const view = node.view(), pod = podOf(view, call.container.pod);
+      const view = node.view(),
+        pod = podOf(view, call.container.pod);
       if (view === null || pod === null || !isActive(pod)) return;
       const hasEtcFiles = plan.setup?.etcFiles && !node.suffered(['runtime'], nowMs() - retryMs);
-      const wrong = wrongMounts(view, node, pod, call.container)
-        ?? (hasEtcFiles ? wrongEtcFiles(view, node, pod, call.container) : null);
+      const wrong =
+        wrongMounts(view, node, pod, call.container) ??
+        (hasEtcFiles ? wrongEtcFiles(view, node, pod, call.container) : null);
       if (wrong !== null) report(oracle, `on ${node.name}, ${wrong}`);
     },
     drift(node, view) {
       if (node.suffered(['runtime', 'hung-volume'], nowMs() - retryMs)) return null;
-      const running = new Set(node.host.inspect().containers.filter(({ state }) => state === 'running')
-        .map(({ pod }) => pod.uid));
+      const running = new Set(
+        node.host
+          .inspect()
+          .containers.filter(({ state }) => state === 'running')
+          .map(({ pod }) => pod.uid),
+      );
       const pods = view.list<Pod>(resources.pods).filter((pod) => running.has(pod.metadata.uid) && isActive(pod));
       // A restarted peer takes over its pods only once the engine answers.
       const isWaiting = node.suffered(['runtime-down', 'hung-engine'], nowMs() - 4 * retryMs);
-      return isWaiting ? null : lasting(5_000, firstFinding(oracle, pods, (pod) => staleFiles(view, pod)));
+      return isWaiting
+        ? null
+        : lasting(
+            5_000,
+            firstFinding(oracle, pods, (pod) => staleFiles(view, pod)),
+          );
     },
-    unsettled: (view) => firstFinding(oracle, nodes().filter(({ lost }) => !lost), (node) => {
-      const pods = view.list<Pod>(resources.pods).filter((pod) => pod.spec.nodeName === node.name && !isOver(pod));
-      const left = node.storage.pods().find((uid) => !pods.some(({ metadata }) => metadata.uid === uid));
-      if (left !== undefined) return `${node.name} still has the files of pod ${left}, which has ended`;
-      return pods.filter((pod) => pod.status?.phase === 'Running' && !isLeaving(view, pod))
-        .map((pod) => staleFiles(view, pod)).find((wrong) => wrong !== null) ?? null;
-    }),
+    unsettled: (view) =>
+      firstFinding(
+        oracle,
+        nodes().filter(({ lost }) => !lost),
+        (node) => {
+          const pods = view.list<Pod>(resources.pods).filter((pod) => pod.spec.nodeName === node.name && !isOver(pod));
+          const left = node.storage.pods().find((uid) => !pods.some(({ metadata }) => metadata.uid === uid));
+          if (left !== undefined) return `${node.name} still has the files of pod ${left}, which has ended`;
+          return (
+            pods
+              .filter((pod) => pod.status?.phase === 'Running' && !isLeaving(view, pod))
+              .map((pod) => staleFiles(view, pod))
+              .find((wrong) => wrong !== null) ?? null
+          );
+        },
+      ),
   };
 }
 
@@ -73,18 +97,24 @@ const fileText = (path: string, mode: number, data: string): string => `${path} 
 
 /** Null if the volume has no files that can be worked out, or must keep its last ones. */
 function filesOf(
-  view: View, pod: Pod, { configMap, secret, downwardAPI, projected }: Volume,
+  view: View,
+  pod: Pod,
+  { configMap, secret, downwardAPI, projected }: Volume,
 ): readonly string[] | null {
-  const sources: readonly Projection[] | undefined = projected?.sources ?? (configMap && [{ configMap }])
-    ?? (secret && [{ secret: { ...secret, name: secret.secretName } }]) ?? (downwardAPI && [{ downwardAPI }]);
+  const sources: readonly Projection[] | undefined =
+    projected?.sources ??
+    (configMap && [{ configMap }]) ??
+    (secret && [{ secret: { ...secret, name: secret.secretName } }]) ??
+    (downwardAPI && [{ downwardAPI }]);
   const defaultMode = (projected ?? configMap ?? secret ?? downwardAPI)?.defaultMode ?? 0o644;
-  const files: string[] = [], { namespace, labels = {}, name } = pod.metadata;
+  const files: string[] = [],
+    { namespace, labels = {}, name } = pod.metadata;
   for (const source of sources ?? []) {
     if (source.serviceAccountToken !== undefined) return null;
     for (const { path, mode = defaultMode, fieldRef } of source.downwardAPI?.items ?? []) {
       const label = /^metadata\.labels\['(.*)'\]$/.exec(fieldRef?.fieldPath ?? '')?.[1];
       if (label === undefined && fieldRef?.fieldPath !== 'metadata.name') return null;
-      files.push(fileText(path, mode, label === undefined ? name : labels[label] ?? ''));
+      files.push(fileText(path, mode, label === undefined ? name : (labels[label] ?? '')));
     }
     const keyed = source.configMap ?? source.secret;
     if (keyed === undefined) continue;
@@ -103,13 +133,16 @@ function filesOf(
 
 /** Where the simulated node keeps this volume. Null if its claim has changed since. */
 function pathOf(
-  view: View, pod: Pod, volume: Volume & { readonly nfs?: PersistentVolume['spec']['nfs'] },
+  view: View,
+  pod: Pod,
+  volume: Volume & { readonly nfs?: PersistentVolume['spec']['nfs'] },
 ): string | null {
   const claimName = volume.ephemeral ? `${nameOf(pod)}-${volume.name}` : volume.persistentVolumeClaim?.claimName;
   const claim = view.get<PersistentVolumeClaim>(storage.claims, pod.metadata.namespace, claimName);
   const bound = view.get<PersistentVolume>(storage.volumes, '', claim?.spec.volumeName)?.spec;
   if (claimName !== undefined && bound === undefined) return null;
-  const { nfs, hostPath } = bound ?? volume, directory = hostPath ?? bound?.local;
+  const { nfs, hostPath } = bound ?? volume,
+    directory = hostPath ?? bound?.local;
   // Its path names the attachment. The checks of replicated volumes judge what it holds.
   if (bound?.csi?.driver === replicatedProvisioner) return null;
   if (bound?.csi !== undefined) return `/volumes/${bound.csi.volumeHandle}`;
@@ -125,13 +158,18 @@ function wrongMounts(view: View, node: SimNode, pod: Pod, { name, mounts = [], e
       root = volume && pathOf(view, pod, volume);
     if (!root) continue;
     const mount = mounts.find(({ target }) => target === declared.mountPath);
-    const subPath = declared.subPath ?? declared.subPathExpr?.replace(/\$\((\w+)\)/, (_, variable) =>
-      env.find((each) => each.name === variable)?.value ?? '');
+    const subPath =
+      declared.subPath ??
+      declared.subPathExpr?.replace(
+        /\$\((\w+)\)/,
+        (_, variable) => env.find((each) => each.name === variable)?.value ?? '',
+      );
     const isGenerated = ['configMap', 'secret', 'downwardAPI', 'projected', 'image'].some((type) => type in volume);
     const wrong = mismatch(`mount ${declared.mountPath} of ${nameOf(pod)}`, {
       'the source': [mount?.source, subPath ? `${root}/${subPath}` : root],
-      'readOnly': [
-        mount?.readOnly, isGenerated || declared.readOnly === true || volume.persistentVolumeClaim?.readOnly === true,
+      readOnly: [
+        mount?.readOnly,
+        isGenerated || declared.readOnly === true || volume.persistentVolumeClaim?.readOnly === true,
       ],
       'the propagation': [mount?.propagation, declared.mountPropagation],
       'its source on the node': [node.storage.files.has(root) || root.startsWith('/volumes/'), true],
@@ -147,31 +185,43 @@ function wrongEtcFiles(view: View, node: SimNode, pod: Pod, { mounts = [], sandb
   if (server === undefined) return null;
   const linesOf = (target: string): readonly string[][] =>
     (node.storage.files.get(mounts.find((mount) => mount.target === target)?.source ?? '') ?? '')
-    .split('\n').map((line) => line.split(/\s+/));
+      .split('\n')
+      .map((line) => line.split(/\s+/));
   const valuesOf = (keyword: string): readonly string[] =>
     linesOf('/etc/resolv.conf').flatMap(([first, ...rest]) => (first === keyword ? rest : []));
   const {
-    dnsPolicy, dnsConfig = {}, hostNetwork, hostAliases = [], hostname = nameOf(pod), subdomain,
+    dnsPolicy,
+    dnsConfig = {},
+    hostNetwork,
+    hostAliases = [],
+    hostname = nameOf(pod),
+    subdomain,
   }: PodDnsSpec = pod.spec;
   const { namespace } = pod.metadata,
     usesCluster = dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && !hostNetwork);
   const ip = node.host.inspect().sandboxes.find(({ id, running }) => id === sandbox && running)?.ip;
   const namesOf = (address: string | undefined): readonly string[] | undefined =>
-    linesOf('/etc/hosts').find(([first]) => first === address)?.slice(1);
-  const ownNames = [...subdomain ? [`${hostname}.${subdomain}.${namespace}.svc.cluster.local`] : [], hostname];
+    linesOf('/etc/hosts')
+      .find(([first]) => first === address)
+      ?.slice(1);
+  const ownNames = [...(subdomain ? [`${hostname}.${subdomain}.${namespace}.svc.cluster.local`] : []), hostname];
   const ndots = dnsConfig.options?.find(({ name }) => name === 'ndots')?.value ?? (usesCluster ? '5' : undefined);
   return mismatch(`pod ${nameOf(pod)}`, {
-    'the search domains': [valuesOf('search'),
+    'the search domains': [
+      valuesOf('search'),
       [
-        ...usesCluster ? [`${namespace}.svc.cluster.local`, 'svc.cluster.local', 'cluster.local'] : [],
-        ...dnsConfig.searches ?? [],
-      ]],
-    'ndots': [
-      valuesOf('options').filter((option) => option.startsWith('ndots')), ndots === undefined ? [] : [`ndots:${ndots}`],
+        ...(usesCluster ? [`${namespace}.svc.cluster.local`, 'svc.cluster.local', 'cluster.local'] : []),
+        ...(dnsConfig.searches ?? []),
+      ],
     ],
-    'the host\'s nameserver': [valuesOf('nameserver').includes('192.0.2.53'), !usesCluster && dnsPolicy !== 'None'],
+    ndots: [
+      valuesOf('options').filter((option) => option.startsWith('ndots')),
+      ndots === undefined ? [] : [`ndots:${ndots}`],
+    ],
+    "the host's nameserver": [valuesOf('nameserver').includes('192.0.2.53'), !usesCluster && dnsPolicy !== 'None'],
     'its first own nameserver': [
-      valuesOf('nameserver').includes(dnsConfig.nameservers?.[0] ?? ''), dnsConfig.nameservers !== undefined,
+      valuesOf('nameserver').includes(dnsConfig.nameservers?.[0] ?? ''),
+      dnsConfig.nameservers !== undefined,
     ],
     'its own peer as first nameserver': [valuesOf('nameserver')[0] === server, usesCluster],
     'one to three nameservers': [[1, 2, 3].includes(valuesOf('nameserver').length), true],

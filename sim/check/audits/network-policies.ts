@@ -15,7 +15,8 @@ const oracle = 'policies-hold';
 const outsiders = ['192.0.2.7', '192.0.2.200', '198.51.100.1'];
 /** On both sides of each bound that simulated users choose. */
 const samplePorts = [53, 80, 8079, 8080, 8081, 8085, 8086, 9090].flatMap((port) =>
-  (['TCP', 'UDP'] as const).map((protocol) => ({ port, protocol })));
+  (['TCP', 'UDP'] as const).map((protocol) => ({ port, protocol })),
+);
 
 interface Connection {
   /** The other end, and the pods that have its address. */
@@ -34,14 +35,17 @@ export function auditNetworkPolicies(): Audit {
       const inputs = [
         plan,
         ...[resources.pods, resources.nodes, resources.namespaces, networkPolicies].map((resource) =>
-          view.list(resource)),
+          view.list(resource),
+        ),
       ];
       if (passed.get(node.name)?.every((input, at) => input === inputs[at])) return null;
-      const pods = view.list<Pod>(resources.pods)
+      const pods = view
+        .list<Pod>(resources.pods)
         .filter((pod) => pod.spec.nodeName === node.name && hasOwnAddress(pod));
-      const finding = firstFinding(oracle, [plan], (own) =>
-        (own === null ? 'the node has no network plan' : wrongNodes(view, own)))
-        ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan));
+      const finding =
+        firstFinding(oracle, [plan], (own) =>
+          own === null ? 'the node has no network plan' : wrongNodes(view, own),
+        ) ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan));
       if (finding === null) passed.set(node.name, inputs);
       return lasting(2_500, finding);
     },
@@ -51,14 +55,17 @@ export function auditNetworkPolicies(): Audit {
 const hasOwnAddress = (pod: Pod): boolean => pod.spec.hostNetwork !== true && !isOver(pod);
 
 function wrongNodes(view: View, plan: NetworkPlan): string | null {
-  const wanted = view.list<Node>(resources.nodes)
+  const wanted = view
+    .list<Node>(resources.nodes)
     .filter(({ metadata }) => metadata.annotations?.['shoal.dev/peer-id'] !== undefined)
     .map(({ metadata, spec, status }) => [
-      metadata.name, status?.addresses?.find(({ type }) => type === 'InternalIP')?.address,
+      metadata.name,
+      status?.addresses?.find(({ type }) => type === 'InternalIP')?.address,
       spec?.podCIDR === undefined ? null : addressOf(spec.podCIDR.split('/')[0] ?? ''),
     ]);
-  return mismatch(`the node's network plan`,
-    { nodes: [plan.nodes.map(({ name, address, subnet }) => [name, address, subnet?.base]), wanted] });
+  return mismatch(`the node's network plan`, {
+    nodes: [plan.nodes.map(({ name, address, subnet }) => [name, address, subnet?.base]), wanted],
+  });
 }
 
 function wrongPod(view: View, pod: Pod, plan: NetworkPlan | null): string | null {
@@ -67,12 +74,16 @@ function wrongPod(view: View, pod: Pod, plan: NetworkPlan | null): string | null
   const hostPorts = pod.spec.containers.flatMap(({ ports = [] }) => ports).filter(({ hostPort }) => hostPort);
   const describe = ({ hostPort, containerPort, protocol }: (typeof hostPorts)[number]): string =>
     `${hostPort}:${containerPort}/${protocol}`;
-  return mismatch(nameOf(pod), { 'the host ports': [planned.hostPorts.map(describe), hostPorts.map(describe)] })
-    ?? wrongRules(view, pod, 'Ingress', planned.ingress) ?? wrongRules(view, pod, 'Egress', planned.egress);
+  return (
+    mismatch(nameOf(pod), { 'the host ports': [planned.hostPorts.map(describe), hostPorts.map(describe)] }) ??
+    wrongRules(view, pod, 'Ingress', planned.ingress) ??
+    wrongRules(view, pod, 'Egress', planned.egress)
+  );
 }
 
 function wrongRules(view: View, pod: Pod, type: PolicyType, rules: readonly AllowRule[] | null): string | null {
-  const policies = view.list<NetworkPolicy>(networkPolicies, pod.metadata.namespace)
+  const policies = view
+    .list<NetworkPolicy>(networkPolicies, pod.metadata.namespace)
     .filter(({ spec }) => spec?.policyTypes?.includes(type) && selects(spec.podSelector ?? {}, pod));
   if (policies.length === 0 || rules === null) {
     return mismatch(nameOf(pod), { [`${type} isolation`]: [rules !== null, policies.length > 0] });
@@ -84,8 +95,10 @@ function wrongRules(view: View, pod: Pod, type: PolicyType, rules: readonly Allo
       const connection = { ip, others: (byAddress.get(ip) ?? []).filter(hasOwnAddress), port, protocol };
       const isAllowed = policies.some((policy) => allows(view, policy, type, pod, connection));
       if (isAllowed === rules.some((rule) => passes(rule, connection))) continue;
-      return `${type} of ${nameOf(pod)} with ${ip} on ${port}/${protocol} is ${isAllowed ? 'blocked' : 'let through'}, `
-        + `but its policies ${isAllowed ? 'allow' : 'deny'} it`;
+      return (
+        `${type} of ${nameOf(pod)} with ${ip} on ${port}/${protocol} is ${isAllowed ? 'blocked' : 'let through'}, ` +
+        `but its policies ${isAllowed ? 'allow' : 'deny'} it`
+      );
     }
   }
   return null;
@@ -100,7 +113,11 @@ function passes({ peers, except, ports }: AllowRule, { ip, port, protocol }: Con
 }
 
 function allows(
-  view: View, { spec, metadata }: NetworkPolicy, type: PolicyType, pod: Pod, connection: Connection,
+  view: View,
+  { spec, metadata }: NetworkPolicy,
+  type: PolicyType,
+  pod: Pod,
+  connection: Connection,
 ): boolean {
   const { ip, others, port, protocol } = connection;
   const isPeer = ({ ipBlock, namespaceSelector, podSelector = {} }: PolicyPeer, other: Pod | undefined): boolean => {
@@ -116,20 +133,27 @@ function allows(
     if (typeof wanted.port !== 'string') {
       return wanted.port === undefined || (port >= wanted.port && port <= (wanted.endPort ?? wanted.port));
     }
-    return receiver?.spec.containers.flatMap(({ ports = [] }) => ports)
-      .some((each) => each.name === wanted.port && each.containerPort === port && each.protocol === protocol) === true;
+    return (
+      receiver?.spec.containers
+        .flatMap(({ ports = [] }) => ports)
+        .some((each) => each.name === wanted.port && each.containerPort === port && each.protocol === protocol) === true
+    );
   };
-  return ((type === 'Ingress' ? spec?.ingress : spec?.egress) ?? [])
-    .some(({ from, to, ports = [] }) => [undefined, ...others].some((other) => {
-    const peers = from ?? to ?? [];
-    return (ports.length === 0 || ports.some((each) => isPort(each, type === 'Ingress' ? pod : other)))
-      && (peers.length === 0 || peers.some((peer) => isPeer(peer, other)));
-  }));
+  return ((type === 'Ingress' ? spec?.ingress : spec?.egress) ?? []).some(({ from, to, ports = [] }) =>
+    [undefined, ...others].some((other) => {
+      const peers = from ?? to ?? [];
+      return (
+        (ports.length === 0 || ports.some((each) => isPort(each, type === 'Ingress' ? pod : other))) &&
+        (peers.length === 0 || peers.some((peer) => isPeer(peer, other)))
+      );
+    }),
+  );
 }
 
 /** Whether the pod's queries for outside names must be refused. Null where that depends on how a rule names DNS. */
 export function deniesOutsideNames(view: View, pod: Pod): boolean | null {
-  const policies = view.list<NetworkPolicy>(networkPolicies, pod.metadata.namespace)
+  const policies = view
+    .list<NetworkPolicy>(networkPolicies, pod.metadata.namespace)
     .filter(({ spec }) => spec?.policyTypes?.includes('Egress') && selects(spec.podSelector ?? {}, pod));
   const rules = policies.flatMap(({ spec }) => spec?.egress ?? []),
     system = view.get(resources.namespaces, '', 'kube-system');

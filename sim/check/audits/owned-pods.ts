@@ -24,7 +24,8 @@ export function judgePods<Owner extends KubeObject>(commit: Commit, rules: PodRu
   if (!commit.byLeader) return;
   const { oracle, kind, resource, creation, deletion } = rules;
   for (const edit of commit.of<Pod>(resources.pods)) {
-    const pod = edit.before ?? edit.object, reference = ownerOf(pod);
+    const pod = edit.before ?? edit.object,
+      reference = ownerOf(pod);
     if (reference?.kind !== kind) continue;
     const ownerIn = (view: View): Owner | null => {
       const owner = view.get<Owner>(resource, pod.metadata.namespace, reference.name);
@@ -41,7 +42,8 @@ export function judgePods<Owner extends KubeObject>(commit: Commit, rules: PodRu
       continue;
     }
     commit.justify(oracle, `${kind} ${reference.name} deleted ${nameOf(pod)}`, (view) => {
-      const owner = ownerIn(view), { nodeName } = pod.spec;
+      const owner = ownerIn(view),
+        { nodeName } = pod.spec;
       if (owner === null || (nodeName !== undefined && view.get(resources.nodes, '', nodeName) === null)) return null;
       return deletion(view, owner, pod, commit.wallMs);
     });

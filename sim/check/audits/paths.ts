@@ -14,19 +14,28 @@ export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
   if (plan.faults.some(({ kind }) => kind === 'upgrade')) return {};
   return {
     drift(node, view) {
-      if (plan.faults.some(({ kind, atMs, forMs }) =>
-        gossipFaults.includes(kind) && atMs <= nowMs() && nowMs() < atMs + forMs + 30_000)) return null;
+      if (
+        plan.faults.some(
+          ({ kind, atMs, forMs }) => gossipFaults.includes(kind) && atMs <= nowMs() && nowMs() < atMs + forMs + 30_000,
+        )
+      )
+        return null;
       const broken = nodes().filter((other) => other !== node && other.isRunning() && !node.reaches(other.name));
       const silent = nodes().filter((other) => broken.includes(other) || !other.isRunning());
       // A node that fails to reach most others suspects itself.
       if (broken.length === 0 || 2 * silent.length >= nodes().length - 1) return null;
-      return lasting(20_000 / (1 - drift), firstFinding('avoids-broken-paths', broken, ({ name, run }) => {
-        const known = view.get<Node>(resources.nodes, '', name);
-        const route = node.routes()
-          .find(({ backends }) => [name, node.name].every((home) => backends.some((each) => each.node === home)));
-        return route === undefined || known === null || !isReady(known) ? null
-          : `the node still routes ${route.name} to ${name} (run ${run}), although its pods can't reach that node`;
-      }));
+      return lasting(
+        20_000 / (1 - drift),
+        firstFinding('avoids-broken-paths', broken, ({ name, run }) => {
+          const known = view.get<Node>(resources.nodes, '', name);
+          const route = node
+            .routes()
+            .find(({ backends }) => [name, node.name].every((home) => backends.some((each) => each.node === home)));
+          return route === undefined || known === null || !isReady(known)
+            ? null
+            : `the node still routes ${route.name} to ${name} (run ${run}), although its pods can't reach that node`;
+        }),
+      );
     },
   };
 }

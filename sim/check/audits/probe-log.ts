@@ -18,18 +18,21 @@ export interface Streak {
 }
 
 export const handlerOf = (container: Container, kind: HandlerKind): Probe | undefined =>
-  (kind === 'postStart' || kind === 'preStop' ? container.lifecycle?.[kind] : container[kind]);
+  kind === 'postStart' || kind === 'preStop' ? container.lifecycle?.[kind] : container[kind];
 
 /** Which of the container's handlers made this request. Simulated users give each its own port or command. */
 export function kindOf(container: Container, { action }: ProbeRequest): HandlerKind | undefined {
   const isIt = ({ exec, httpGet, tcpSocket, grpc }: Handler = {}): boolean => {
     if (action.type === 'exec') return exec?.command.join() === action.command.join();
     const port = (httpGet ?? tcpSocket ?? grpc)?.port;
-    return action.port === (typeof port === 'string'
-      ? container.ports?.find(({ name }) => name === port)?.containerPort : port);
+    return (
+      action.port ===
+      (typeof port === 'string' ? container.ports?.find(({ name }) => name === port)?.containerPort : port)
+    );
   };
-  return (['startupProbe', 'livenessProbe', 'readinessProbe', 'postStart', 'preStop'] as const)
-    .find((kind) => isIt(handlerOf(container, kind)));
+  return (['startupProbe', 'livenessProbe', 'readinessProbe', 'postStart', 'preStop'] as const).find((kind) =>
+    isIt(handlerOf(container, kind)),
+  );
 }
 
 export function record(streak: Streak, kind: HandlerKind, probe: Probe, { outcome }: ProbeResult, nowMs: number): void {

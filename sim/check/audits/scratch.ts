@@ -12,7 +12,9 @@ export function auditScratchObjects(): Audit {
   return {
     unsettled: (view) =>
       firstFinding('converges', [...view.list(resources.namespaces), ...view.list(resources.nodes)], (object) =>
-      (object.metadata.labels?.[lifetimeLabel] === 'scratch' && !isDeleting(object)
-        ? `${object.kind} ${nameOf(object)} should have been deleted by now` : null)),
+        object.metadata.labels?.[lifetimeLabel] === 'scratch' && !isDeleting(object)
+          ? `${object.kind} ${nameOf(object)} should have been deleted by now`
+          : null,
+      ),
   };
 }

@@ -21,12 +21,16 @@ export function auditStatefulSets({ nodes }: AuditContext): Audit {
       judgePods(commit, { oracle, kind: 'StatefulSet', resource: workloads.statefulSets, creation, deletion });
       if (commit.byLeader) judgeClaimOwners(commit);
     },
-    unsettled: (view) => firstFinding(oracle, view.list<StatefulSet>(workloads.statefulSets), (set) => {
-      if (isLeaving(view, set)) return null;
-      const pods = podsOwnedBy(view, set);
-      return wrongStatus(set, pods) ?? surplusHistory(view, set)
-        ?? (pods.some(isStuck) ? null : wrongRetention(view, set, pods));
-    }),
+    unsettled: (view) =>
+      firstFinding(oracle, view.list<StatefulSet>(workloads.statefulSets), (set) => {
+        if (isLeaving(view, set)) return null;
+        const pods = podsOwnedBy(view, set);
+        return (
+          wrongStatus(set, pods) ??
+          surplusHistory(view, set) ??
+          (pods.some(isStuck) ? null : wrongRetention(view, set, pods))
+        );
+      }),
   };
 }
 
@@ -46,19 +50,29 @@ const imageIn = (revision: ControllerRevision | null | undefined): string | unde
 
 /** Oldest first. */
 export const historyOf = (view: View, set: Revisioned): readonly ControllerRevision[] =>
-  view.list<ControllerRevision>(workloads.revisions, set.metadata.namespace)
-    .filter((each) => ownerOf(each)?.uid === set.metadata.uid).sort((a, b) => (a.revision ?? 0) - (b.revision ?? 0));
+  view
+    .list<ControllerRevision>(workloads.revisions, set.metadata.namespace)
+    .filter((each) => ownerOf(each)?.uid === set.metadata.uid)
+    .sort((a, b) => (a.revision ?? 0) - (b.revision ?? 0));
 
 /** The first of `ordinals` that has no available pod. */
 function firstDown(view: View, set: StatefulSet, ordinals: readonly number[], wallMs: number): number | undefined {
-  const up = podsOwnedBy(view, set).filter((pod) => isAvailable(pod, set.spec.minReadySeconds, wallMs)).map(ordinalOf);
+  const up = podsOwnedBy(view, set)
+    .filter((pod) => isAvailable(pod, set.spec.minReadySeconds, wallMs))
+    .map(ordinalOf);
   return ordinals.find((ordinal) => !up.includes(ordinal));
 }
 
 function creation(view: View, set: StatefulSet, pod: Pod, wallMs: number): string | null {
-  const { namespace, labels = {} } = pod.metadata, ordinal = ordinalOf(pod);
+  const { namespace, labels = {} } = pod.metadata,
+    ordinal = ordinalOf(pod);
   if (!ordinalsOf(set).includes(ordinal)) return 'that ordinal is outside its replicas';
-  const down = firstDown(view, set, ordinalsOf(set).filter((each) => each < ordinal), wallMs);
+  const down = firstDown(
+    view,
+    set,
+    ordinalsOf(set).filter((each) => each < ordinal),
+    wallMs,
+  );
   if (set.spec.podManagementPolicy !== 'Parallel' && down !== undefined) {
     return `the lower ordinal ${down} is not available`;
   }
@@ -85,7 +99,8 @@ function creation(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
 function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): string | null {
   if (isOver(pod)) return null;
   const { podManagementPolicy, updateStrategy, minReadySeconds, replicas = 1 } = set.spec;
-  const pods = podsOwnedBy(view, set), wanted = ordinalsOf(set);
+  const pods = podsOwnedBy(view, set),
+    wanted = ordinalsOf(set);
   const surplus = pods.filter((each) => !wanted.includes(ordinalOf(each)));
   const isSurplus = !wanted.includes(ordinalOf(pod));
   if (podManagementPolicy !== 'Parallel') {
@@ -97,8 +112,9 @@ function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
   if (isSurplus) return null;
   if (updateStrategy?.type === 'OnDelete') return 'its strategy is OnDelete';
   const latest = historyOf(view, set).at(-1)?.metadata.name;
-  const outdated = pods.filter((each) =>
-    !surplus.includes(each) && isActive(each) && !isHeldBack(set, each) && revisionOf(each) !== latest);
+  const outdated = pods.filter(
+    (each) => !surplus.includes(each) && isActive(each) && !isHeldBack(set, each) && revisionOf(each) !== latest,
+  );
   if (!outdated.some((each) => nameOf(each) === nameOf(pod))) return 'the pod is up to date or below the partition';
   const isUp = (each: Pod): boolean => isAvailable(each, minReadySeconds, wallMs);
   // A pod that has only just become available may have been judged a moment earlier.
@@ -106,26 +122,34 @@ function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
   const down = replicas - pods.filter((each) => !surplus.includes(each) && isUp(each)).length;
   const ahead = outdated.filter((each) => isUp(each) && ordinalOf(each) > ordinalOf(pod)).length;
   const allowed = Math.max(1, shareOf(updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, replicas, Math.floor));
-  return down + ahead < allowed ? null
+  return down + ahead < allowed
+    ? null
     : `${down} pods are down and ${ahead} are due before it, and maxUnavailable is ${allowed}`;
 }
 
 /** A claim is deleted with its owner, so it may get one only where the retention policy says Delete. */
 function judgeClaimOwners(commit: Commit): void {
   for (const { object: claim, before } of commit.of(storage.claims)) {
-    const owner = ownerOf(claim), { namespace } = claim.metadata;
+    const owner = ownerOf(claim),
+      { namespace } = claim.metadata;
     if (owner === undefined || owner.uid === (before && ownerOf(before))?.uid) continue;
-    commit.justify('claims-are-retained',
-      `${owner.kind} ${owner.name} became the owner of claim ${nameOf(claim)}`, (view) => {
-      const pod = owner.kind === 'Pod' ? view.get<Pod>(resources.pods, namespace, owner.name) : null;
-      if (pod?.spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined)) return null;
-      const set = view.get<StatefulSet>(workloads.statefulSets, namespace, pod === null ? owner.name
-        : ownerOf(pod)?.name);
-      if (set === null) return 'there is no such StatefulSet';
-      const { whenDeleted, whenScaled } = set.spec.persistentVolumeClaimRetentionPolicy ?? {};
-      if (pod !== null && ordinalsOf(set).includes(ordinalOf(pod))) return 'the pod is not being scaled down';
-      return (pod === null ? whenDeleted : whenScaled) === 'Delete' ? null : 'the policy is Retain';
-    });
+    commit.justify(
+      'claims-are-retained',
+      `${owner.kind} ${owner.name} became the owner of claim ${nameOf(claim)}`,
+      (view) => {
+        const pod = owner.kind === 'Pod' ? view.get<Pod>(resources.pods, namespace, owner.name) : null;
+        if (pod?.spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined)) return null;
+        const set = view.get<StatefulSet>(
+          workloads.statefulSets,
+          namespace,
+          pod === null ? owner.name : ownerOf(pod)?.name,
+        );
+        if (set === null) return 'there is no such StatefulSet';
+        const { whenDeleted, whenScaled } = set.spec.persistentVolumeClaimRetentionPolicy ?? {};
+        if (pod !== null && ordinalsOf(set).includes(ordinalOf(pod))) return 'the pod is not being scaled down';
+        return (pod === null ? whenDeleted : whenScaled) === 'Delete' ? null : 'the policy is Retain';
+      },
+    );
   }
   for (const { object: pod, before } of commit.of<Pod>(resources.pods)) {
     if (before === null || isDeleting(before) || !isDeleting(pod) || ownerOf(pod)?.kind !== 'StatefulSet') continue;
@@ -133,14 +157,22 @@ function judgeClaimOwners(commit: Commit): void {
     commit.justify('claims-are-retained', `${nameOf(pod)} was deleted`, (view) => {
       const set = view.get<StatefulSet>(workloads.statefulSets, pod.metadata.namespace, ownerOf(pod)?.name);
       if (set === null || set.metadata.uid !== ownerOf(pod)?.uid || isLeaving(view, set)) return null;
-      const mustGo = !ordinalsOf(set).includes(ordinalOf(pod))
-        && set.spec.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete';
-      const wrong = claimNames(set, pod).map((name) => view.get(storage.claims, pod.metadata.namespace, name))
-        .find((claim) =>
-        claim !== null && !isDeleting(claim) && (ownerOf(claim)?.uid === pod.metadata.uid) !== mustGo
-        && [undefined, set.metadata.uid, pod.metadata.uid].includes(ownerOf(claim)?.uid));
-      return wrong ? `claim ${nameOf(wrong)} would ${mustGo ? 'outlive it' : 'be deleted with it'}, against the `
-        + 'retention policy' : null;
+      const mustGo =
+        !ordinalsOf(set).includes(ordinalOf(pod)) &&
+        set.spec.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete';
+      const wrong = claimNames(set, pod)
+        .map((name) => view.get(storage.claims, pod.metadata.namespace, name))
+        .find(
+          (claim) =>
+            claim !== null &&
+            !isDeleting(claim) &&
+            (ownerOf(claim)?.uid === pod.metadata.uid) !== mustGo &&
+            [undefined, set.metadata.uid, pod.metadata.uid].includes(ownerOf(claim)?.uid),
+        );
+      return wrong
+        ? `claim ${nameOf(wrong)} would ${mustGo ? 'outlive it' : 'be deleted with it'}, against the ` +
+            'retention policy'
+        : null;
     });
   }
 }
@@ -155,7 +187,7 @@ function wrongStatus(set: StatefulSet, pods: readonly Pod[]): string | null {
     readyReplicas: [status?.readyReplicas ?? 0, pods.filter(isReady).length],
     availableReplicas: [
       status?.availableReplicas ?? 0,
-      spec.minReadySeconds ? status?.availableReplicas ?? 0 : pods.filter(isWell).length,
+      spec.minReadySeconds ? (status?.availableReplicas ?? 0) : pods.filter(isWell).length,
     ],
     updatedReplicas: [status?.updatedReplicas ?? 0, updated.length],
     currentRevision: [status?.currentRevision, isRolledOut ? status?.updateRevision : status?.currentRevision],
@@ -164,15 +196,18 @@ function wrongStatus(set: StatefulSet, pods: readonly Pod[]): string | null {
 
 /** The newest revision holds the template, and at most `revisionHistoryLimit` others are unused. */
 export function surplusHistory(view: View, set: Revisioned): string | null {
-  const history = historyOf(view, set), { revisionHistoryLimit = 10, template } = set.spec;
+  const history = historyOf(view, set),
+    { revisionHistoryLimit = 10, template } = set.spec;
   if (imageIn(history.at(-1)) !== imageOf(template)) {
     return `the newest revision of ${nameOf(set)} does not match its template`;
   }
   const used = [(set as StatefulSet).status?.currentRevision, ...podsOwnedBy(view, set).map(revisionOf)];
-  const unused = history.slice(0, -1)
+  const unused = history
+    .slice(0, -1)
     .filter((each) => !used.some((hash) => hash !== undefined && nameOf(each).endsWith(hash)));
   return unused.length > revisionHistoryLimit
-    ? `${nameOf(set)} keeps ${unused.length} unused revisions; its limit is ${revisionHistoryLimit}` : null;
+    ? `${nameOf(set)} keeps ${unused.length} unused revisions; its limit is ${revisionHistoryLimit}`
+    : null;
 }
 
 function wrongRetention(view: View, set: StatefulSet, pods: readonly Pod[]): string | null {
@@ -180,8 +215,9 @@ function wrongRetention(view: View, set: StatefulSet, pods: readonly Pod[]): str
   for (const name of pods.flatMap((pod) => claimNames(set, pod))) {
     const claim = view.get(storage.claims, set.metadata.namespace, name);
     if (claim === null || isDeleting(claim) || (ownerOf(claim)?.uid === set.metadata.uid) === mustGo) continue;
-    return `claim ${name} would ${mustGo ? 'outlive' : 'be deleted with'} its StatefulSet, against the retention `
-      + 'policy';
+    return (
+      `claim ${name} would ${mustGo ? 'outlive' : 'be deleted with'} its StatefulSet, against the retention ` + 'policy'
+    );
   }
   return null;
 }

@@ -9,11 +9,14 @@ import type { State } from '../../../cluster/state/state.ts';
 
 /** Their uids. */
 export function toleratingPods(state: State, lost: readonly string[]): ReadonlySet<string> {
-  const pods = lost.flatMap((node) => podsOnNode(state, node))
+  const pods = lost
+    .flatMap((node) => podsOnNode(state, node))
     .filter((pod) => isActive(pod) && (!isReplaceable(pod) || hasLongToleration(pod)));
   return new Set(pods.map(({ metadata }) => metadata.uid));
 }
 
 /** A replica has one if it was created as a bare pod and adopted later. */
-const hasLongToleration = ({ spec }: Pod): boolean => (spec.tolerations ?? [])
-  .some(({ key, tolerationSeconds = 0 }) => isOutageKey(key) && tolerationSeconds >= limits.defaultTolerationSeconds);
+const hasLongToleration = ({ spec }: Pod): boolean =>
+  (spec.tolerations ?? []).some(
+    ({ key, tolerationSeconds = 0 }) => isOutageKey(key) && tolerationSeconds >= limits.defaultTolerationSeconds,
+  );

@@ -23,19 +23,22 @@ export function viewOfState(state: State): View {
 
 /** Each state from the one before the last entry back to revision `oldest`. A view is valid until the next is taken. */
 export function* pastViews(history: History, oldest: number): Iterable<View> {
-  const now = viewOfState(history.state), changes = history.changes();
+  const now = viewOfState(history.state),
+    changes = history.changes();
   const undone = new Map<ObjectKey, KubeObject | null>();
   const view: View = {
     get<T extends KubeObject>(resource: ResourceName, namespace = '', name = '') {
       const old = undone.get(objectKey(resource, namespace, name));
-      return old === undefined ? now.get<T>(resource, namespace, name) : old as T | null;
+      return old === undefined ? now.get<T>(resource, namespace, name) : (old as T | null);
     },
     list<T extends KubeObject>(resource: ResourceName, namespace?: string) {
       const prefix = namespace === undefined ? `${resource}/` : `${resource}/${namespace}/`;
-      const kept = now.list<T>(resource, namespace)
+      const kept = now
+        .list<T>(resource, namespace)
         .filter(({ metadata }) => !undone.has(objectKey(resource, metadata.namespace ?? '', metadata.name)));
       return [
-        ...kept, ...[...undone].flatMap(([key, old]) => (old !== null && key.startsWith(prefix) ? [old as T] : [])),
+        ...kept,
+        ...[...undone].flatMap(([key, old]) => (old !== null && key.startsWith(prefix) ? [old as T] : [])),
       ];
     },
   };

@@ -27,8 +27,10 @@ export function createLevelCheck(report: Report, nowMs: () => number): LevelChec
     ran(peer, { maxLevel }, state) {
       lastRanMs.set(`${peer}/${maxLevel}`, nowMs());
       if (state === null || levelOf(state) <= maxLevel) return;
-      report('level-is-supported',
-        `${peer} supports feature level ${maxLevel} at most, but applied level ${levelOf(state)}`);
+      report(
+        'level-is-supported',
+        `${peer} supports feature level ${maxLevel} at most, but applied level ${levelOf(state)}`,
+      );
     },
     wrote(entries) {
       for (const entry of entries) {
@@ -37,8 +39,11 @@ export function createLevelCheck(report: Report, nowMs: () => number): LevelChec
         proposed.add(`${entry.index}/${entry.term}`);
         for (const { id, name } of membersOf(entry)) {
           if (nowMs() - (lastRanMs.get(`${id}/${level}`) ?? -Infinity) <= recentMs) continue;
-          report('level-is-supported', `entry ${entry.index} turned on feature level ${level}, although ${name} can't `
-            + 'have confirmed that it supports it');
+          report(
+            'level-is-supported',
+            `entry ${entry.index} turned on feature level ${level}, although ${name} can't ` +
+              'have confirmed that it supports it',
+          );
         }
       }
     },

@@ -24,11 +24,14 @@ export function createSnapshotTransfersOracle(report: Report, nowMs: () => numbe
     sent(leader, follower, message) {
       if (message.type !== 'snapshot') return;
       const link = `${leader} to ${follower}`;
-      const { received = 0, activeMs = nowMs() } = message.offset === 0 ? {} : transfers.get(link) ?? {};
+      const { received = 0, activeMs = nowMs() } = message.offset === 0 ? {} : (transfers.get(link) ?? {});
       if (message.offset <= received) transfers.set(link, { received, activeMs: nowMs() });
       else if (nowMs() - activeMs > limits.snapshotRetryMs / 2) {
-        report('snapshot-resumes', `the snapshot from ${link} resumed at byte ${message.offset}; expected byte `
-          + `${received}, the first that is missing`);
+        report(
+          'snapshot-resumes',
+          `the snapshot from ${link} resumed at byte ${message.offset}; expected byte ` +
+            `${received}, the first that is missing`,
+        );
       }
     },
   };

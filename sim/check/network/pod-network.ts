@@ -17,15 +17,18 @@ export function createSubnetCheck(report: Report): (changes: readonly Change[]) 
     for (const { type, key, object, previous, revision } of changes) {
       if (splitKey(key).resource !== resources.nodes) continue;
       const { name } = object.metadata;
-      const subnet = (object as Node).spec?.podCIDR, before = (previous as Node | null)?.spec?.podCIDR;
+      const subnet = (object as Node).spec?.podCIDR,
+        before = (previous as Node | null)?.spec?.podCIDR;
       if (before !== undefined && before !== subnet) {
         report('unique-pod-addresses', `node ${name} lost its pod subnet ${before} at revision ${revision}`);
       }
       if (subnet === undefined) continue;
       const holder = holders.get(subnet) ?? name;
       if (holder !== name) {
-        report('unique-pod-addresses',
-          `${holder} and ${name} both have the pod subnet ${subnet} at revision ${revision}`);
+        report(
+          'unique-pod-addresses',
+          `${holder} and ${name} both have the pod subnet ${subnet} at revision ${revision}`,
+        );
       }
       if (type === 'DELETED') holders.delete(subnet);
       else holders.set(subnet, name);
@@ -62,7 +65,7 @@ export function unreadyBackend(state: State, routes: readonly Route[]): string |
   }
   for (const { name, backends, local } of routes) {
     const [service] = name.split(':');
-    const wrong = [...backends, ...local?.backends ?? []].find(({ ip }) => !allowed.has(`${service} ${ip}`));
+    const wrong = [...backends, ...(local?.backends ?? [])].find(({ ip }) => !allowed.has(`${service} ${ip}`));
     if (wrong !== undefined) return `${name} to ${wrong.ip}, which is not a ready endpoint`;
   }
   return null;

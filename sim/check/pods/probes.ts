@@ -26,8 +26,10 @@ const lastGraceMs = 2_000;
 
 export function createProbesOracle(report: Report): ProbesOracle {
   /** Both hold `container ID/action`. */
-  const begun = new Set<string>(), passed = new Set<string>();
-  const running = new Map<string, ContainerFact>(), signalled = new Set<string>();
+  const begun = new Set<string>(),
+    passed = new Set<string>();
+  const running = new Map<string, ContainerFact>(),
+    signalled = new Set<string>();
 
   function checkStatus(key: string, pod: Pod, status: ContainerStatus): void {
     const { lifecycle, startupProbe, readinessProbe } = specOf(pod, status.name) ?? {};
@@ -68,7 +70,8 @@ export function createProbesOracle(report: Report): ProbesOracle {
     applied(changes) {
       for (const { key, object } of changes) {
         if (splitKey(key).resource !== resources.pods) continue;
-        const pod = object as Pod, { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+        const pod = object as Pod,
+          { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
         for (const status of [...initContainerStatuses, ...containerStatuses]) checkStatus(key, pod, status);
       }
     },
@@ -86,7 +89,7 @@ export function createProbesOracle(report: Report): ProbesOracle {
 const idOf = ({ containerID = '' }: ContainerStatus): string => containerID.replace(/^.*:\/\//, '');
 
 const specOf = ({ spec }: Pod, name: string): Container | undefined =>
-  [...spec.initContainers ?? [], ...spec.containers].find((container) => container.name === name);
+  [...(spec.initContainers ?? []), ...spec.containers].find((container) => container.name === name);
 
 /** Only handlers that reach the node as they are written can be recognised: no named ports, no variables. */
 function lacks(seen: ReadonlySet<string>, id: string, handler: Handler | undefined): boolean {

@@ -25,8 +25,11 @@ const required = 'requiredDuringSchedulingIgnoredDuringExecution';
 const plainFields = new Set(['topologyKey', 'labelSelector', 'maxSkew', 'whenUnsatisfiable']);
 
 /** Terms whose domains are single nodes, and which select by labels alone. */
-const perNode = <T extends PodAffinityTerm>(terms: readonly T[] = []): readonly T[] => terms.filter((term) =>
-  term.topologyKey === 'kubernetes.io/hostname' && Object.keys(term).every((field) => plainFields.has(field)));
+const perNode = <T extends PodAffinityTerm>(terms: readonly T[] = []): readonly T[] =>
+  terms.filter(
+    (term) =>
+      term.topologyKey === 'kubernetes.io/hostname' && Object.keys(term).every((field) => plainFields.has(field)),
+  );
 
 export function createConstraintsOracle(report: Report, history: History): ConstraintsOracle {
   const everCreated = new Map<string, Pod>();
@@ -36,13 +39,16 @@ export function createConstraintsOracle(report: Report, history: History): Const
     if (schedulingGates.length > 0) return 'a scheduling gate';
     if (affinity === undefined && constraints.length === 0) return null;
     const admits = (name: string, { spec }: Pod): readonly boolean[] =>
-      versionsSince(history, objectKey(resources.nodes, '', name), seen)
-        .map((node) => node !== null && matchesNodeAffinity(spec, node));
+      versionsSince(history, objectKey(resources.nodes, '', name), seen).map(
+        (node) => node !== null && matchesNodeAffinity(spec, node),
+      );
     const mayBeHere = (other: Pod): boolean =>
       nodeOf(other) === nodeOf(pod) || admits(nodeOf(pod), other).includes(true);
     const selected = (pods: Iterable<Pod>, { labelSelector }: PodAffinityTerm): readonly Pod[] =>
-      [...pods].filter(({ metadata }) =>
-        metadata.namespace === pod.metadata.namespace && matchesSelector(labelSelector, metadata.labels));
+      [...pods].filter(
+        ({ metadata }) =>
+          metadata.namespace === pod.metadata.namespace && matchesSelector(labelSelector, metadata.labels),
+      );
     const here = podsOnNode(history.state, nodeOf(pod)).filter((other) => !isOver(other));
     if (!admits(nodeOf(pod), pod).includes(true)) return 'its node affinity';
     for (const term of perNode(affinity?.podAntiAffinity?.[required])) {
@@ -54,8 +60,9 @@ export function createConstraintsOracle(report: Report, history: History): Const
     }
     const [spread] = constraints.length === 1 ? perNode(constraints) : [];
     if (spread?.whenUnsatisfiable !== 'DoNotSchedule') return null;
-    const otherNodes = list<Node>(history.state, resources.nodes)
-      .filter(({ metadata: { name } }) => name !== nodeOf(pod) && !admits(name, pod).includes(false)).length;
+    const otherNodes = list<Node>(history.state, resources.nodes).filter(
+      ({ metadata: { name } }) => name !== nodeOf(pod) && !admits(name, pod).includes(false),
+    ).length;
     const count = selected(here, spread).filter(({ metadata }) => metadata.deletionTimestamp === undefined).length;
     const elsewhereAtMost = selected(everCreated.values(), spread).length - count;
     return (count - spread.maxSkew) * otherNodes > elsewhereAtMost ? 'its spread constraint' : null;

@@ -4,7 +4,14 @@ import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import {
-  claimKey, claimNamesOf, classKey, classNameOf, localProvisioner, selectedNodeAnnotation, storage, volumeKey,
+  claimKey,
+  claimNamesOf,
+  classKey,
+  classNameOf,
+  localProvisioner,
+  selectedNodeAnnotation,
+  storage,
+  volumeKey,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -23,12 +30,17 @@ export function checkClaims(report: Report, state: State, changes: readonly Chan
     const held = volumes.filter((volume) => volume.spec.claimRef?.uid === metadata.uid);
     const names = held.map((volume) => volume.metadata.name).join();
     if (status?.phase !== 'Pending' && names !== spec.volumeName) {
-      report('bound-once', `claim ${metadata.name} is bound to volume ${spec.volumeName} at revision `
-        + `${state.revision}, but the volumes bound to the claim are: ${names || 'none'}`);
+      report(
+        'bound-once',
+        `claim ${metadata.name} is bound to volume ${spec.volumeName} at revision ` +
+          `${state.revision}, but the volumes bound to the claim are: ${names || 'none'}`,
+      );
     }
     if (held.some((volume) => volume.status?.phase === 'Released')) {
-      report('bound-once',
-        `volume ${names} was released at revision ${state.revision}, although its claim ${metadata.name} still exists`);
+      report(
+        'bound-once',
+        `volume ${names} was released at revision ${state.revision}, although its claim ${metadata.name} still exists`,
+      );
     }
   }
 }
@@ -41,14 +53,15 @@ export function claimsAllow(state: State, pod: Pod, node: string): boolean {
     const volume = get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? ''));
     const there = get<Node>(state, objectKey(resources.nodes, '', node)),
       kind = get<StorageClass>(state, classKey(classNameOf(claim)));
-    const isShared = list<Pod>(state, resources.pods, pod.metadata.namespace)
-      .some((other) => other !== pod && claimNamesOf(other).includes(name));
+    const isShared = list<Pod>(state, resources.pods, pod.metadata.namespace).some(
+      (other) => other !== pod && claimNamesOf(other).includes(name),
+    );
     if (there === null || (isShared && claim.spec.accessModes?.includes('ReadWriteOncePod'))) return false;
     if (volume !== null) {
       return claim.status?.phase === 'Bound' && selectsNode(volume.spec.nodeAffinity?.required, there);
     }
-    const isPlain = claim.spec.selector === undefined && claim.spec.volumeMode !== 'Block'
-      && claim.spec.volumeName === undefined;
+    const isPlain =
+      claim.spec.selector === undefined && claim.spec.volumeMode !== 'Block' && claim.spec.volumeName === undefined;
     const isSelected = (claim.metadata.annotations?.[selectedNodeAnnotation] ?? node) === node;
     return isPlain && isSelected && kind?.provisioner === localProvisioner && kind.allowedTopologies === undefined;
   });

@@ -33,29 +33,44 @@ interface Ledger {
   owner: { readonly witness: DiskWitness; readonly where: string } | null;
 }
 
-export function createReplicationCheck(report: Report, fileOf: (volume: string, copy: Copy) => CopyFile | undefined): ReplicationCheck {
+export function createReplicationCheck(
+  report: Report,
+  fileOf: (volume: string, copy: Copy) => CopyFile | undefined,
+): ReplicationCheck {
   const ledgers = new Map<string, Ledger>();
 
   function ledgerOf(volume: string): Ledger {
-    const ledger = ledgers.get(volume)
-      ?? { lastValue: 1, acknowledged: 0, floor: allBlocks.map(() => 0), written: allBlocks.map(() => new Set<number>()), owner: null };
+    const ledger = ledgers.get(volume) ?? {
+      lastValue: 1,
+      acknowledged: 0,
+      floor: allBlocks.map(() => 0),
+      written: allBlocks.map(() => new Set<number>()),
+      owner: null,
+    };
     ledgers.set(volume, ledger);
     return ledger;
   }
 
   function witness(node: string, volume: string, attachment: string): DiskWitness {
-    const ledger = ledgerOf(volume), where = `${attachment} on ${node}`;
+    const ledger = ledgerOf(volume),
+      where = `${attachment} on ${node}`;
     /** By block: the last value that this attachment found or had acknowledged. */
     let known = allBlocks.map(() => 0);
     const own: DiskWitness = {
       formats() {
-        if (ledger.owner !== null) report('formatted-once', `${node} formatted volume ${volume}, which has been mounted before`);
+        if (ledger.owner !== null)
+          report('formatted-once', `${node} formatted volume ${volume}, which has been mounted before`);
       },
       mounted(blocks) {
         for (const block of allBlocks) {
-          const found = blocks[block] ?? 0, floor = ledger.floor[block] ?? 0;
-          if (block === 0 ? found > 0 : found === floor || (found > floor && ledger.written[block]?.has(found))) continue;
-          report('synced-writes-survive', `${where} found write ${found} in block ${block} of volume ${volume}, but write ${floor} was synced or read there`);
+          const found = blocks[block] ?? 0,
+            floor = ledger.floor[block] ?? 0;
+          if (block === 0 ? found > 0 : found === floor || (found > floor && ledger.written[block]?.has(found)))
+            continue;
+          report(
+            'synced-writes-survive',
+            `${where} found write ${found} in block ${block} of volume ${volume}, but write ${floor} was synced or read there`,
+          );
         }
         known = [...blocks];
         ledger.floor.splice(0, blocks.length, ...blocks);
@@ -71,22 +86,33 @@ export function createReplicationCheck(report: Report, fileOf: (volume: string, 
         ledger.acknowledged += 1;
         // A write that every copy took before the fence may be answered late. The next mount has then found it.
         if (ledger.owner?.witness === own || value <= (ledger.floor[block] ?? 0)) return;
-        report('one-volume-writer', `volume ${volume} acknowledged write ${value} to ${where} after it was mounted as ${ledger.owner?.where}`);
+        report(
+          'one-volume-writer',
+          `volume ${volume} acknowledged write ${value} to ${where} after it was mounted as ${ledger.owner?.where}`,
+        );
       },
       flushes() {
         const covered = [...known];
-        return () => covered.forEach((value, block) => {
-          if (value <= (ledger.floor[block] ?? 0)) return;
-          if (ledger.owner?.witness === own) ledger.floor[block] = value;
-          else report('one-volume-writer', `volume ${volume} synced write ${value} for ${where} after it was mounted as ${ledger.owner?.where}`);
-        });
+        return () =>
+          covered.forEach((value, block) => {
+            if (value <= (ledger.floor[block] ?? 0)) return;
+            if (ledger.owner?.witness === own) ledger.floor[block] = value;
+            else
+              report(
+                'one-volume-writer',
+                `volume ${volume} synced write ${value} for ${where} after it was mounted as ${ledger.owner?.where}`,
+              );
+          });
       },
       reads() {
         const expected = [...known];
         return (blocks) => {
           const block = allBlocks.find((each) => (blocks[each] ?? 0) < (expected[each] ?? 0));
           if (block === undefined || ledger.owner?.witness !== own) return;
-          report('synced-writes-survive', `${where} read write ${blocks[block]} from block ${block} of volume ${volume}, after write ${expected[block]} was acknowledged`);
+          report(
+            'synced-writes-survive',
+            `${where} read write ${blocks[block]} from block ${block} of volume ${volume}, after write ${expected[block]} was acknowledged`,
+          );
         };
       },
     };
@@ -94,20 +120,38 @@ export function createReplicationCheck(report: Report, fileOf: (volume: string, 
   }
 
   function checkRecord(record: VolumeRecord, before: VolumeRecord | null): void {
-    const { metadata: { name }, epoch, primary } = record, { floor } = ledgerOf(name);
+    const {
+        metadata: { name },
+        epoch,
+        primary,
+      } = record,
+      { floor } = ledgerOf(name);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
-      const durable = fileOf(name, copy)?.durable, block = allBlocks.find((each) => (durable?.[each] ?? Infinity) < (floor[each] ?? 0));
+      const durable = fileOf(name, copy)?.durable,
+        block = allBlocks.find((each) => (durable?.[each] ?? Infinity) < (floor[each] ?? 0));
       if (block === undefined) continue;
-      report('promotes-in-sync-only', `the copy of volume ${name} on ${copy.node} is ${copy.node === primary ? 'primary' : 'in sync'} `
-        + `in epoch ${epoch}, but block ${block} holds write ${durable?.[block]} instead of the synced write ${floor[block]}`);
+      report(
+        'promotes-in-sync-only',
+        `the copy of volume ${name} on ${copy.node} is ${copy.node === primary ? 'primary' : 'in sync'} ` +
+          `in epoch ${epoch}, but block ${block} holds write ${durable?.[block]} instead of the synced write ${floor[block]}`,
+      );
     }
     if (record.phase !== 'open' || before?.phase !== 'marking') return;
     const members = record.copies.filter(({ role }) => role === 'member');
-    const contents = members.flatMap((copy) => fileOf(name, copy) ?? []).flatMap(({ blocks, durable }) => [blocks.join(), durable.join()]);
+    const contents = members
+      .flatMap((copy) => fileOf(name, copy) ?? [])
+      .flatMap(({ blocks, durable }) => [blocks.join(), durable.join()]);
     // A single copy is not resynced, and so not flushed either.
-    if (members.length > 1 && new Set(contents).size > 1) report('copies-are-equal', `epoch ${epoch} of volume ${name} opened on copies that differ: ${contents.join(' | ')}`);
+    if (members.length > 1 && new Set(contents).size > 1)
+      report(
+        'copies-are-equal',
+        `epoch ${epoch} of volume ${name} opened on copies that differ: ${contents.join(' | ')}`,
+      );
     if (members.length < record.requiredCopies) {
-      report('copies-are-equal', `epoch ${epoch} of volume ${name} opened on ${members.length} copies, but writes need ${record.requiredCopies}`);
+      report(
+        'copies-are-equal',
+        `epoch ${epoch} of volume ${name} opened on ${members.length} copies, but writes need ${record.requiredCopies}`,
+      );
     }
   }
 
@@ -121,7 +165,8 @@ export function createReplicationCheck(report: Report, fileOf: (volume: string, 
     },
     committed(changes) {
       for (const { key, type, object, previous } of changes) {
-        if (type !== 'DELETED' && splitKey(key).resource === volumeRecords) checkRecord(object as VolumeRecord, previous as VolumeRecord | null);
+        if (type !== 'DELETED' && splitKey(key).resource === volumeRecords)
+          checkRecord(object as VolumeRecord, previous as VolumeRecord | null);
       }
     },
   };

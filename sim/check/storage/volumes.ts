@@ -19,16 +19,20 @@ export function checkVolumeCall(call: VolumeCall, node: NodeView, report: Report
   if (call.call === 'tear-down') {
     const running = node.containers().find(({ pod, state }) => pod.uid === call.pod && state === 'running');
     if (running !== undefined) {
-      report('volumes-are-kept',
-        `${node.name} removed the volumes of ${running.pod.name} while its container ${running.name} was running`);
+      report(
+        'volumes-are-kept',
+        `${node.name} removed the volumes of ${running.pod.name} while its container ${running.name} was running`,
+      );
     }
   } else if (call.call === 'delete-local') {
     const state = node.state();
     for (const { metadata, spec } of list<PersistentVolumeClaim>(state, storage.claims)) {
       const volume = spec.volumeName ? get<PersistentVolume>(state, volumeKey(spec.volumeName)) : null;
       if (volume === null || localVolumeOf(volume)?.handle !== call.handle) continue;
-      report('volumes-are-kept',
-        `${node.name} deleted the data of claim ${metadata.namespace}/${metadata.name}, which still exists`);
+      report(
+        'volumes-are-kept',
+        `${node.name} deleted the data of claim ${metadata.namespace}/${metadata.name}, which still exists`,
+      );
     }
   }
 }

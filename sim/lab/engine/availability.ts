@@ -6,7 +6,13 @@ import { allocationMetrics } from './cluster.ts';
 import type { Amounts } from './cluster.ts';
 import { OutageLedger } from './ledger.ts';
 
-interface Counts { wanted: number; ready: number; downMs: number; sinceMs: number; outage: number | null }
+interface Counts {
+  wanted: number;
+  ready: number;
+  downMs: number;
+  sinceMs: number;
+  outage: number | null;
+}
 
 const isDown = ({ minReady }: Service, { ready, wanted }: Counts): boolean => ready < Math.min(minReady, wanted);
 
@@ -18,7 +24,9 @@ export class Availability {
   /** Each quantity times the milliseconds for which it held. */
   readonly #sums = { ms: 0, wanted: 0, missing: 0, down: 0, cpu: 0, gpu: 0 };
 
-  get missingMs(): number { return this.#sums.missing; }
+  get missingMs(): number {
+    return this.#sums.missing;
+  }
 
   /** `outage` is the one to blame if the service goes down. */
   change(service: Service | null, wanted: number, ready: number, outage: number | null = null): void {
@@ -43,7 +51,9 @@ export class Availability {
   }
 
   /** In seconds, as of the last call of `metrics`. */
-  downtimeOf(service: string): number { return (this.#services.get(service)?.downMs ?? 0) / 1000; }
+  downtimeOf(service: string): number {
+    return (this.#services.get(service)?.downMs ?? 0) / 1000;
+  }
 
   advance(ms: number, allocated: Amounts): void {
     this.#sums.ms += ms;
@@ -53,10 +63,11 @@ export class Availability {
 
   metrics(capacity: Amounts): Measurement['metrics'] {
     for (const counts of this.#down) this.#settle(counts);
-    const { ms, wanted, missing, down, cpu, gpu } = this.#sums, services = this.#services.size;
+    const { ms, wanted, missing, down, cpu, gpu } = this.#sums,
+      services = this.#services.size;
     return {
       unavailability: wanted === 0 ? 0 : (100 * missing) / wanted,
-      ...services === 0 ? {} : { downtime: down / services / 1000 },
+      ...(services === 0 ? {} : { downtime: down / services / 1000 }),
       ...allocationMetrics({ cpu: cpu / ms, gpu: gpu / ms }, capacity),
     };
   }

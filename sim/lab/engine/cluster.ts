@@ -34,7 +34,10 @@ export interface ClusterOptions {
 }
 
 /** In thousandths. */
-export interface Amounts { cpu: number; gpu: number }
+export interface Amounts {
+  cpu: number;
+  gpu: number;
+}
 
 export interface Binding extends Readonly<Amounts> {
   readonly node: string;
@@ -42,7 +45,10 @@ export interface Binding extends Readonly<Amounts> {
   readonly devices: readonly number[];
 }
 
-export interface Rejection { readonly node: null; readonly filters: readonly string[] }
+export interface Rejection {
+  readonly node: null;
+  readonly filters: readonly string[];
+}
 
 export const unreachable: Taint = { key: taintUnreachable, effect: 'NoExecute' };
 const maxPerNodeAnnotation = 'lab.shoal.dev/max-per-node';
@@ -74,19 +80,26 @@ export class LabCluster {
   }
 
   setReady(node: ScenarioNode, ready: boolean): void {
-    const object = nodeObject(node, ready), key = keyOf(resources.nodes, object);
+    const object = nodeObject(node, ready),
+      key = keyOf(resources.nodes, object);
     updateView(this.#view, { type: 'MODIFIED', key, object, previous: null, revision: revision(0) });
   }
 
   /** Schedules a new pod, on the nominated node if it fits there. Preemption spares the pods that were placed first. */
   place(template: Template, nowMs = 0, nominatedNodeName?: string): Binding | Rejection {
-    const fresh = this.#newPod(template, nowMs), { pod } = fresh;
-    const candidate = nominatedNodeName === undefined ? fresh : { ...fresh, pod: { ...pod, status: { nominatedNodeName } } };
+    const fresh = this.#newPod(template, nowMs),
+      { pod } = fresh;
+    const candidate =
+      nominatedNodeName === undefined ? fresh : { ...fresh, pod: { ...pod, status: { nominatedNodeName } } };
     const placement = placePod(candidate, this.#view, this.#profile);
     if (placement.node === null) return placement;
-    const { node } = placement, { chooseDevices = tightestDevices } = this.#options;
+    const { node } = placement,
+      { chooseDevices = tightestDevices } = this.#options;
     const binding = {
-      node, key: keyOf(resources.pods, pod), cpu: candidate.request.cpuMilli, gpu: gpuRequestOf(candidate),
+      node,
+      key: keyOf(resources.pods, pod),
+      cpu: candidate.request.cpuMilli,
+      gpu: gpuRequestOf(candidate),
       devices: chooseDevices(candidate, this.#view.nodes.get(node) as NodeView),
     };
     assumePod(this.#view, binding.key, pod, node);
@@ -97,9 +110,10 @@ export class LabCluster {
 
   /** The pods that the real scheduler would preempt for a new pod, or null if that wouldn't help. */
   victimsFor(template: Template): { readonly node: string; readonly victims: readonly Binding[] } | null {
-    const view = this.#view, bindingOf = (pod: Pod): Binding => this.#bindings.get(keyOf(resources.pods, pod)) as Binding;
+    const view = this.#view,
+      bindingOf = (pod: Pod): Binding => this.#bindings.get(keyOf(resources.pods, pod)) as Binding;
     const source: VictimSource = {
-      podsOn: (node) => [...view.podsByNode.get(node) ?? []].flatMap((key) => view.pods.get(key)?.pod ?? []),
+      podsOn: (node) => [...(view.podsByNode.get(node) ?? [])].flatMap((key) => view.pods.get(key)?.pod ?? []),
       budgetsOf: () => [],
       count(trial, pod, sign) {
         const { gpu, devices } = bindingOf(pod);
@@ -113,8 +127,10 @@ export class LabCluster {
   /** Whether one of these nodes passes the filters. Much cheaper than a search of the whole cluster. */
   fitsOnAny(template: Template, names: readonly string[]): boolean {
     const checks = prepareChecks(this.#prototypeOf(template), this.#view, this.#profile);
-    return !('reason' in checks)
-      && names.some((name) => checks.every(({ check }) => check(this.#view.nodes.get(name) as NodeView).length === 0));
+    return (
+      !('reason' in checks) &&
+      names.some((name) => checks.every(({ check }) => check(this.#view.nodes.get(name) as NodeView).length === 0))
+    );
   }
 
   remove(binding: Binding): void {
@@ -133,16 +149,21 @@ export class LabCluster {
   #prototypeOf(template: Template): Candidate {
     let prototype = this.#prototypes.get(template);
     if (prototype === undefined) {
-      this.#prototypes.set(template, prototype = candidateOf(podObject(template, this.#options.spread)));
+      this.#prototypes.set(template, (prototype = candidateOf(podObject(template, this.#options.spread))));
       this.#view.namespaces.set(template.namespace, { 'kubernetes.io/metadata.name': template.namespace });
     }
     return prototype;
   }
 
   #newPod(template: Template, nowMs: number): Candidate {
-    const prototype = this.#prototypeOf(template), { pod } = prototype;
-    const name = `pod-${this.#pods += 1}`, uid = `${hash32(this.#options.seed, this.#pods)}-${name}`;
-    return { ...prototype, pod: { ...pod, metadata: { ...pod.metadata, name, uid, creationTimestamp: rfc3339(nowMs) } } };
+    const prototype = this.#prototypeOf(template),
+      { pod } = prototype;
+    const name = `pod-${(this.#pods += 1)}`,
+      uid = `${hash32(this.#options.seed, this.#pods)}-${name}`;
+    return {
+      ...prototype,
+      pod: { ...pod, metadata: { ...pod.metadata, name, uid, creationTimestamp: rfc3339(nowMs) } },
+    };
   }
 }
 
@@ -151,7 +172,8 @@ const maxPerNodeFilter: Filter = {
   room: true,
   helpedBy: ({ type }) => type === 'roomFreed',
   prepare({ pod, owner }) {
-    const limit = pod.metadata.annotations?.[maxPerNodeAnnotation], reasons = ['node(s) had too many replicas'];
+    const limit = pod.metadata.annotations?.[maxPerNodeAnnotation],
+      reasons = ['node(s) had too many replicas'];
     if (limit === undefined || owner === null) return null;
     return ({ owners }) => ((owners.get(owner) ?? 0) < Number(limit) ? content : reasons);
   },
@@ -161,12 +183,17 @@ const unstored = { uid: '', resourceVersion: '', creationTimestamp: '' };
 
 function nodeObject({ name, labels, taints, capacity }: ScenarioNode, ready: boolean): Node {
   const allocatable = {
-    ...capacity.extended, cpu: `${capacity.cpuMilli}m`, memory: `${capacity.memoryBytes}`, pods: `${capacity.pods}`,
+    ...capacity.extended,
+    cpu: `${capacity.cpuMilli}m`,
+    memory: `${capacity.memoryBytes}`,
+    pods: `${capacity.pods}`,
     'ephemeral-storage': `${capacity.ephemeralStorageBytes ?? 0}`,
   };
   const platform = { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64' };
   return {
-    apiVersion: 'v1', kind: 'Node', metadata: { ...unstored, name, labels: { ...platform, ...labels } },
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { ...unstored, name, labels: { ...platform, ...labels } },
     spec: { taints: ready ? taints : [...taints, { ...unreachable, effect: 'NoSchedule' }] },
     status: { allocatable, conditions: [{ type: 'Ready', status: ready ? 'True' : 'Unknown' }] },
   };
@@ -178,7 +205,7 @@ export function podObject({ service, namespace, labels, spec }: Template, topolo
   const { name, maxPerNode } = service;
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: name, controller: true }];
   const annotations = maxPerNode === undefined ? {} : { [maxPerNodeAnnotation]: `${maxPerNode}` };
-  const topologySpreadConstraints = [...spec.topologySpreadConstraints ?? []];
+  const topologySpreadConstraints = [...(spec.topologySpreadConstraints ?? [])];
   if (topologyKey !== undefined) {
     const labelSelector = { matchLabels: labels };
     topologySpreadConstraints.push({ topologyKey, labelSelector, maxSkew: 1, whenUnsatisfiable: 'ScheduleAnyway' });

@@ -8,7 +8,8 @@ export type BatchGate = (nowMs: number) => number;
 export function evictionBatches(nodes: number, intervalMs: number): BatchGate {
   const { evictionBatchNodesMin, evictionBatchPercent } = failoverLimits;
   const size = Math.max(evictionBatchNodesMin, Math.ceil((nodes * evictionBatchPercent) / 100));
-  let endMs = -Infinity, admitted = 0;
+  let endMs = -Infinity,
+    admitted = 0;
   return (nowMs) => {
     if (nowMs >= endMs) {
       endMs = nowMs + intervalMs;

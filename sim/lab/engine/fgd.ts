@@ -13,12 +13,23 @@ import type { Replica, Template } from '../model/types.ts';
 import { adjusted, deviceOptions, hasDevices, perDevice, wholeGpu } from './gpus.ts';
 import type { DeviceChooser } from './gpus.ts';
 
-export interface Fgd { readonly policy: SchedulingPolicy; readonly chooseDevices: DeviceChooser }
+export interface Fgd {
+  readonly policy: SchedulingPolicy;
+  readonly chooseDevices: DeviceChooser;
+}
 
 /** A kind of pod, and its share of the workload. */
-export interface PodClass { readonly cpuMilli: number; readonly gpuMilli: number; share: number; readonly spec: PodSpec }
+export interface PodClass {
+  readonly cpuMilli: number;
+  readonly gpuMilli: number;
+  share: number;
+  readonly spec: PodSpec;
+}
 
-interface Choice { readonly score: number; readonly devices: readonly number[] }
+interface Choice {
+  readonly score: number;
+  readonly devices: readonly number[];
+}
 
 /** Shared by all nodes with the same free resources that are open to the same classes. */
 interface NodeState {
@@ -29,15 +40,23 @@ interface NodeState {
 }
 
 export function createFgd(workload: readonly Replica[]): Fgd {
-  const classes = classesOf(workload), states = new Map<string, NodeState>();
+  const classes = classesOf(workload),
+    states = new Map<string, NodeState>();
   const latest = new WeakMap<PolicyNode, { readonly gpus: PolicyNode['gpus']; readonly state: NodeState }>();
 
   function stateOf(node: PolicyNode): NodeState {
-    const freeCpu = node.allocatable.cpuMilli - node.used.cpuMilli, known = latest.get(node);
+    const freeCpu = node.allocatable.cpuMilli - node.used.cpuMilli,
+      known = latest.get(node);
     if (known?.gpus === node.gpus && known.state.freeCpu === freeCpu) return known.state;
-    const gpus = node.gpus ?? [], open = classes.map(({ spec }) => Number(matchesNodeAffinity(spec, node.node)));
+    const gpus = node.gpus ?? [],
+      open = classes.map(({ spec }) => Number(matchesNodeAffinity(spec, node.node)));
     const key = `${freeCpu} ${gpus.join()} ${open.join('')}`;
-    const state = states.get(key) ?? { gpus, freeCpu, classes: classes.filter((_, at) => open[at]), choices: new Map() };
+    const state = states.get(key) ?? {
+      gpus,
+      freeCpu,
+      classes: classes.filter((_, at) => open[at]),
+      choices: new Map(),
+    };
     if (states.size >= labLimits.fgdStatesMax) states.clear();
     states.set(key, state);
     latest.set(node, { gpus: node.gpus, state });
@@ -45,11 +64,13 @@ export function createFgd(workload: readonly Replica[]): Fgd {
   }
 
   function chooserFor(pod: PolicyPod): (node: PolicyNode) => Choice {
-    const { cpuMilli } = pod.request, gpuMilli = gpuRequestOf(pod), key = `${cpuMilli} ${gpuMilli}`;
+    const { cpuMilli } = pod.request,
+      gpuMilli = gpuRequestOf(pod),
+      key = `${cpuMilli} ${gpuMilli}`;
     return (node) => {
       const state = stateOf(node);
       let choice = state.choices.get(key);
-      if (choice === undefined) state.choices.set(key, choice = bestChoice(state, cpuMilli, gpuMilli));
+      if (choice === undefined) state.choices.set(key, (choice = bestChoice(state, cpuMilli, gpuMilli)));
       return choice;
     };
   }
@@ -81,10 +102,13 @@ export function fragmentation(classes: readonly PodClass[], freeCpu: number, gpu
 }
 
 function classesOf(workload: readonly Replica[]): readonly PodClass[] {
-  const counts = new Map<Template, number>(), classes = new Map<string, PodClass>();
+  const counts = new Map<Template, number>(),
+    classes = new Map<string, PodClass>();
   for (const { template } of workload) tally(counts, template, 1);
   for (const [{ spec }, count] of counts) {
-    const request = requestOf({ spec }), { cpuMilli } = request, gpuMilli = gpuRequestOf({ request });
+    const request = requestOf({ spec }),
+      { cpuMilli } = request,
+      gpuMilli = gpuRequestOf({ request });
     const key = JSON.stringify([cpuMilli, gpuMilli, spec.nodeSelector, spec.affinity?.nodeAffinity]);
     const podClass = classes.get(key) ?? { cpuMilli, gpuMilli, spec, share: 0 };
     podClass.share += count / workload.length;

@@ -15,10 +15,13 @@ import type { LabCluster } from './cluster.ts';
 const curveStart = 0.6;
 
 export function runFill(
-  cluster: LabCluster, workload: readonly Replica[], { resource, percent }: NonNullable<WorkloadSpec['fill']>,
+  cluster: LabCluster,
+  workload: readonly Replica[],
+  { resource, percent }: NonNullable<WorkloadSpec['fill']>,
   random: Random,
 ): Measurement {
-  const capacity = cluster.capacity[resource], name = resource.toUpperCase();
+  const capacity = cluster.capacity[resource],
+    name = resource.toUpperCase();
   const percentOf = (template: Template): number => {
     const request = requestOf(template);
     return (100 * (resource === 'gpu' ? gpuRequestOf({ request }) : request.cpuMilli)) / capacity;
@@ -28,8 +31,10 @@ export function runFill(
   if (percent / mean > labLimits.replicasMax) {
     throw new BadInput(`the workload requests too few ${name}s to fill the cluster with ${labLimits.replicasMax} pods`);
   }
-  const arrivals = resample(workload, random), points: [number, number][] = [];
-  let arrived = 0, unplaced = 0;
+  const arrivals = resample(workload, random),
+    points: [number, number][] = [];
+  let arrived = 0,
+    unplaced = 0;
   for (let point = 0; point <= labLimits.curvePoints; point++) {
     const x = percent * (curveStart + ((1 - curveStart) * point) / labLimits.curvePoints);
     // The margin absorbs rounding in the sum.

@@ -21,8 +21,10 @@ export function hasDevices(gpus: readonly number[], requested: number): boolean 
 
 /** Each way to serve the request, as indexes of devices, tightest first. */
 export function deviceOptions(gpus: readonly number[], requested: number): readonly (readonly number[])[] {
-  const usable = [...gpus.entries()].filter(([, free]) => free >= perDevice(requested))
-    .sort(([, a], [, b]) => a - b).map(([device]) => device);
+  const usable = [...gpus.entries()]
+    .filter(([, free]) => free >= perDevice(requested))
+    .sort(([, a], [, b]) => a - b)
+    .map(([device]) => device);
   return requested % wholeGpu === 0 ? [usable.slice(0, requested / wholeGpu)] : usable.map((device) => [device]);
 }
 
@@ -36,7 +38,8 @@ export const gpuDevicesFilter: Filter = {
   room: true,
   helpedBy: ({ type }) => type === 'roomFreed',
   prepare(pod) {
-    const requested = gpuRequestOf(pod), reasons = ['node(s) had no GPU with enough room'];
+    const requested = gpuRequestOf(pod),
+      reasons = ['node(s) had no GPU with enough room'];
     return requested === 0 ? null : ({ gpus }) => (hasDevices(gpus ?? [], requested) ? content : reasons);
   },
 };

@@ -15,7 +15,11 @@ export class OutageLedger {
   }
 
   moments(): Evidence['costs'] {
-    return Object.fromEntries([...this.#costs].map(([metric, costs]) => [metric,
-      [...costs.values()].reduce(([sum = 0, squares = 0], cost) => [sum + cost, squares + cost ** 2], [0, 0])]));
+    return Object.fromEntries(
+      [...this.#costs].map(([metric, costs]) => [
+        metric,
+        [...costs.values()].reduce(([sum = 0, squares = 0], cost) => [sum + cost, squares + cost ** 2], [0, 0]),
+      ]),
+    );
   }
 }

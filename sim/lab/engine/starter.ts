@@ -9,18 +9,28 @@ export type Cancel = () => void;
 type After = (ms: number, run: () => void) => void;
 export type Concurrency = Partial<ExperimentSpec['concurrency']>;
 
-export interface StartTimes { readonly pullMs: ReadonlyMap<string, number>; readonly startupMs: number }
+export interface StartTimes {
+  readonly pullMs: ReadonlyMap<string, number>;
+  readonly startupMs: number;
+}
 
 /** A pod's containers start up side by side, so the slowest one counts. */
-export function startTimesFor(rules: ExperimentSpec['images'], defaultStartupMs: number): (template: Template) => StartTimes {
-  const matchers = rules.map((rule) => ({ rule, pattern: patternOf(rule.match) })), known = new Map<Template, StartTimes>();
+export function startTimesFor(
+  rules: ExperimentSpec['images'],
+  defaultStartupMs: number,
+): (template: Template) => StartTimes {
+  const matchers = rules.map((rule) => ({ rule, pattern: patternOf(rule.match) })),
+    known = new Map<Template, StartTimes>();
   const timeOf = (image: string, phase: 'pull' | 'startup'): number | undefined =>
     matchers.find(({ rule, pattern }) => rule[phase] !== undefined && pattern.matches(image))?.rule[phase];
   return (template) => {
     const { containers, initContainers = [] } = template.spec;
     const times = known.get(template) ?? {
-      pullMs: new Map([...initContainers, ...containers]
-        .map(({ image = '' }) => [image, timeOf(image, 'pull') ?? 0] as const).filter(([, ms]) => ms > 0)),
+      pullMs: new Map(
+        [...initContainers, ...containers]
+          .map(({ image = '' }) => [image, timeOf(image, 'pull') ?? 0] as const)
+          .filter(([, ms]) => ms > 0),
+      ),
       startupMs: Math.max(...containers.map(({ image = '' }) => timeOf(image, 'startup') ?? defaultStartupMs)),
     };
     known.set(template, times);
@@ -75,7 +85,10 @@ export class Starter {
   }
 }
 
-interface Work { readonly ms: number; readonly done: () => void }
+interface Work {
+  readonly ms: number;
+  readonly done: () => void;
+}
 
 class WorkQueue {
   readonly #running = new Set<Work>();

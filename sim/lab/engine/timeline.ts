@@ -73,13 +73,18 @@ interface Slot {
   lostAtMs: number | null;
 }
 
-interface Timer { readonly atMs: number; readonly order: number; readonly run: () => void }
+interface Timer {
+  readonly atMs: number;
+  readonly order: number;
+  readonly run: () => void;
+}
 
 const hourMs = 3_600_000;
 /** Gossip doesn't notice a shorter silence. */
 const suspicionMs = limits.probeIntervalMs + limits.probeTimeoutMs;
 const helpedByBinding = new Set([
-  policyPlugin, ...filters.filter(({ helpedBy }) => helpedBy({ type: 'podChanged' })).map(({ name }) => name),
+  policyPlugin,
+  ...filters.filter(({ helpedBy }) => helpedBy({ type: 'podChanged' })).map(({ name }) => name),
 ]);
 
 export class Timeline {
@@ -115,10 +120,22 @@ export class Timeline {
     this.#batchWaitMs = evictionBatches(cluster.nodes.length, options.timings.evictionIntervalSeconds * 1000);
     this.#startTimesOf = startTimesFor(options.images ?? [], options.startupMs);
     const after = (ms: number, run: () => void): void => this.#at(this.#nowMs + ms, run);
-    this.#hosts = new Map(cluster.nodes.map((node) => [node.name, {
-      node, slots: new Set(), outages: 0, cuts: 0, epoch: 0, silentSinceMs: 0, wasKilled: false, cause: null,
-      starter: new Starter(options.concurrency ?? {}, after),
-    }]));
+    this.#hosts = new Map(
+      cluster.nodes.map((node) => [
+        node.name,
+        {
+          node,
+          slots: new Set(),
+          outages: 0,
+          cuts: 0,
+          epoch: 0,
+          silentSinceMs: 0,
+          wasKilled: false,
+          cause: null,
+          starter: new Starter(options.concurrency ?? {}, after),
+        },
+      ]),
+    );
   }
 
   /** Replicas wanted from the start are placed and ready before time begins. */
@@ -132,7 +149,9 @@ export class Timeline {
     this.#started = true;
     for (const outage of outages) this.#at(outage.fromMs, () => this.#fail(outage));
     for (const outage of outages) this.#at(outage.untilMs, () => this.#repair(outage));
-    const { durationMs } = this.#options, [unit, unitMs] = timeUnitFor(durationMs), points: [number, number][] = [];
+    const { durationMs } = this.#options,
+      [unit, unitMs] = timeUnitFor(durationMs),
+      points: [number, number][] = [];
     for (let point = 0; point <= labLimits.curvePoints; point++) {
       this.#runUntil(Math.round((durationMs * point) / labLimits.curvePoints));
       points.push([this.#nowMs / unitMs, this.#availability.missingMs / hourMs]);
@@ -149,14 +168,21 @@ export class Timeline {
     if (this.#priorities.length < 2) return {};
     const served = replicas.filter(({ template }) => template.service !== null);
     const highest = served.reduce((most, replica) => Math.max(most, priorityOf(replica)), -Infinity);
-    const names = new Set(served.filter((each) => priorityOf(each) === highest).map(({ template }) => template.service?.name));
+    const names = new Set(
+      served.filter((each) => priorityOf(each) === highest).map(({ template }) => template.service?.name),
+    );
     const seconds = [...names].reduce((sum, name = '') => sum + this.#availability.downtimeOf(name), 0);
-    return { preemptions: this.#totals.preempted, ...names.size === 0 ? {} : { priorityDowntime: seconds / names.size } };
+    return {
+      preemptions: this.#totals.preempted,
+      ...(names.size === 0 ? {} : { priorityDowntime: seconds / names.size }),
+    };
   }
 
   /** The services of the pods on each node. */
   placements(): ReadonlyMap<string, readonly (string | undefined)[]> {
-    return new Map([...this.#hosts].map(([name, { slots }]) => [name, [...slots].map((s) => s.template.service?.name)]));
+    return new Map(
+      [...this.#hosts].map(([name, { slots }]) => [name, [...slots].map((s) => s.template.service?.name)]),
+    );
   }
 
   #finish(): Measurement['metrics'] {
@@ -165,13 +191,17 @@ export class Timeline {
     for (const { slots } of this.#hosts.values()) for (const slot of slots) this.#endLoss(slot);
     const { moved, unplaced, losses, lostMs } = this.#totals;
     return {
-      ...this.#availability.metrics(this.#cluster.capacity), podsMoved: moved, unplaced: unplaced + this.#pending.size,
+      ...this.#availability.metrics(this.#cluster.capacity),
+      podsMoved: moved,
+      unplaced: unplaced + this.#pending.size,
       needlessEvictions: this.#totals.needless,
-      ...losses === 0 ? {} : { recovery: lostMs / losses / 1000 },
+      ...(losses === 0 ? {} : { recovery: lostMs / losses / 1000 }),
     };
   }
 
-  #host(name: string): Host { return this.#hosts.get(name) as Host; }
+  #host(name: string): Host {
+    return this.#hosts.get(name) as Host;
+  }
 
   #at(atMs: number, run: () => void): void {
     if (atMs < this.#options.durationMs) this.#timers.push({ atMs, order: this.#totals.timers++, run });
@@ -199,18 +229,23 @@ export class Timeline {
     const changed = [...this.#changed];
     this.#changed.clear();
     for (const [template, spansNodes] of changed.length === 0 ? [] : this.#blocked) {
-      if (spansNodes || this.#mayPreempt(template) || this.#cluster.fitsOnAny(template, changed)) this.#blocked.delete(template);
+      if (spansNodes || this.#mayPreempt(template) || this.#cluster.fitsOnAny(template, changed))
+        this.#blocked.delete(template);
     }
     for (let again = true; again;) {
       again = false;
-      const queue = this.#priorities.length < 2 ? this.#pending : [...this.#pending].sort((a, b) => priorityOf(b) - priorityOf(a));
+      const queue =
+        this.#priorities.length < 2 ? this.#pending : [...this.#pending].sort((a, b) => priorityOf(b) - priorityOf(a));
       for (const slot of queue) {
         if (this.#blocked.has(slot.template)) continue;
         let result = this.#cluster.place(slot.template, this.#nowMs);
         const freed = result.node === null ? this.#preemptFor(slot.template) : null;
         if (freed !== null) result = this.#cluster.place(slot.template, this.#nowMs, freed);
         if (result.node === null) {
-          this.#blocked.set(slot.template, result.filters.some((name) => helpedByBinding.has(name)));
+          this.#blocked.set(
+            slot.template,
+            result.filters.some((name) => helpedByBinding.has(name)),
+          );
         } else {
           this.#bind(slot, result);
           again = true;
@@ -235,13 +270,21 @@ export class Timeline {
       this.#availability.ledger.charge('preemptions', this.#latestCause, 1);
     }
     // The victims may have left more room than the pod needs.
-    for (const blocked of this.#blocked.keys()) if (this.#cluster.fitsOnAny(blocked, [room.node])) this.#blocked.delete(blocked);
+    for (const blocked of this.#blocked.keys())
+      if (this.#cluster.fitsOnAny(blocked, [room.node])) this.#blocked.delete(blocked);
     return room.node;
   }
 
   #arrive({ template, untilMs }: Replica): void {
     const slot: Slot = {
-      template, binding: null, starting: null, started: false, listed: false, ready: false, cause: null, lostAtMs: null,
+      template,
+      binding: null,
+      starting: null,
+      started: false,
+      listed: false,
+      ready: false,
+      cause: null,
+      lostAtMs: null,
     };
     this.#availability.change(template.service, 1, 0);
     this.#pending.add(slot);
@@ -316,8 +359,9 @@ export class Timeline {
   }
 
   #fail(outage: Outage): void {
-    const host = this.#host(outage.node), isKill = (outage.action ?? 'kill') === 'kill';
-    this.#causes.add(host.cause = this.#latestCause = outage.sinceMs ?? outage.fromMs);
+    const host = this.#host(outage.node),
+      isKill = (outage.action ?? 'kill') === 'kill';
+    this.#causes.add((host.cause = this.#latestCause = outage.sinceMs ?? outage.fromMs));
     host.wasKilled = isKill || (host.outages > 0 && host.wasKilled);
     host.outages += 1;
     if (cutsOff(outage)) host.cuts += 1;
@@ -333,14 +377,18 @@ export class Timeline {
   }
 
   #markNotReady(host: Host): void {
-    const { name } = host.node, wasDisrupted = this.#isDisrupted();
+    const { name } = host.node,
+      wasDisrupted = this.#isDisrupted();
     this.#notReady.add(host);
     if (!wasDisrupted && this.#isDisrupted()) this.#totals.halts += 1;
     this.#cluster.setReady(host.node, false);
     this.#changed.add(name);
     this.#suspect(host);
     const isFlapping = !host.wasKilled && this.#flaps.isFlapping(peerId(name));
-    const seconds = Math.max(this.#options.timings.tolerationSeconds, isFlapping ? failoverLimits.briefOutageSeconds : 0);
+    const seconds = Math.max(
+      this.#options.timings.tolerationSeconds,
+      isFlapping ? failoverLimits.briefOutageSeconds : 0,
+    );
     for (const slot of host.slots) {
       slot.listed = false;
       this.#refresh(slot, host);
@@ -398,14 +446,17 @@ export class Timeline {
     }
     if (!isExplicit) host.evictedIn = host.epoch;
     this.#displace(slot, host.cause);
-    const needless = Number(this.#isNeedless(host.node.name, this.#nowMs)), { ledger } = this.#availability;
+    const needless = Number(this.#isNeedless(host.node.name, this.#nowMs)),
+      { ledger } = this.#availability;
     this.#totals.moved += 1;
     this.#totals.needless += needless;
     ledger.charge('podsMoved', host.cause, 1);
     ledger.charge('needlessEvictions', host.cause, needless);
   }
 
-  #isDisrupted(): boolean { return stopsEvictions(this.#notReady.size, this.#hosts.size); }
+  #isDisrupted(): boolean {
+    return stopsEvictions(this.#notReady.size, this.#hosts.size);
+  }
 }
 
 export const stopsEvictions = (down: number, all: number): boolean =>

@@ -17,7 +17,10 @@ import type { Ranker } from './priorities.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
 
-export interface ReplicaGroup { readonly template: Template; readonly replicas: number }
+export interface ReplicaGroup {
+  readonly template: Template;
+  readonly replicas: number;
+}
 
 const otherWorkloads = ['Pod', 'ReplicaSet', 'ReplicationController', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob'];
 const podSpecPath = ['spec', 'template', 'spec'];
@@ -32,9 +35,15 @@ export function readDeployment(manifest: Manifest, section: Section, rank: Ranke
     if (kind !== 'PriorityClass') section.note(`${kind} manifests were skipped.`);
     return null;
   }
-  const object = validated(manifest), { namespace = 'default', name } = object.metadata;
-  const { replicas = 1, template: { metadata, spec: given } } = object.spec, spec = rank(given);
-  if (spec === null) throw mistake(manifest, [...podSpecPath, 'priorityClassName'], 'add this PriorityClass to the manifests');
+  const object = validated(manifest),
+    { namespace = 'default', name } = object.metadata;
+  const {
+      replicas = 1,
+      template: { metadata, spec: given },
+    } = object.spec,
+    spec = rank(given);
+  if (spec === null)
+    throw mistake(manifest, [...podSpecPath, 'priorityClassName'], 'add this PriorityClass to the manifests');
   if (given.priority) throw mistake(manifest, [...podSpecPath, 'priority'], 'set priorityClassName instead');
   for (const field of ['nodeName', 'schedulingGates']) {
     if (at(spec, field)) throw unsupported(field, ...podSpecPath, field);

@@ -14,7 +14,9 @@ import type { LanlFailure } from '../traces/lanl.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 
-export interface Failures extends Omit<FailuresSpec, 'trace'> { readonly traced: readonly LanlFailure[] }
+export interface Failures extends Omit<FailuresSpec, 'trace'> {
+  readonly traced: readonly LanlFailure[];
+}
 
 type Nodes = readonly ScenarioNode[];
 
@@ -22,7 +24,8 @@ export const syntheticDomainsNote = 'The LANL trace has no racks or zones, so al
 
 export function loadFailures({ faults, random, trace }: FailuresSpec, section: Section): Failures {
   if (trace === undefined) return { faults, random, traced: [] };
-  const traced = section.readTrace(trace.file, lanlFailures(trace.system)), { spanMs } = extentOf(traced);
+  const traced = section.readTrace(trace.file, lanlFailures(trace.system)),
+    { spanMs } = extentOf(traced);
   if (spanMs < section.durationMs) {
     throw mistake(section, ['trace'], `it covers only ${(spanMs / 86_400_000).toFixed(1)} days; shorten the duration`);
   }
@@ -32,15 +35,17 @@ export function loadFailures({ faults, random, trace }: FailuresSpec, section: S
 
 /** Checks that the failures make sense on every cluster and with every workload. */
 export function checkFailures(failures: Failures, clusters: readonly Nodes[], fills: boolean, section: Section): void {
-  const { faults, random, traced } = failures, { nodes: systemNodes } = extentOf(traced);
+  const { faults, random, traced } = failures,
+    { nodes: systemNodes } = extentOf(traced);
   if (fills && faults.length + random.length + traced.length > 0) {
     throw mistake(section, [], 'a workload with "fill" has no time in which to fail; move it to its own experiment');
   }
   for (const nodes of clusters) {
     for (const [i, { action, targets }] of faults.entries()) {
-      const error = !outageActions.some((each) => each === action) || targets.includes('leader')
-        ? 'the lab has no Raft or gossip, so it can only kill, isolate, pause or crash nodes; write a scenario for `shoal sim run` instead'
-        : targets.map((target) => targetError(target, nodes)).find((each) => each !== null);
+      const error =
+        !outageActions.some((each) => each === action) || targets.includes('leader')
+          ? 'the lab has no Raft or gossip, so it can only kill, isolate, pause or crash nodes; write a scenario for `shoal sim run` instead'
+          : targets.map((target) => targetError(target, nodes)).find((each) => each !== null);
       if (error !== undefined) throw mistake(section, ['faults', i, action], error);
     }
     for (const [i, { domain }] of random.entries()) checkDomain(section, ['random', i, 'domain'], domain, nodes);
@@ -57,7 +62,8 @@ export const isRandom = ({ faults, random, traced }: Failures): boolean =>
 export function nodesInTwoOutages({ random }: Failures, nodes: Nodes): number {
   const [first = 0, second = 0] = [...new Set(random.map(({ domain }) => domain))]
     .flatMap((domain) => [...Map.groupBy(nodes, ({ labels }) => labelOf(labels, domain))])
-    .flatMap(([name, members]) => (name === undefined ? [] : members.length)).sort((a, b) => b - a);
+    .flatMap(([name, members]) => (name === undefined ? [] : members.length))
+    .sort((a, b) => b - a);
   return Math.min(nodes.length, first + second);
 }
 
@@ -93,5 +99,10 @@ function* allOutages(failures: Failures, nodes: Nodes, seed: number, durationMs:
     }
   }
   if (failures.traced.length === 0) return;
-  yield* replayLanl(failures.traced, nodes.map(({ name }) => name), durationMs, randomFor(seed, 'trace'));
+  yield* replayLanl(
+    failures.traced,
+    nodes.map(({ name }) => name),
+    durationMs,
+    randomFor(seed, 'trace'),
+  );
 }

@@ -60,24 +60,36 @@ export interface RunParts {
 }
 
 export function partsOf(whole: Experiment, run: Run): RunParts {
-  const { experiment, policy } = whole.points?.get(run.policy) ?? { experiment: whole, policy: run.policy }, { spec } = experiment;
-  const nodes = experiment.clusters.get(run.cluster), workload = experiment.workloads.get(run.workload);
-  const failures = experiment.failures.get(run.failures), settings = spec.policies[policy];
-  assert(nodes !== undefined && workload !== undefined && failures !== undefined && settings !== undefined,
-    'a run names parts of its experiment');
+  const { experiment, policy } = whole.points?.get(run.policy) ?? { experiment: whole, policy: run.policy },
+    { spec } = experiment;
+  const nodes = experiment.clusters.get(run.cluster),
+    workload = experiment.workloads.get(run.workload);
+  const failures = experiment.failures.get(run.failures),
+    settings = spec.policies[policy];
+  assert(
+    nodes !== undefined && workload !== undefined && failures !== undefined && settings !== undefined,
+    'a run names parts of its experiment',
+  );
   return { spec, nodes, workload, failures, settings };
 }
 
 /** Traces are looked for in `dataDir`, and all other files beside the experiment. Throws `BadInput`. */
 export function loadExperiment(file: string, dataDir = dirname(file)): Experiment {
-  const { value: raw, locate } = readChecked(file, z.unknown()), spec = check(raw, experimentSchema, locate);
-  const loaded = new Map<string, unknown>(), base = build(spec, file, dataDir, locate, loaded), { sweep } = spec;
+  const { value: raw, locate } = readChecked(file, z.unknown()),
+    spec = check(raw, experimentSchema, locate);
+  const loaded = new Map<string, unknown>(),
+    base = build(spec, file, dataDir, locate, loaded),
+    { sweep } = spec;
   if (sweep === undefined) return base;
-  const count = base.runs.length * sweep.values.length, points = new Map<string, SweepPoint>();
+  const count = base.runs.length * sweep.values.length,
+    points = new Map<string, SweepPoint>();
   if (count > labLimits.runsMax) throw new BadInput(`${count} runs exceed ${labLimits.runsMax}; split the experiment`);
   const variants = sweep.values.map((value, i) => {
     try {
-      return { value, experiment: build(sweptSpec(raw, spec, sweep.setting, value, locate), file, dataDir, locate, loaded) };
+      return {
+        value,
+        experiment: build(sweptSpec(raw, spec, sweep.setting, value, locate), file, dataDir, locate, loaded),
+      };
     } catch (error) {
       throw error instanceof BadInput ? new BadInput(`${locate(['sweep', 'values', i])}: ${error.message}`) : error;
     }
@@ -93,12 +105,25 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
     }
   }
   const all = [base, ...variants.map(({ experiment }) => experiment)];
-  return { ...base, runs, points, traces: all.flatMap(({ traces }) => traces), notes: [...new Set(all.flatMap(({ notes }) => notes))] };
+  return {
+    ...base,
+    runs,
+    points,
+    traces: all.flatMap(({ traces }) => traces),
+    notes: [...new Set(all.flatMap(({ notes }) => notes))],
+  };
 }
 
 /** `loaded` lets the values of a sweep share the sections that they don't change. */
-function build(spec: ExperimentSpec, file: string, dataDir: string, locate: Locate, loaded: Map<string, unknown>): Experiment {
-  const traces = new Map<string, Provenance>(), notes = new Set<string>();
+function build(
+  spec: ExperimentSpec,
+  file: string,
+  dataDir: string,
+  locate: Locate,
+  loaded: Map<string, unknown>,
+): Experiment {
+  const traces = new Map<string, Provenance>(),
+    notes = new Set<string>();
   const sectionAt = (...prefix: string[]): Section => ({
     baseDir: dirname(file),
     durationMs: spec.duration,
@@ -111,13 +136,17 @@ function build(spec: ExperimentSpec, file: string, dataDir: string, locate: Loca
     },
   });
   function loadEach<S, T>(
-    axis: string, specs: Record<string, S>, load: (spec: S, section: Section) => T,
+    axis: string,
+    specs: Record<string, S>,
+    load: (spec: S, section: Section) => T,
   ): Map<string, T> {
-    return new Map(Object.entries(specs).map(([name, each]) => {
-      const key = JSON.stringify([axis, name, each]);
-      if (!loaded.has(key)) loaded.set(key, load(each, sectionAt(axis, name)));
-      return [name, loaded.get(key) as T];
-    }));
+    return new Map(
+      Object.entries(specs).map(([name, each]) => {
+        const key = JSON.stringify([axis, name, each]);
+        if (!loaded.has(key)) loaded.set(key, load(each, sectionAt(axis, name)));
+        return [name, loaded.get(key) as T];
+      }),
+    );
   }
   const clusters = loadEach('clusters', spec.clusters, loadCluster);
   const workloads = loadEach('workloads', spec.workloads, loadWorkload);
@@ -129,8 +158,15 @@ function build(spec: ExperimentSpec, file: string, dataDir: string, locate: Loca
   const fills = [...workloads.values()].some(({ fill }) => fill !== undefined);
   for (const [name, each] of failures) checkFailures(each, [...clusters.values()], fills, sectionAt('failures', name));
   return {
-    name: basename(file, extname(file)), file, source: decodeText(readFileSync(file)) ?? '', spec,
-    clusters, workloads, failures, traces: [...traces.values()], notes: [...notes],
+    name: basename(file, extname(file)),
+    file,
+    source: decodeText(readFileSync(file)) ?? '',
+    spec,
+    clusters,
+    workloads,
+    failures,
+    traces: [...traces.values()],
+    notes: [...notes],
     runs: listRuns(spec, [clusters, workloads, failures, policies]),
   };
 }
@@ -146,24 +182,40 @@ export function policyFiles({ scheduler }: PolicySpec, baseDir: string): string[
 function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unknown>[]): Run[] {
   const count = axes.reduce((product, { size }) => product * size, spec.seeds.length);
   if (count > labLimits.runsMax) throw new BadInput(`${count} runs exceed ${labLimits.runsMax}; split the experiment`);
-  const common = JSON.stringify([version, spec.duration, spec.startup, spec.detection, spec.images, spec.concurrency, spec.briefOutage]);
+  const common = JSON.stringify([
+    version,
+    spec.duration,
+    spec.startup,
+    spec.detection,
+    spec.images,
+    spec.concurrency,
+    spec.briefOutage,
+  ]);
   let cells = [{ names: [] as string[], hash: common }];
   for (const axis of axes) {
     const choices = [...axis].map((entry) => ({ name: entry[0], hash: sha256(JSON.stringify(entry)) }));
     cells = cells.flatMap((cell) =>
-      choices.map(({ name, hash }) => ({ names: [...cell.names, name], hash: cell.hash + hash })));
+      choices.map(({ name, hash }) => ({ names: [...cell.names, name], hash: cell.hash + hash })),
+    );
   }
   return cells.flatMap(({ names: [cluster = '', workload = '', failures = '', policy = ''], hash }) =>
-    spec.seeds.map((seed) => ({ id: sha256(hash + seed).slice(0, 20), cluster, workload, failures, policy, seed })));
+    spec.seeds.map((seed) => ({ id: sha256(hash + seed).slice(0, 20), cluster, workload, failures, policy, seed })),
+  );
 }
 
 function loadCluster({ nodes: groups, trace }: ClusterSpec, section: Section): readonly ScenarioNode[] {
-  const imported = trace === undefined ? [] : section.readTrace(trace.file,
-    trace.format === 'openb' ? openbNodes() : alibaba2018Nodes(quantityValue(trace.memory) ?? 0));
+  const imported =
+    trace === undefined
+      ? []
+      : section.readTrace(
+          trace.file,
+          trace.format === 'openb' ? openbNodes() : alibaba2018Nodes(quantityValue(trace.memory) ?? 0),
+        );
   if (groups.reduce((sum, { count = 1 }) => sum + count, imported.length) > labLimits.nodesMax) {
     throw mistake(section, [], `a cluster may have at most ${labLimits.nodesMax} nodes`);
   }
-  const nodes = [...imported, ...expandNodes(groups)], names = new Set<string>();
+  const nodes = [...imported, ...expandNodes(groups)],
+    names = new Set<string>();
   for (const { name, capacity } of nodes) {
     if (names.has(name)) throw mistake(section, ['nodes'], `two nodes are named ${name}; give each group its own name`);
     names.add(name);

@@ -18,12 +18,15 @@ const priorityClass = z.object({
 export type Ranker = (spec: PodSpec) => PodSpec | null;
 
 export function rankerOf(manifests: readonly Manifest[]): Ranker {
-  const classes = manifests.filter(({ object }) => object.kind === 'PriorityClass')
+  const classes = manifests
+    .filter(({ object }) => object.kind === 'PriorityClass')
     .map(({ object, locate }) => check(object, priorityClass, locate))
     .concat(systemPriorityClasses.map((each) => priorityClass.parse(each)));
   return (spec) => {
     const name = textAt(spec, 'priorityClassName') || null;
-    const found = classes.find(({ metadata, globalDefault }) => (name === null ? globalDefault : metadata.name === name));
+    const found = classes.find(({ metadata, globalDefault }) =>
+      name === null ? globalDefault : metadata.name === name,
+    );
     if (found === undefined) return name === null ? spec : null;
     return { ...spec, priority: found.value, preemptionPolicy: found.preemptionPolicy };
   };

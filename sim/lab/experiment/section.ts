@@ -19,7 +19,10 @@ export const mistake = ({ locate }: Pick<Section, 'locate'>, path: YamlPath, mes
   new BadInput(`${locate(path)}: ${message}`);
 
 export function checkDomain(
-  section: Section, path: YamlPath, label: string | undefined, nodes: readonly ScenarioNode[],
+  section: Section,
+  path: YamlPath,
+  label: string | undefined,
+  nodes: readonly ScenarioNode[],
 ): void {
   if (label === undefined || nodes.some(({ labels }) => Object.hasOwn(labels, label))) return;
   throw mistake(section, path, `no node has the label ${label}; add "zones" or "labels" to each cluster's nodes`);

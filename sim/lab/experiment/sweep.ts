@@ -12,12 +12,21 @@ const axes = ['clusters', 'workloads', 'failures', 'policies'] as const;
 const sweepable: readonly string[] = [...axes, 'startup', 'detection', 'images', 'concurrency', 'briefOutage'];
 
 /** `raw` is the file's content and `spec` its checked form. Throws `BadInput`. */
-export function sweptSpec(raw: unknown, spec: ExperimentSpec, setting: string, value: unknown, locate: Locate): ExperimentSpec {
+export function sweptSpec(
+  raw: unknown,
+  spec: ExperimentSpec,
+  setting: string,
+  value: unknown,
+  locate: Locate,
+): ExperimentSpec {
   const timing = timingNames.find((name) => name === setting);
   if (timing !== undefined) {
-    const key = `${timing}Seconds` as const, seconds = check({ [timing]: value }, timings, () => timing)[key];
-    const policies = Object.entries(spec.policies)
-      .map(([name, policy]) => [name, { ...policy, timings: { ...policy.timings, [key]: seconds } }]);
+    const key = `${timing}Seconds` as const,
+      seconds = check({ [timing]: value }, timings, () => timing)[key];
+    const policies = Object.entries(spec.policies).map(([name, policy]) => [
+      name,
+      { ...policy, timings: { ...policy.timings, [key]: seconds } },
+    ]);
     return { ...spec, policies: Object.fromEntries(policies) };
   }
   const path = setting.replaceAll(/\[(\d+|\*)\]/g, '.$1');
@@ -26,7 +35,8 @@ export function sweptSpec(raw: unknown, spec: ExperimentSpec, setting: string, v
   }
   const swept = check(withValue(raw, path, value), experimentSchema, locate);
   const axis = axes.find((each) => Object.keys(swept[each]).join() !== Object.keys(spec[each]).join());
-  if (axis !== undefined) throw new BadInput(`${setting} names none of the ${axis}: ${Object.keys(spec[axis]).join(', ')}`);
+  if (axis !== undefined)
+    throw new BadInput(`${setting} names none of the ${axis}: ${Object.keys(spec[axis]).join(', ')}`);
   return swept;
 }
 
@@ -36,8 +46,15 @@ function withValue(parent: unknown, path: string, value: unknown): unknown {
   if (typeof parent !== 'object' || parent === null) {
     throw new BadInput(`cannot set ${path} in ${JSON.stringify(parent)}; write that value as a mapping`);
   }
-  const keys = Object.keys(parent), fields = parent as Record<string, unknown>;
-  const step = keys.filter((key) => `${path}.`.startsWith(`${key}.`)).sort().at(-1) ?? path.split('.')[0] ?? '';
+  const keys = Object.keys(parent),
+    fields = parent as Record<string, unknown>;
+  const step =
+    keys
+      .filter((key) => `${path}.`.startsWith(`${key}.`))
+      .sort()
+      .at(-1) ??
+    path.split('.')[0] ??
+    '';
   const targets = step === '*' ? keys : [step];
   if (targets.length === 0 || (Array.isArray(parent) && !keys.includes(targets[0] ?? ''))) {
     throw new BadInput(`there is no item ${step} among ${keys.length}`);

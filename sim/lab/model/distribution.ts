@@ -6,21 +6,33 @@ import type { Random } from '../../../cluster/random.ts';
 import { positiveDuration } from '../../scenario/values.ts';
 
 /** A Weibull distribution. Shape 1 is exponential, and an infinite shape is a fixed time. */
-export interface Distribution { readonly scaleMs: number; readonly shape: number }
+export interface Distribution {
+  readonly scaleMs: number;
+  readonly shape: number;
+}
 
 const expected = 'expected a duration, {exponential: MEAN} or {weibull: SCALE, shape: K}';
 
-const fixed = z.string().transform((text): string | 0 => text).pipe(positiveDuration);
+const fixed = z
+  .string()
+  .transform((text): string | 0 => text)
+  .pipe(positiveDuration);
 
-const drawn = z.strictObject({
-  exponential: positiveDuration.optional(),
-  weibull: positiveDuration.optional(),
-  shape: z.number().min(0.1).optional(),
-}).refine((given) => ['exponential', 'shape,weibull'].includes(Object.keys(given).sort().join()), expected);
+const drawn = z
+  .strictObject({
+    exponential: positiveDuration.optional(),
+    weibull: positiveDuration.optional(),
+    shape: z.number().min(0.1).optional(),
+  })
+  .refine((given) => ['exponential', 'shape,weibull'].includes(Object.keys(given).sort().join()), expected);
 
-export const distribution = z.union([fixed, drawn], expected)
-  .transform((given): Distribution => (typeof given === 'number' ? { scaleMs: given, shape: Infinity }
-    : { scaleMs: given.exponential ?? given.weibull ?? 0, shape: given.shape ?? 1 }));
+export const distribution = z
+  .union([fixed, drawn], expected)
+  .transform((given): Distribution =>
+    typeof given === 'number'
+      ? { scaleMs: given, shape: Infinity }
+      : { scaleMs: given.exponential ?? given.weibull ?? 0, shape: given.shape ?? 1 },
+  );
 
 /** At least 1 ms. */
 export function drawMs({ scaleMs, shape }: Distribution, random: Random): number {

@@ -21,7 +21,11 @@ export interface Service {
 }
 
 /** One pod is wanted from `fromMs` to `untilMs`, and replaced whenever it is evicted. */
-export interface Replica { readonly template: Template; readonly fromMs: number; readonly untilMs: number }
+export interface Replica {
+  readonly template: Template;
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
 
 /** As in scenarios. Containers keep running through all but `kill`. */
 export const outageActions = ['kill', 'isolate', 'pause', 'crash'] as const;
@@ -41,11 +45,19 @@ export const gpuModelLabel = 'nvidia.com/gpu.product';
 
 /** `gpu` is a whole number of devices, or a fraction of one. */
 export function podSpecOf(cpu: string, memory: string, gpu: number, image = 'none'): PodSpec {
-  const requests: ResourceList = { cpu, memory, ...gpu > 0 ? { [gpuResource]: `${Math.ceil(gpu * 1000 - 1e-6)}m` } : {} };
+  const requests: ResourceList = {
+    cpu,
+    memory,
+    ...(gpu > 0 ? { [gpuResource]: `${Math.ceil(gpu * 1000 - 1e-6)}m` } : {}),
+  };
   return { containers: [{ name: 'main', image, resources: { requests } }] };
 }
 
 export const isGpuAmount = (gpu: number): boolean => gpu < 1 || Number.isInteger(gpu);
 
-export const templateOf = (spec: PodSpec, service: Service | null = null): Template =>
-  ({ service, namespace: 'default', labels: service === null ? {} : { app: service.name }, spec });
+export const templateOf = (spec: PodSpec, service: Service | null = null): Template => ({
+  service,
+  namespace: 'default',
+  labels: service === null ? {} : { app: service.name },
+  spec,
+});

@@ -8,7 +8,11 @@ import { boundedEstimate, estimate, percentilesOf } from './statistics.ts';
 import type { Estimate, Percentiles } from './statistics.ts';
 
 /** The conditions under which policies are compared. */
-export interface Case { readonly cluster: string; readonly workload: string; readonly failures: string }
+export interface Case {
+  readonly cluster: string;
+  readonly workload: string;
+  readonly failures: string;
+}
 
 export interface Run extends Case {
   readonly policy: string;
@@ -45,27 +49,38 @@ export const caseTitle = ({ cluster, workload, failures }: Case): string =>
   `cluster ${cluster}, workload ${workload}, failures ${failures}`;
 
 export function compare(results: readonly RunResult[]): Comparison[] {
-  return [...Map.groupBy(results, caseName).values()]
-    .flatMap((runs) => metricNames.flatMap((metric) => compareMetric(runs, metric) ?? []));
+  return [...Map.groupBy(results, caseName).values()].flatMap((runs) =>
+    metricNames.flatMap((metric) => compareMetric(runs, metric) ?? []),
+  );
 }
 
 function compareMetric(runs: readonly RunResult[], metric: MetricName): Comparison | null {
   const incomplete = new Set(runs.filter((run) => run.metrics[metric] === undefined).map(({ seed }) => seed));
   const usable = runs.filter(({ seed }) => !incomplete.has(seed));
   if (usable[0] === undefined) return null;
-  const samples = [...Map.groupBy(usable, ({ policy }) => policy)].map(([policy, own]) =>
-    ({ policy, values: own.toSorted((a, b) => a.seed - b.seed).map((run) => run.metrics[metric] ?? 0) }));
-  const differences = samples.flatMap((base, at) => samples.slice(at + 1).map(({ policy, values }): Difference => {
-    const difference = estimate(values.map((value, i) => subtract(value, base.values[i] ?? 0)));
-    const [low, high] = difference.interval ?? [0, 0];
-    const ahead = (difference.mean > 0) === (metrics[metric].better === 'higher') ? policy : base.policy;
-    return { policy, baseline: base.policy, ...difference, better: low > 0 || high < 0 ? ahead : null };
+  const samples = [...Map.groupBy(usable, ({ policy }) => policy)].map(([policy, own]) => ({
+    policy,
+    values: own.toSorted((a, b) => a.seed - b.seed).map((run) => run.metrics[metric] ?? 0),
   }));
-  const winner = samples.find(({ policy }) =>
-    differences.length > 0 && differences.filter(({ better }) => better === policy).length === samples.length - 1);
+  const differences = samples.flatMap((base, at) =>
+    samples.slice(at + 1).map(({ policy, values }): Difference => {
+      const difference = estimate(values.map((value, i) => subtract(value, base.values[i] ?? 0)));
+      const [low, high] = difference.interval ?? [0, 0];
+      const ahead = difference.mean > 0 === (metrics[metric].better === 'higher') ? policy : base.policy;
+      return { policy, baseline: base.policy, ...difference, better: low > 0 || high < 0 ? ahead : null };
+    }),
+  );
+  const winner = samples.find(
+    ({ policy }) =>
+      differences.length > 0 && differences.filter(({ better }) => better === policy).length === samples.length - 1,
+  );
   const { cluster, workload, failures } = usable[0];
   const max = metrics[metric].unit === '%' ? 100 : Infinity;
-  const policies = samples.map(({ policy, values }) => ({ policy, ...boundedEstimate(values, max), percentiles: percentilesOf(values) }));
+  const policies = samples.map(({ policy, values }) => ({
+    policy,
+    ...boundedEstimate(values, max),
+    percentiles: percentilesOf(values),
+  }));
   const warnings = warningsFor([...Map.groupBy(usable, ({ policy }) => policy).values()], metric);
   return { cluster, workload, failures, metric, policies, differences, winner: winner?.policy ?? null, warnings };
 }

@@ -18,22 +18,29 @@ export function warningsFor(policies: readonly (readonly RunResult[])[], metric:
   const least = (of: (runs: (typeof evidence)[number]) => number): number => Math.min(...evidence.map(of));
   const outages = least((runs) => sum(runs.map((run) => run.outages)));
   if (outages < outagesMin) {
-    return [`These results rest on only ${plural(outages, 'outage')}, so the intervals may be far too narrow. Add seeds or time.`];
+    return [
+      `These results rest on only ${plural(outages, 'outage')}, so the intervals may be far too narrow. Add seeds or time.`,
+    ];
   }
-  const warnings: string[] = [], charged = metric === 'recovery' ? 'unavailability' : metric === 'priorityDowntime' ? 'downtime' : metric;
+  const warnings: string[] = [],
+    charged = metric === 'recovery' ? 'unavailability' : metric === 'priorityDowntime' ? 'downtime' : metric;
   // Kish's effective sample size: the number of equally costly outages that would be as informative.
   const effective = least((runs) => {
     const [total = 0, squares = 0] = [0, 1].map((at) => sum(runs.map(({ costs }) => costs[charged]?.[at] ?? 0)));
     return total === 0 ? Infinity : Math.round(total ** 2 / squares);
   });
   if (effective < effectiveOutagesMin) {
-    warnings.push(`For some policy, ${metric} comes mostly from about ${effective} of the ${outages} outages, `
-      + 'so its interval may be too narrow. Add seeds or time.');
+    warnings.push(
+      `For some policy, ${metric} comes mostly from about ${effective} of the ${outages} outages, ` +
+        'so its interval may be too narrow. Add seeds or time.',
+    );
   }
   const halts = Math.max(...evidence.map((runs) => sum(runs.map((run) => run.halts ?? Infinity))));
   if (halts < haltsMin) {
-    warnings.push('Two overlapping outages can stop all evictions here, which is rare and costly. '
-      + `The runs met that ${plural(halts, 'time')}, too few to know its share of the means.`);
+    warnings.push(
+      'Two overlapping outages can stop all evictions here, which is rare and costly. ' +
+        `The runs met that ${plural(halts, 'time')}, too few to know its share of the means.`,
+    );
   }
   return warnings;
 }

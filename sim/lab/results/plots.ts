@@ -12,26 +12,34 @@ import { figure, metricTitle, verdictText } from './text.ts';
 
 export type Scale = ScaleContinuousNumeric<number, number>;
 
-export const plotWidth = 560, top = 64;
-const rowHeight = 34, characterWidth = 7.5;
+export const plotWidth = 560,
+  top = 64;
+const rowHeight = 34,
+  characterWidth = 7.5;
 /** The Okabe-Ito colours, which colour-blind readers can tell apart. */
 const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000000'];
 const dashes = ['none', '7 4', '2 3'];
 
 export const colourOf = (index: number): string => colours[index % colours.length] ?? '';
-export const widthOf = (texts: readonly string[]): number => characterWidth * Math.max(...texts.map(({ length }) => length));
+export const widthOf = (texts: readonly string[]): number =>
+  characterWidth * Math.max(...texts.map(({ length }) => length));
 
 /** One row for each policy: its seeds, its mean and the interval of the mean. */
 export function comparisonPlot(comparison: Comparison, runs: readonly RunResult[], notes: readonly string[]): string {
   const { policies, metric } = comparison;
   const valuesOf = (policy: string): number[] =>
-    runs.flatMap((run) => (run.policy === policy ? run.metrics[metric] ?? [] : []));
-  const [low, high] = extent(policies.flatMap(({ policy, interval }) => [...valuesOf(policy), ...interval ?? []]));
-  const left = 40 + widthOf(policies.map(({ policy }) => policy)), bottom = top + rowHeight * policies.length;
+    runs.flatMap((run) => (run.policy === policy ? (run.metrics[metric] ?? []) : []));
+  const [low, high] = extent(policies.flatMap(({ policy, interval }) => [...valuesOf(policy), ...(interval ?? [])]));
+  const left = 40 + widthOf(policies.map(({ policy }) => policy)),
+    bottom = top + rowHeight * policies.length;
   const isLog = low > 0 && high > 20 * low;
-  const x = (isLog ? scaleLog() : scaleLinear()).domain([low, high]).range([left, left + plotWidth]).nice();
+  const x = (isLog ? scaleLog() : scaleLinear())
+    .domain([low, high])
+    .range([left, left + plotWidth])
+    .nice();
   const rows = policies.map(({ policy, mean, interval }, index) => {
-    const y = top + rowHeight * (index + 0.5), [from, to] = interval ?? [mean, mean];
+    const y = top + rowHeight * (index + 0.5),
+      [from, to] = interval ?? [mean, mean];
     return html`
       <text x="${left - 16}" y="${y + 4}" text-anchor="end">${policy}</text>
       <text x="${left + plotWidth + 16}" y="${y + 4}">${figure(mean)}</text>
@@ -42,17 +50,29 @@ export function comparisonPlot(comparison: Comparison, runs: readonly RunResult[
       </g>`;
   });
   const key = `Means with 95% confidence intervals; small dots are single seeds.${isLog ? ' Logarithmic scale.' : ''}`;
-  return svg({
-    title: metricTitle(comparison), subtitle: caseTitle(comparison), width: left + plotWidth + 110, bottom: bottom + 24,
-    notes: [key, verdictText(comparison), ...notes],
-  }, [xAxis(x, bottom), rows]);
+  return svg(
+    {
+      title: metricTitle(comparison),
+      subtitle: caseTitle(comparison),
+      width: left + plotWidth + 110,
+      bottom: bottom + 24,
+      notes: [key, verdictText(comparison), ...notes],
+    },
+    [xAxis(x, bottom), rows],
+  );
 }
 
-interface Point { readonly x: number; readonly mean: number; readonly low: number; readonly high: number }
+interface Point {
+  readonly x: number;
+  readonly mean: number;
+  readonly low: number;
+  readonly high: number;
+}
 
 /** The runs of one case: a line for each policy's mean, and a band for its interval. */
 export function curvePlot(runs: readonly RunResult[], notes: readonly string[]): string {
-  const first = runs[0] as RunResult, { xLabel, yLabel, points: grid } = first.curve;
+  const first = runs[0] as RunResult,
+    { xLabel, yLabel, points: grid } = first.curve;
   const series = [...Map.groupBy(runs, ({ policy }) => policy)].map(([policy, own]) => ({
     policy,
     points: grid.map(([x], at): Point => {
@@ -60,12 +80,21 @@ export function curvePlot(runs: readonly RunResult[], notes: readonly string[]):
       return { x, mean, low: Math.max(0, interval?.[0] ?? mean), high: interval?.[1] ?? mean };
     }),
   }));
-  const left = 76, right = left + plotWidth, bottom = top + Math.max(320, 22 * series.length);
+  const left = 76,
+    right = left + plotWidth,
+    bottom = top + Math.max(320, 22 * series.length);
   const all = series.flatMap(({ points }) => points);
   const x = scaleLinear(extent(all.map((point) => point.x)), [left, right]);
   const y = scaleLinear(extent(all.flatMap(({ low, high }) => [low, high])), [bottom, top]).nice();
-  const band = area<Point>((point) => x(point.x), ({ low }) => y(low), ({ high }) => y(high));
-  const meanLine = line<Point>((point) => x(point.x), ({ mean }) => y(mean));
+  const band = area<Point>(
+    (point) => x(point.x),
+    ({ low }) => y(low),
+    ({ high }) => y(high),
+  );
+  const meanLine = line<Point>(
+    (point) => x(point.x),
+    ({ mean }) => y(mean),
+  );
   const legend = series.toSorted((a, b) => (b.points.at(-1)?.mean ?? 0) - (a.points.at(-1)?.mean ?? 0));
   const lines = series.map((each, index) => {
     const legendY = top + 8 + 22 * legend.indexOf(each);
@@ -76,28 +105,40 @@ export function curvePlot(runs: readonly RunResult[], notes: readonly string[]):
       <text x="${right + 48}" y="${legendY + 4}">${each.policy}</text>`;
   });
   const label = html`<text x="${(left + right) / 2}" y="${bottom + 40}" text-anchor="middle">${xLabel}</text>`;
-  return svg({
-    title: yLabel, subtitle: caseTitle(first), width: right + 64 + widthOf(series.map(({ policy }) => policy)),
-    bottom: bottom + 46, notes: ['Means over seeds with 95% confidence bands.', ...notes],
-  }, [yAxis(y, left, right), xAxis(x, bottom), label, lines]);
+  return svg(
+    {
+      title: yLabel,
+      subtitle: caseTitle(first),
+      width: right + 64 + widthOf(series.map(({ policy }) => policy)),
+      bottom: bottom + 46,
+      notes: ['Means over seeds with 95% confidence bands.', ...notes],
+    },
+    [yAxis(y, left, right), xAxis(x, bottom), label, lines],
+  );
 }
 
 export function extent(values: readonly number[]): [number, number] {
-  const low = values.reduce((a, b) => Math.min(a, b)), high = values.reduce((a, b) => Math.max(a, b));
+  const low = values.reduce((a, b) => Math.min(a, b)),
+    high = values.reduce((a, b) => Math.max(a, b));
   return high - low > 1e-9 * Math.abs(high) ? [low, high] : [0, 2 * high || 1];
 }
 
-export const yAxis = (y: Scale, left: number, right: number): Markup[] => y.ticks(8).map((tick) => html`
+export const yAxis = (y: Scale, left: number, right: number): Markup[] =>
+  y.ticks(8).map(
+    (tick) => html`
     <path d="M${left},${y(tick)}H${right}" stroke="#e3e3e3"/>
-    <text x="${left - 8}" y="${y(tick) + 4}" text-anchor="end">${y.tickFormat(8)(tick)}</text>`);
+    <text x="${left - 8}" y="${y(tick) + 4}" text-anchor="end">${y.tickFormat(8)(tick)}</text>`,
+  );
 
 export function xAxis(x: Scale, bottom: number): Markup[] {
   // A logarithmic scale gives its minor ticks no label.
   const label = (tick: number): string =>
-    (x.tickFormat(2)(tick) === '' ? '' : tick.toLocaleString('en-US', { maximumSignificantDigits: 10 }));
-  return x.ticks(6).map((tick) => html`
+    x.tickFormat(2)(tick) === '' ? '' : tick.toLocaleString('en-US', { maximumSignificantDigits: 10 });
+  return x.ticks(6).map(
+    (tick) => html`
     <path d="M${x(tick)},${top}V${bottom}" stroke="#e3e3e3"/>
-    <text x="${x(tick)}" y="${bottom + 18}" text-anchor="middle">${label(tick)}</text>`);
+    <text x="${x(tick)}" y="${bottom + 18}" text-anchor="middle">${label(tick)}</text>`,
+  );
 }
 
 interface Frame {
@@ -110,7 +151,8 @@ interface Frame {
 
 export function svg({ title, subtitle, bottom, ...frame }: Frame, body: Content): string {
   const notes = frame.notes.flatMap((note) => note.match(/\S.{0,99}(?=\s|$)|\S+/g) ?? []);
-  const width = Math.ceil(Math.max(frame.width, widthOf([subtitle, ...notes]))), height = bottom + 18 * notes.length + 20;
+  const width = Math.ceil(Math.max(frame.width, widthOf([subtitle, ...notes]))),
+    height = bottom + 18 * notes.length + 20;
   return html`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"
     role="img" font-family="sans-serif" font-size="13" fill="#222">
   <title>${title}</title>

@@ -13,7 +13,8 @@ export const meanOf = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / values.length;
 
 export function estimate(values: readonly number[]): Estimate {
-  const n = values.length, mean = meanOf(values);
+  const n = values.length,
+    mean = meanOf(values);
   if (n < 2) return { n, mean, interval: null };
   const margin = criticalT(n - 1) * Math.sqrt(meanOf(values.map((value) => (value - mean) ** 2)) / (n - 1));
   return { n, mean, interval: [mean - margin, mean + margin] };
@@ -25,17 +26,24 @@ export function boundedEstimate(values: readonly number[], max: number): Estimat
   return { n, mean, interval: interval && [Math.max(0, interval[0]), Math.min(Math.max(max, mean), interval[1])] };
 }
 
-export interface Percentiles { readonly p5: number; readonly p50: number; readonly p95: number; readonly max: number }
+export interface Percentiles {
+  readonly p5: number;
+  readonly p50: number;
+  readonly p95: number;
+  readonly max: number;
+}
 
 /** By nearest rank, so each is a value that occurred. */
 export function percentilesOf(values: readonly number[]): Percentiles {
-  const sorted = values.toSorted((a, b) => a - b), at = (percent: number): number => sorted[Math.ceil((sorted.length * percent) / 100) - 1] ?? 0;
+  const sorted = values.toSorted((a, b) => a - b),
+    at = (percent: number): number => sorted[Math.ceil((sorted.length * percent) / 100) - 1] ?? 0;
   return { p5: at(5), p50: at(50), p95: at(95), max: at(100) };
 }
 
 /** The t for which P(|T| < t) equals the confidence level, by bisection on the angle atan(t / √degrees). */
 export function criticalT(degrees: number): number {
-  let low = 0, high = Math.PI / 2;
+  let low = 0,
+    high = Math.PI / 2;
   for (let step = 0; step < 50; step++) {
     const middle = (low + high) / 2;
     if (centralProbability(middle, degrees) < confidence) low = middle;
@@ -46,7 +54,8 @@ export function criticalT(degrees: number): number {
 
 /** P(|T| < t), which is a finite series for whole degrees of freedom. */
 function centralProbability(angle: number, degrees: number): number {
-  const cos = Math.cos(angle), odd = degrees % 2;
+  const cos = Math.cos(angle),
+    odd = degrees % 2;
   let sum = 0;
   for (let power = odd, term = cos ** odd; power <= degrees - 2; power += 2) {
     sum += term;

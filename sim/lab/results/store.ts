@@ -9,13 +9,21 @@ import { metricNames } from '../model/metrics.ts';
 import type { Run, RunResult } from './compare.ts';
 
 const runResult = z.object({
-  id: z.string(), cluster: z.string(), workload: z.string(), failures: z.string(), policy: z.string(), seed: z.number(),
+  id: z.string(),
+  cluster: z.string(),
+  workload: z.string(),
+  failures: z.string(),
+  policy: z.string(),
+  seed: z.number(),
   metrics: z.partialRecord(z.enum(metricNames), z.number()),
   curve: z.object({ xLabel: z.string(), yLabel: z.string(), points: z.array(z.tuple([z.number(), z.number()])) }),
-  evidence: z.object({
-    outages: z.number(), halts: z.number().nullable(),
-    costs: z.partialRecord(z.enum(metricNames), z.tuple([z.number(), z.number()])),
-  }).optional(),
+  evidence: z
+    .object({
+      outages: z.number(),
+      halts: z.number().nullable(),
+      costs: z.partialRecord(z.enum(metricNames), z.tuple([z.number(), z.number()])),
+    })
+    .optional(),
 });
 
 /** Null for anything else, such as a torn file or another line of a pod's log. */

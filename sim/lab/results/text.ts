@@ -13,19 +13,28 @@ export const figure = (value: number): string =>
 /** An interval that was cut off at the metric's bounds is written as a range. */
 function estimateText({ mean, interval }: Estimate): string {
   if (interval === null) return figure(mean);
-  const [low, high] = interval, isCut = Math.abs(low + high - 2 * mean) > 1e-9 * Math.abs(high - low) + 1e-12 * Math.abs(mean);
+  const [low, high] = interval,
+    isCut = Math.abs(low + high - 2 * mean) > 1e-9 * Math.abs(high - low) + 1e-12 * Math.abs(mean);
   return `${figure(mean)} ${isCut ? `(${figure(low)} to ${figure(high)})` : `± ${figure(Number((high - mean).toPrecision(2)))}`}`;
 }
 
 /** Two metrics side by side. A policy is on the front unless another is as good in both and better in one. */
 export function tradeoffText(first: Comparison, second: Comparison): string {
   const costs = first.policies.map((_, at) =>
-    [first, second].map(({ metric, policies }) => (metrics[metric].better === 'lower' ? 1 : -1) * (policies[at]?.mean ?? 0)));
+    [first, second].map(
+      ({ metric, policies }) => (metrics[metric].better === 'lower' ? 1 : -1) * (policies[at]?.mean ?? 0),
+    ),
+  );
   const rows = first.policies.map((own, at) => {
-    const [x = 0, y = 0] = costs[at] ?? [], isBeaten = costs.some(([a = 0, b = 0]) => a <= x && b <= y && (a < x || b < y));
+    const [x = 0, y = 0] = costs[at] ?? [],
+      isBeaten = costs.some(([a = 0, b = 0]) => a <= x && b <= y && (a < x || b < y));
     return [own.policy, estimateText(own), estimateText(second.policies[at] ?? own), isBeaten ? '' : 'yes'];
   });
-  const header = ['POLICY', ...[first, second].map(({ metric }) => `${metrics[metric].title} (${metrics[metric].unit})`.toUpperCase()), 'ON THE FRONT'];
+  const header = [
+    'POLICY',
+    ...[first, second].map(({ metric }) => `${metrics[metric].title} (${metrics[metric].unit})`.toUpperCase()),
+    'ON THE FRONT',
+  ];
   return ['Trade-off', ...textTable([header, ...rows]).split('\n')].join('\n  ');
 }
 
@@ -39,13 +48,15 @@ export function verdictText({ winner, policies, differences }: Comparison): stri
   if (winner !== null) return `Winner: ${winner}.`;
   if (policies[0]?.interval === null) return 'No winner: an interval needs at least two seeds.';
   const beaten = differences.flatMap(({ policy, baseline, better }) =>
-    (better === null ? [] : [policy, baseline].filter((name) => name !== better)));
+    better === null ? [] : [policy, baseline].filter((name) => name !== better),
+  );
   const unbeaten = policies.map(({ policy }) => policy).filter((name) => !beaten.includes(name));
   return `No clear winner. Unbeaten: ${unbeaten.join(', ')}.`;
 }
 
 export function comparisonText(comparison: Comparison): string {
-  const { policies, differences } = comparison, baseline = policies[0]?.policy;
+  const { policies, differences } = comparison,
+    baseline = policies[0]?.policy;
   const rows = policies.map(({ policy, ...own }) => {
     const difference = differences.find((each) => each.policy === policy && each.baseline === baseline);
     const { p50 = own.mean, p95 = own.mean, max = own.mean } = own.percentiles ?? {};
@@ -55,9 +66,16 @@ export function comparisonText(comparison: Comparison): string {
     const verdict = better === null ? 'no clear difference' : better === policy ? 'better' : 'worse';
     return [...cells, `${difference.mean > 0 ? '+' : ''}${estimateText(difference)}`, verdict];
   });
-  const header = ['POLICY', 'MEAN ± 95% CI', 'MEDIAN', 'P95', 'MAX', ...rows.length > 1 ? [`VERSUS ${baseline}`, ''] : []];
+  const header = [
+    'POLICY',
+    'MEAN ± 95% CI',
+    'MEDIAN',
+    'P95',
+    'MAX',
+    ...(rows.length > 1 ? [`VERSUS ${baseline}`, ''] : []),
+  ];
   const table = textTable([header, ...rows]);
-  const lines = [...table.split('\n'), ...rows.length > 1 ? [verdictText(comparison)] : []];
+  const lines = [...table.split('\n'), ...(rows.length > 1 ? [verdictText(comparison)] : [])];
   return [`${metricTitle(comparison)}; ${plural(policies[0]?.n ?? 0, 'seed')}`, ...lines].join('\n  ');
 }
 
@@ -69,7 +87,7 @@ const comparisonColumns = [...caseColumns, 'metric'] as const;
 export function csvFiles(results: readonly RunResult[], comparisons: readonly Comparison[]): Record<string, string> {
   const ofRun = (run: RunResult): (string | number)[] => runColumns.map((column) => run[column]);
   const ofCase = (comparison: Comparison): string[] => comparisonColumns.map((column) => comparison[column]);
-  const numbers = ({ n, mean, interval }: Estimate): (number | null)[] => [n, mean, ...interval ?? [null, null]];
+  const numbers = ({ n, mean, interval }: Estimate): (number | null)[] => [n, mean, ...(interval ?? [null, null])];
   return {
     'runs.csv': csvText([
       [...runColumns, ...metricNames],
@@ -79,14 +97,20 @@ export function csvFiles(results: readonly RunResult[], comparisons: readonly Co
       [...comparisonColumns, 'policy', 'seeds', 'mean', 'low', 'high', 'winner', ...percentileColumns, 'warning'],
       ...comparisons.flatMap((each) =>
         each.policies.map((one) => [
-          ...ofCase(each), one.policy, ...numbers(one), each.winner === one.policy,
-          ...percentileColumns.map((column) => one.percentiles?.[column] ?? null), each.warnings?.join(' ') ?? '',
-        ])),
+          ...ofCase(each),
+          one.policy,
+          ...numbers(one),
+          each.winner === one.policy,
+          ...percentileColumns.map((column) => one.percentiles?.[column] ?? null),
+          each.warnings?.join(' ') ?? '',
+        ]),
+      ),
     ]),
     'differences.csv': csvText([
       [...comparisonColumns, 'policy', 'baseline', 'seeds', 'difference', 'low', 'high', 'better'],
       ...comparisons.flatMap((each) =>
-        each.differences.map((one) => [...ofCase(each), one.policy, one.baseline, ...numbers(one), one.better])),
+        each.differences.map((one) => [...ofCase(each), one.policy, one.baseline, ...numbers(one), one.better]),
+      ),
     ]),
   };
 }

@@ -22,7 +22,8 @@ const dateForms = [
 export function parseDate(cell: string): number | null {
   const parts = dateForms.map((form) => form.exec(cell)?.groups).find((groups) => groups !== undefined);
   if (parts === undefined) return null;
-  const part = (name: string): number => Number(parts[name] ?? 0), half = parts['half']?.toUpperCase();
+  const part = (name: string): number => Number(parts[name] ?? 0),
+    half = parts['half']?.toUpperCase();
   const century = part('year') >= 100 ? 0 : part('year') >= 70 ? 1900 : 2000;
   const hour = half === undefined ? part('hour') : (part('hour') % 12) + (half === 'PM' ? 12 : 0);
   const ms = Date.UTC(century + part('year'), part('month') - 1, part('day'), hour, part('minute'), part('second'));

@@ -36,7 +36,10 @@ export interface Provenance {
   readonly leftOut: readonly { readonly reason: string; readonly rows: number; readonly lines: string }[];
 }
 
-export interface Trace<T> { readonly items: readonly T[]; readonly provenance: Provenance }
+export interface Trace<T> {
+  readonly items: readonly T[];
+  readonly provenance: Provenance;
+}
 
 class EmptyCell extends Error {}
 
@@ -45,7 +48,9 @@ export const sha256 = (data: Uint8Array | string): string => createHash('sha256'
 export function readTrace<T extends object>(file: string, format: TraceFormat<T>): Trace<T> {
   const bytes = readBytes(file);
   const text = (decodeText(bytes) ?? new TextDecoder('windows-1252').decode(bytes)).replaceAll(/\r\n?/g, '\n');
-  const layout = findLayout(file, text, format), items: T[] = [], leftOut = new Map<string, number[]>();
+  const layout = findLayout(file, text, format),
+    items: T[] = [],
+    leftOut = new Map<string, number[]>();
   function take(cells: string[], { lines: line }: { lines: number }): null {
     const row = rowOf(cells, layout, `${file}:${line}`);
     const isRepeat = format.columns.every((column) => plain(row.text(column)) === plain(column));
@@ -93,7 +98,8 @@ interface Layout {
 const plain = (name: string): string => name.toLowerCase().replaceAll(/\(.*|[^a-z0-9]/g, '');
 
 function findLayout(file: string, text: string, format: TraceFormat<unknown>): Layout {
-  const { columns, optional = [], headerless } = format, known = [...columns, ...optional];
+  const { columns, optional = [], headerless } = format,
+    known = [...columns, ...optional];
   let nearest = { line: 1, missing: columns };
   for (const [at, line] of text.split('\n', labLimits.preambleLinesMax).entries()) {
     for (const delimiter of [',', ';', '\t', '|']) {
@@ -111,25 +117,34 @@ function findLayout(file: string, text: string, format: TraceFormat<unknown>): L
   }
   const { line, missing } = nearest;
   const causes = missing === columns ? [] : [`it lacks ${missing.join(', ')}`, format.advice?.(missing) ?? []].flat();
-  throw new BadInput([`${file}:${line}: expected a CSV file with the columns ${columns.join(', ')}`, ...causes].join('; '));
+  throw new BadInput(
+    [`${file}:${line}: expected a CSV file with the columns ${columns.join(', ')}`, ...causes].join('; '),
+  );
 }
 
 function rowOf(cells: readonly string[], { positions, delimiter, width }: Layout, place: string): Row {
   if (cells.slice(width).some((cell) => cell.trim() !== '')) {
-    throw new BadInput(`${place}: expected ${width} cells but found ${cells.length}; `
-      + `quote values that contain "${delimiter}"`);
+    throw new BadInput(
+      `${place}: expected ${width} cells but found ${cells.length}; ` + `quote values that contain "${delimiter}"`,
+    );
   }
   const text = (column: string): string => cells[positions.get(column) ?? -1]?.trim() ?? '';
   function value(column: string, read: (cell: string) => number | null, expected: string, ifEmpty?: number): number {
-    const cell = text(column), found = cell === '' ? ifEmpty : read(cell);
+    const cell = text(column),
+      found = cell === '' ? ifEmpty : read(cell);
     if (found === undefined) throw new EmptyCell(`${column} is empty`);
     if (found !== null) return found;
     throw new BadInput(`${place}: ${column} is ${JSON.stringify(cell.slice(0, 40))}; expected ${expected}`);
   }
   return {
     text,
-    number: (column, ifEmpty) => value(column, (cell) => parseNumber(cell, delimiter),
-      'a number of 0 or more, without thousands separators', ifEmpty),
+    number: (column, ifEmpty) =>
+      value(
+        column,
+        (cell) => parseNumber(cell, delimiter),
+        'a number of 0 or more, without thousands separators',
+        ifEmpty,
+      ),
     dateMs: (column) => value(column, parseDate, 'a time such as 6/21/2005 10:54 or 2005-06-21 10:54'),
   };
 }

@@ -18,7 +18,9 @@ export function lanlFailures(system: number): TraceFormat<LanlFailure> {
     columns: ['System', 'nodes', 'nodenumz', 'Prob Started', 'Down Time'],
     read(row) {
       if (row.number('System') !== system) return `not system ${system}`;
-      const node = row.number('nodenumz'), systemNodes = row.number('nodes'), downMs = row.number('Down Time') * 60_000;
+      const node = row.number('nodenumz'),
+        systemNodes = row.number('nodes'),
+        downMs = row.number('Down Time') * 60_000;
       if (node >= systemNodes) return 'the node number exceeds the size of the system';
       if (downMs === 0) return 'no downtime';
       return { node, systemNodes, startMs: row.dateMs('Prob Started'), downMs };
@@ -37,7 +39,10 @@ export function extentOf(failures: readonly LanlFailure[]): { firstMs: number; s
 
 /** Replays a random window. A cluster larger than the system is covered by several copies, each with its own. */
 export function* replayLanl(
-  failures: readonly LanlFailure[], names: readonly string[], durationMs: number, random: Random,
+  failures: readonly LanlFailure[],
+  names: readonly string[],
+  durationMs: number,
+  random: Random,
 ): Generator<Outage> {
   const { firstMs, spanMs, nodes } = extentOf(failures);
   for (let offset = 0; offset < names.length; offset += nodes) {
@@ -45,7 +50,8 @@ export function* replayLanl(
     // Some nodes fail far more often than others. Rotating the numbers keeps that from favouring a policy.
     const shift = random.below(nodes);
     for (const failure of failures) {
-      const node = names[offset + ((failure.node + shift) % nodes)], fromMs = failure.startMs - windowMs;
+      const node = names[offset + ((failure.node + shift) % nodes)],
+        fromMs = failure.startMs - windowMs;
       if (node === undefined || fromMs < 0 || fromMs >= durationMs) continue;
       yield { node, fromMs, untilMs: fromMs + failure.downMs };
     }

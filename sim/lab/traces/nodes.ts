@@ -24,9 +24,16 @@ export function openbNodes(): TraceFormat<ScenarioNode> {
   const node = nodeMaker();
   return {
     columns: ['sn', 'cpu_milli', 'memory_mib', 'gpu', 'model'],
-    read: (row) => node(row.text('sn'), {
-      cpu: `${row.number('cpu_milli')}m`, memory: `${row.number('memory_mib')}Mi`, [gpuResource]: `${row.number('gpu')}`,
-    }, { [gpuModelLabel]: row.text('model') }),
+    read: (row) =>
+      node(
+        row.text('sn'),
+        {
+          cpu: `${row.number('cpu_milli')}m`,
+          memory: `${row.number('memory_mib')}Mi`,
+          [gpuResource]: `${row.number('gpu')}`,
+        },
+        { [gpuModelLabel]: row.text('model') },
+      ),
   };
 }
 
@@ -38,9 +45,13 @@ export function alibaba2018Nodes(largestMemoryBytes: number): TraceFormat<Scenar
     headerless: true,
     read(row) {
       const memory = `${Math.floor((largestMemoryBytes * row.number('memory')) / 100)}`;
-      const fine = row.text('failure_domain_1'), coarse = row.text('failure_domain_2');
-      return node(row.text('machine'), { cpu: `${row.number('cpus')}`, memory },
-        { 'failure-domain-1': fine, 'failure-domain-2': coarse, [zoneLabel]: coarse });
+      const fine = row.text('failure_domain_1'),
+        coarse = row.text('failure_domain_2');
+      return node(
+        row.text('machine'),
+        { cpu: `${row.number('cpus')}`, memory },
+        { 'failure-domain-1': fine, 'failure-domain-2': coarse, [zoneLabel]: coarse },
+      );
     },
   };
 }

@@ -15,19 +15,26 @@ function replicaMaker(): (row: Row, template: Template) => Replica | string {
     const fromMs = Math.round(row.number('creation_time', 0) * 1000);
     const untilMs = Math.round(row.number('deletion_time', Infinity) * 1000);
     if (untilMs < fromMs) return 'deleted before it was created';
-    const key = JSON.stringify(fresh), template = templates.get(key) ?? fresh;
+    const key = JSON.stringify(fresh),
+      template = templates.get(key) ?? fresh;
     templates.set(key, template);
     return { template, fromMs, untilMs };
   };
 }
 
 /** The columns of a format. Unless the pods are `timed`, the file needs no times. */
-function layout(required: readonly string[], optional: readonly string[], timed: boolean): Omit<TraceFormat<Replica>, 'read'> {
+function layout(
+  required: readonly string[],
+  optional: readonly string[],
+  timed: boolean,
+): Omit<TraceFormat<Replica>, 'read'> {
   return {
-    columns: [...required, ...timed ? timeColumns : []],
-    optional: [...optional, ...timed ? [] : timeColumns],
+    columns: [...required, ...(timed ? timeColumns : [])],
+    optional: [...optional, ...(timed ? [] : timeColumns)],
     advice: (missing) =>
-      (missing.every((column) => timeColumns.includes(column)) ? 'add "fill" to the workload, which needs no times' : null),
+      missing.every((column) => timeColumns.includes(column))
+        ? 'add "fill" to the workload, which needs no times'
+        : null,
   };
 }
 
@@ -53,7 +60,8 @@ function withGpuModels(spec: PodSpec, models: string): PodSpec {
 
 /** Each role of an application is one service. */
 export function dlrmPods(timed = true): TraceFormat<Replica> {
-  const replica = replicaMaker(), limit = 'max_instance_per_node';
+  const replica = replicaMaker(),
+    limit = 'max_instance_per_node';
   return {
     ...layout(['app_name', 'role', 'cpu_request', 'gpu_request', 'memory_request', limit], [], timed),
     read(row) {

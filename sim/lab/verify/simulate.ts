@@ -28,50 +28,79 @@ import { meanOf } from '../results/statistics.ts';
 const placeMs = 300;
 
 export function simulateRun(experiment: Experiment, run: Run): Promise<RunResult> {
-  const { spec, nodes, workload: { groups }, failures, settings } = partsOf(experiment, run), { seed } = run;
-  const outages = drawOutages(failures, nodes, seed, spec.duration), { timings, scheduler } = settings;
-  const images = [...spec.images, { match: '*', startup: spec.startup }], baseDir = dirname(experiment.file);
-  return withCluster({ seed, nodes, voters: defaultVoters(nodes), images, timings, scheduler, baseDir }, async (cluster) => {
-    await prepareNodes(cluster);
-    const rank = ({ template }: ReplicaGroup): number => template.spec.priority ?? 0;
-    for (const group of groups.toSorted((a, b) => rank(b) - rank(a))) {
-      await applyManifests(cluster, objectsOf(group, settings).map((object) => ({ object, locate: () => experiment.file })));
-      await cluster.sleep(placeMs);
-    }
-    await settle(cluster);
-    const measured = startMeasuring(cluster), evictions = watchEvictions(cluster);
-    injectOutages(cluster, outages);
-    await cluster.sleep(spec.duration);
-    const { applications } = measured(), seconds = spec.duration / 1000, isNeedless = needlessTest(outages, spec.briefOutage);
-    const downtimes = groups.map(({ template, replicas }) => {
-      const found = applications.find(({ namespace, name }) => namespace === template.namespace && name === nameOf(template));
-      assert(found !== undefined, 'each service has a Deployment');
-      return secondsBelow(found.timeline, Math.min(replicas, template.service?.minReady ?? 1), seconds);
-    });
-    const missing = meanOf(applications.map(({ replicaSecondsMissing }) => replicaSecondsMissing));
-    const metrics = {
-      unavailability: (100 * missing) / (seconds * meanOf(groups.map(({ replicas }) => replicas))),
-      downtime: meanOf(downtimes),
-      podsMoved: evictions.size,
-      needlessEvictions: [...evictions.values()].filter(({ node, atMs }) => isNeedless(node, atMs)).length,
-    };
-    return { ...run, metrics, curve: { xLabel: '', yLabel: '', points: [] } };
-  });
+  const {
+      spec,
+      nodes,
+      workload: { groups },
+      failures,
+      settings,
+    } = partsOf(experiment, run),
+    { seed } = run;
+  const outages = drawOutages(failures, nodes, seed, spec.duration),
+    { timings, scheduler } = settings;
+  const images = [...spec.images, { match: '*', startup: spec.startup }],
+    baseDir = dirname(experiment.file);
+  return withCluster(
+    { seed, nodes, voters: defaultVoters(nodes), images, timings, scheduler, baseDir },
+    async (cluster) => {
+      await prepareNodes(cluster);
+      const rank = ({ template }: ReplicaGroup): number => template.spec.priority ?? 0;
+      for (const group of groups.toSorted((a, b) => rank(b) - rank(a))) {
+        await applyManifests(
+          cluster,
+          objectsOf(group, settings).map((object) => ({ object, locate: () => experiment.file })),
+        );
+        await cluster.sleep(placeMs);
+      }
+      await settle(cluster);
+      const measured = startMeasuring(cluster),
+        evictions = watchEvictions(cluster);
+      injectOutages(cluster, outages);
+      await cluster.sleep(spec.duration);
+      const { applications } = measured(),
+        seconds = spec.duration / 1000,
+        isNeedless = needlessTest(outages, spec.briefOutage);
+      const downtimes = groups.map(({ template, replicas }) => {
+        const found = applications.find(
+          ({ namespace, name }) => namespace === template.namespace && name === nameOf(template),
+        );
+        assert(found !== undefined, 'each service has a Deployment');
+        return secondsBelow(found.timeline, Math.min(replicas, template.service?.minReady ?? 1), seconds);
+      });
+      const missing = meanOf(applications.map(({ replicaSecondsMissing }) => replicaSecondsMissing));
+      const metrics = {
+        unavailability: (100 * missing) / (seconds * meanOf(groups.map(({ replicas }) => replicas))),
+        downtime: meanOf(downtimes),
+        podsMoved: evictions.size,
+        needlessEvictions: [...evictions.values()].filter(({ node, atMs }) => isNeedless(node, atMs)).length,
+      };
+      return { ...run, metrics, curve: { xLabel: '', yLabel: '', points: [] } };
+    },
+  );
 }
 
 const nameOf = ({ service }: ReplicaGroup['template']): string => service?.name.split('/').at(-1) ?? '';
 
 function objectsOf({ template, replicas }: ReplicaGroup, { spread, preemption }: PolicySpec): ObjectInput[] {
-  const { namespace, labels } = template, { priority = 0, preemptionPolicy, ...spec } = podObject(template, spread).spec;
-  const policy = preemption ? preemptionPolicy ?? 'PreemptLowerPriority' : 'Never';
+  const { namespace, labels } = template,
+    { priority = 0, preemptionPolicy, ...spec } = podObject(template, spread).spec;
+  const policy = preemption ? (preemptionPolicy ?? 'PreemptLowerPriority') : 'Never';
   const name = `lab-${priority}-${policy.toLowerCase()}`;
   const priorityClass = {
-    apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', metadata: { name }, value: priority, preemptionPolicy: policy,
+    apiVersion: 'scheduling.k8s.io/v1',
+    kind: 'PriorityClass',
+    metadata: { name },
+    value: priority,
+    preemptionPolicy: policy,
   };
   const deployment = {
-    apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: nameOf(template), namespace },
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: nameOf(template), namespace },
     spec: {
-      replicas, selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { ...spec, priorityClassName: name } },
+      replicas,
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { ...spec, priorityClassName: name } },
     },
   };
   return [priorityClass, deployment];
@@ -79,11 +108,20 @@ function objectsOf({ template, replicas }: ReplicaGroup, { spread, preemption }:
 
 /** By the pod's uid. */
 function watchEvictions(cluster: Cluster): ReadonlyMap<string, { node: string; atMs: number }> {
-  const evictions = new Map<string, { node: string; atMs: number }>(), originMs = cluster.nowMs();
+  const evictions = new Map<string, { node: string; atMs: number }>(),
+    originMs = cluster.nowMs();
   cluster.events.on('commit', (changes) => {
     for (const { object } of changes.filter((change) => change.object.kind === 'Pod')) {
-      const { metadata: { uid }, spec, status } = object as Pod;
-      if (evictions.has(uid) || conditionOf(status?.conditions, 'DisruptionTarget')?.reason !== 'DeletionByTaintManager') continue;
+      const {
+        metadata: { uid },
+        spec,
+        status,
+      } = object as Pod;
+      if (
+        evictions.has(uid) ||
+        conditionOf(status?.conditions, 'DisruptionTarget')?.reason !== 'DeletionByTaintManager'
+      )
+        continue;
       evictions.set(uid, { node: spec.nodeName ?? '', atMs: cluster.nowMs() - originMs });
     }
   });
@@ -91,11 +129,18 @@ function watchEvictions(cluster: Cluster): ReadonlyMap<string, { node: string; a
 }
 
 function injectOutages(cluster: Cluster, outages: readonly Outage[]): void {
-  const inject = createInjector(cluster), { loop } = cluster;
-  for (const together of Map.groupBy(outages, ({ action, fromMs, untilMs }) => `${action} ${fromMs} ${untilMs}`).values()) {
+  const inject = createInjector(cluster),
+    { loop } = cluster;
+  for (const together of Map.groupBy(
+    outages,
+    ({ action, fromMs, untilMs }) => `${action} ${fromMs} ${untilMs}`,
+  ).values()) {
     const { action = 'kill', fromMs, untilMs } = together[0] as Outage;
     loop.after(fromMs, () => {
-      const undo = inject(action, together.map(({ node }) => node));
+      const undo = inject(
+        action,
+        together.map(({ node }) => node),
+      );
       if (untilMs < Infinity) loop.after(untilMs - fromMs, undo);
     });
   }

@@ -16,38 +16,72 @@ const tieShare = 0.05;
 
 /** The same run in the full simulator. Throws `BadInput` if that can't repeat it. */
 export function fullRun(experiment: Experiment, run: Run): Run {
-  const { spec, nodes, workload, settings: { scheduler } } = partsOf(experiment, run);
+  const {
+    spec,
+    nodes,
+    workload,
+    settings: { scheduler },
+  } = partsOf(experiment, run);
   const obstacle = Object.entries({
     [`more than ${labLimits.verifiedNodesMax} nodes`]: nodes.length > labLimits.verifiedNodesMax,
     'a duration over 1d': spec.duration > scenarioLimits.durationMsMax,
     'tasks, pod traces or fill': workload.tasks.length + workload.traced.length > 0 || workload.fill !== undefined,
     maxPerNode: workload.groups.some(({ template }) => template.service?.maxPerNode !== undefined),
     'the fgd policy': (typeof scheduler === 'string' ? scheduler : scheduler.policy) === 'fgd',
-    'other limits of concurrency': spec.concurrency.pulls !== limits.imagePullsMax || spec.concurrency.startups !== undefined,
+    'other limits of concurrency':
+      spec.concurrency.pulls !== limits.imagePullsMax || spec.concurrency.startups !== undefined,
   }).find(([, applies]) => applies);
-  if (obstacle !== undefined) throw new BadInput(`the full simulator can't repeat ${obstacle[0]}; verify a simpler copy`);
+  if (obstacle !== undefined)
+    throw new BadInput(`the full simulator can't repeat ${obstacle[0]}; verify a simpler copy`);
   return { ...run, id: `full-${run.id}`, full: true };
 }
 
 const isTie = (a: number, b: number): boolean => Math.abs(a - b) <= tieShare * Math.max(a, b);
 
 /** Two policies are ranked differently if one side tells them apart, and the other doesn't put them in that order. */
-export function compareRankings(lab: readonly RunResult[], full: readonly RunResult[]): { text: string; agree: boolean } {
+export function compareRankings(
+  lab: readonly RunResult[],
+  full: readonly RunResult[],
+): { text: string; agree: boolean } {
   const simulated = compare(full);
-  const sections = compare(lab).filter(({ metric }) => metric === 'downtime' || metric === 'needlessEvictions').map((own) => {
-    const other = simulated.find((each) => caseTitle(each) === caseTitle(own) && each.metric === own.metric);
-    const rows = own.policies.map(({ policy, mean }, at) => ({ policy, lab: mean, full: other?.policies[at]?.mean ?? 0 }));
-    const conflicts = rows.flatMap((a, at) => rows.slice(at + 1)
-      .filter((b) => Math.sign(a.lab - b.lab) !== Math.sign(a.full - b.full) && !(isTie(a.lab, b.lab) && isTie(a.full, b.full)))
-      .map((b) => `${a.policy} and ${b.policy}`));
-    const ranking = (side: 'lab' | 'full'): string => rows.toSorted((a, b) => a[side] - b[side]).map((row, at, all) =>
-      (at === 0 ? row.policy : `${isTie(row[side], all[at - 1]?.[side] ?? 0) ? '≈' : '<'} ${row.policy}`)).join(' ');
-    const table = textTable([['POLICY', 'LAB', 'SIMULATOR'], ...rows.map((row) => [row.policy, figure(row.lab), figure(row.full)])]);
-    const lines = [
-      `${caseTitle(own)}: ${metricTitle(own)}`, ...table.split('\n'), `Lab:       ${ranking('lab')}`, `Simulator: ${ranking('full')}`,
-      conflicts.length === 0 ? 'Same ranking.' : `Ranked differently: ${conflicts.join('; ')}.`,
-    ];
-    return { text: lines.join('\n  '), agree: conflicts.length === 0 };
-  });
+  const sections = compare(lab)
+    .filter(({ metric }) => metric === 'downtime' || metric === 'needlessEvictions')
+    .map((own) => {
+      const other = simulated.find((each) => caseTitle(each) === caseTitle(own) && each.metric === own.metric);
+      const rows = own.policies.map(({ policy, mean }, at) => ({
+        policy,
+        lab: mean,
+        full: other?.policies[at]?.mean ?? 0,
+      }));
+      const conflicts = rows.flatMap((a, at) =>
+        rows
+          .slice(at + 1)
+          .filter(
+            (b) =>
+              Math.sign(a.lab - b.lab) !== Math.sign(a.full - b.full) &&
+              !(isTie(a.lab, b.lab) && isTie(a.full, b.full)),
+          )
+          .map((b) => `${a.policy} and ${b.policy}`),
+      );
+      const ranking = (side: 'lab' | 'full'): string =>
+        rows
+          .toSorted((a, b) => a[side] - b[side])
+          .map((row, at, all) =>
+            at === 0 ? row.policy : `${isTie(row[side], all[at - 1]?.[side] ?? 0) ? '≈' : '<'} ${row.policy}`,
+          )
+          .join(' ');
+      const table = textTable([
+        ['POLICY', 'LAB', 'SIMULATOR'],
+        ...rows.map((row) => [row.policy, figure(row.lab), figure(row.full)]),
+      ]);
+      const lines = [
+        `${caseTitle(own)}: ${metricTitle(own)}`,
+        ...table.split('\n'),
+        `Lab:       ${ranking('lab')}`,
+        `Simulator: ${ranking('full')}`,
+        conflicts.length === 0 ? 'Same ranking.' : `Ranked differently: ${conflicts.join('; ')}.`,
+      ];
+      return { text: lines.join('\n  '), agree: conflicts.length === 0 };
+    });
   return { text: sections.map(({ text }) => text).join('\n\n'), agree: sections.every(({ agree }) => agree) };
 }

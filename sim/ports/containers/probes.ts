@@ -10,11 +10,15 @@ export interface ProbeAnswer {
 }
 
 export function answerProbe(
-  container: SimContainer | undefined, { action, timeoutMs }: ProbeRequest, wallMs: number, runtimeIsUp: boolean,
+  container: SimContainer | undefined,
+  { action, timeoutMs }: ProbeRequest,
+  wallMs: number,
+  runtimeIsUp: boolean,
 ): ProbeAnswer {
-  const answer = (outcome: ProbeResult['outcome'], message = '', afterMs = 1): ProbeAnswer => afterMs > timeoutMs
-    ? { afterMs: timeoutMs, result: { outcome: 'failure', message: `timed out after ${timeoutMs / 1000}s` } }
-    : { afterMs, result: { outcome, message } };
+  const answer = (outcome: ProbeResult['outcome'], message = '', afterMs = 1): ProbeAnswer =>
+    afterMs > timeoutMs
+      ? { afterMs: timeoutMs, result: { outcome: 'failure', message: `timed out after ${timeoutMs / 1000}s` } }
+      : { afterMs, result: { outcome, message } };
   if (action.type === 'exec') {
     if (!runtimeIsUp) return answer('unknown', 'the runtime does not answer');
     if (container?.state !== 'running') return answer('unknown', 'the container is not running');

@@ -30,19 +30,33 @@ export interface WriterOptions {
   readonly stores: readonly StoreTarget[];
 }
 
-export function startWriter(fabric: StorageFabric, from: StorageHost, volume: string, { epoch, key, stores }: WriterOptions): Writer {
-  const pending = new Set<object>(), failedNodes = new Set<string>();
+export function startWriter(
+  fabric: StorageFabric,
+  from: StorageHost,
+  volume: string,
+  { epoch, key, stores }: WriterOptions,
+): Writer {
+  const pending = new Set<object>(),
+    failedNodes = new Set<string>();
   const drains = new Set<{ readonly awaited: Set<object>; readonly done: (ok: boolean) => void }>();
-  let isAlive = true, progressMs = 0;
+  let isAlive = true,
+    progressMs = 0;
 
   function submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void {
-    const token = {}, targets = request.type === 'read' ? stores.slice(0, 1) : stores;
-    let open = targets.length, answer: DiskAnswer = [];
+    const token = {},
+      targets = request.type === 'read' ? stores.slice(0, 1) : stores;
+    let open = targets.length,
+      answer: DiskAnswer = [];
     if (pending.size === 0) progressMs = fabric.nowMs();
     pending.add(token);
     for (const target of targets) {
       sendRequest(fabric, {
-        from, volume, target, key, isWanted: () => isAlive, perform: (store) => perform(store, request),
+        from,
+        volume,
+        target,
+        key,
+        isWanted: () => isAlive,
+        perform: (store) => perform(store, request),
         done(result) {
           if (result === 'error') failedNodes.add(target.node);
           if (answer !== null) answer = result === 'error' ? null : result;
@@ -59,17 +73,23 @@ export function startWriter(fabric: StorageFabric, from: StorageHost, volume: st
 
   function finishDrains(): void {
     submit({ type: 'flush' }, () => {
-      for (const drain of drains) if (drain.awaited.size === 0 && drains.delete(drain)) drain.done(failedNodes.size === 0);
+      for (const drain of drains)
+        if (drain.awaited.size === 0 && drains.delete(drain)) drain.done(failedNodes.size === 0);
     });
   }
 
   return {
-    epoch, submit,
+    epoch,
+    submit,
     drain(done) {
       drains.add({ awaited: new Set(pending), done });
       if (pending.size === 0) finishDrains();
     },
-    status: () => ({ epoch, stalledMs: pending.size === 0 ? 0 : Math.floor(fabric.nowMs() - progressMs), failedNodes: [...failedNodes].sort() }),
+    status: () => ({
+      epoch,
+      stalledMs: pending.size === 0 ? 0 : Math.floor(fabric.nowMs() - progressMs),
+      failedNodes: [...failedNodes].sort(),
+    }),
     kill() {
       isAlive = false;
       for (const { done } of drains) done(false);
@@ -106,7 +126,9 @@ export function startFront(attachment: string, writer: () => Writer | null): Fro
   }
 
   const front: Front = {
-    attachment, path: null, failure: null,
+    attachment,
+    path: null,
+    failure: null,
     submit(request, done) {
       if (front.failure !== null) return done(null);
       const entry = { request, done };

@@ -2,7 +2,12 @@
 
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import type {
-  DeviceCall, ReplicatedStoragePort, StorageCall, StorageReply, StorageStatus, StoreCall,
+  DeviceCall,
+  ReplicatedStoragePort,
+  StorageCall,
+  StorageReply,
+  StorageStatus,
+  StoreCall,
 } from '../../../cluster/ports/replicated-storage.ts';
 import { startFront, startWriter } from './device.ts';
 import type { Front, Writer } from './device.ts';
@@ -40,7 +45,11 @@ export interface EngineOptions {
   deletes(volume: string, copy: string): void;
 }
 
-interface Device { readonly front: Front; readonly fileSystem: FileSystem; readonly pods: Set<string> }
+interface Device {
+  readonly front: Front;
+  readonly fileSystem: FileSystem;
+  readonly pods: Set<string>;
+}
 type Reply = (reply: StorageReply) => void;
 
 const ok: StorageReply = { ok: true };
@@ -49,38 +58,61 @@ const latencyMs = 2;
 
 export function createSimEngine(options: EngineOptions): SimEngine {
   const { name, fabric } = options;
-  const files = new Map<string, CopyFile>(), stores = new Map<string, Store>();
-  const writers = new Map<string, Writer>(), devices = new Map<string, Device>();
-  let boots = 0, changed: (volume: string) => void = () => {};
+  const files = new Map<string, CopyFile>(),
+    stores = new Map<string, Store>();
+  const writers = new Map<string, Writer>(),
+    devices = new Map<string, Device>();
+  let boots = 0,
+    changed: (volume: string) => void = () => {};
 
-  const freeBytes = (): number => engine.diskBytes - [...files.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const freeBytes = (): number =>
+    engine.diskBytes - [...files.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
   function perform(call: StorageCall, reply: Reply): void {
     if (call.call === 'list') return reply({ ok: true, volumes: engine.volumes() });
     if (call.call === 'status') return reply({ ok: true, status: statusOf(call.volume) });
     if (!engine.isInstalled) return reply(failure('qemu-storage-daemon is not installed'));
     switch (call.call) {
-      case 'capacity': return reply({ ok: true, freeBytes: freeBytes() });
-      case 'open-store': case 'serve': case 'mark': case 'unmark': case 'close-store': case 'delete-copy':
+      case 'capacity':
+        return reply({ ok: true, freeBytes: freeBytes() });
+      case 'open-store':
+      case 'serve':
+      case 'mark':
+      case 'unmark':
+      case 'close-store':
+      case 'delete-copy':
         return reply(storeCall(call.volume, call));
-      case 'publish': case 'resync': case 'compare': case 'probe':
+      case 'publish':
+      case 'resync':
+      case 'compare':
+      case 'probe':
         return transfer({ fabric, host: engine, volume: call.volume, reply }, call);
-      case 'start-writer': case 'stop-writer':
+      case 'start-writer':
+      case 'stop-writer':
         stopWriter(call.volume);
         if (call.call === 'start-writer') writers.set(call.volume, startWriter(fabric, engine, call.volume, call));
         devices.get(call.volume)?.front.reconnect();
         return reply(ok);
-      default: return deviceCall(call.volume, call, reply);
+      default:
+        return deviceCall(call.volume, call, reply);
     }
   }
 
   function statusOf(volume: string): StorageStatus {
-    const store = stores.get(volume), front = devices.get(volume)?.front;
+    const store = stores.get(volume),
+      front = devices.get(volume)?.front;
     return {
-      store: store === undefined ? null : {
-        copy: store.copy, run: store.run, address: { host: options.hostIP(), port: store.port }, export: store.export,
-        marks: Object.fromEntries([...store.marks].map(([mark, blocks]) => [mark, blocks.size * blockBytes])), lastSerial: store.file.lastSerial,
-      },
+      store:
+        store === undefined
+          ? null
+          : {
+              copy: store.copy,
+              run: store.run,
+              address: { host: options.hostIP(), port: store.port },
+              export: store.export,
+              marks: Object.fromEntries([...store.marks].map(([mark, blocks]) => [mark, blocks.size * blockBytes])),
+              lastSerial: store.file.lastSerial,
+            },
       writer: writers.get(volume)?.status() ?? null,
       front: front === undefined ? null : { attachment: front.attachment, path: front.path, failure: front.failure },
     };
@@ -108,14 +140,27 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     return ok;
   }
 
-  function openStore(volume: string, { copy, sizeBytes, create }: StoreCall & { readonly call: 'open-store' }): StorageReply {
+  function openStore(
+    volume: string,
+    { copy, sizeBytes, create }: StoreCall & { readonly call: 'open-store' },
+  ): StorageReply {
     const path = `${volume}/${copy}`;
-    if (!files.has(path) && !create) return { ok: false, reason: 'missing', message: `the file of copy ${copy} is missing` };
+    if (!files.has(path) && !create)
+      return { ok: false, reason: 'missing', message: `the file of copy ${copy} is missing` };
     if (!files.has(path) && sizeBytes > freeBytes()) return failure('no space left on device');
     const file = files.get(path) ?? newCopyFile(sizeBytes);
     files.set(path, file);
     // A restarted store gets its old port, so that only its name and key keep an old writer out.
-    stores.set(volume, { copy, file, run: fabric.random.u32().toString(16), port: 10_809, export: null, key: '', marks: new Map(), published: null });
+    stores.set(volume, {
+      copy,
+      file,
+      run: fabric.random.u32().toString(16),
+      port: 10_809,
+      export: null,
+      key: '',
+      marks: new Map(),
+      published: null,
+    });
     return ok;
   }
 
@@ -125,18 +170,21 @@ export function createSimEngine(options: EngineOptions): SimEngine {
   }
 
   function deviceCall(volume: string, call: DeviceCall, reply: Reply): void {
-    const device = devices.get(volume), writer = writers.get(volume);
+    const device = devices.get(volume),
+      writer = writers.get(volume);
     if (call.call === 'flush') {
       if (writer?.epoch !== call.epoch) return reply(failure('the writer is gone'));
       if (fabric.random.chance(1, 4)) return reply({ ok: false, reason: 'busy', message: 'the device is never idle' });
       return writer.drain((isFlushed) => reply(isFlushed ? ok : failure('the writer has failed')));
     }
     if (call.call === 'start-front') {
-      if (device !== undefined) return reply(device.front.attachment === call.attachment ? ok : failure('another front runs'));
+      if (device !== undefined)
+        return reply(device.front.attachment === call.attachment ? ok : failure('another front runs'));
       if (writer !== undefined) devices.set(volume, newDevice(volume, call.attachment));
       return reply(writer === undefined ? failure('there is no writer') : ok);
     }
-    if (device === undefined) return reply(call.call === 'detach' || call.call === 'sync' ? ok : failure('there is no front'));
+    if (device === undefined)
+      return reply(call.call === 'detach' || call.call === 'sync' ? ok : failure('there is no front'));
     const { front, fileSystem } = device;
     if (call.call === 'format') return fileSystem.format(reply);
     if (call.call === 'mount') return fileSystem.mount(`/replicated/${volume}/${front.attachment}`, reply);
@@ -151,20 +199,29 @@ export function createSimEngine(options: EngineOptions): SimEngine {
   }
 
   function newDevice(volume: string, attachment: string): Device {
-    const front = startFront(attachment, () => writers.get(volume) ?? null), pods = new Set<string>();
+    const front = startFront(attachment, () => writers.get(volume) ?? null),
+      pods = new Set<string>();
     const program = { isRunning: () => [...pods].some(options.runs), pauseMs: options.pauseMs };
     return { front, pods, fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program) };
   }
 
   const engine: SimEngine = {
-    name, files, stores, faults: { 'bad-disk': 0, paused: 0, isolated: 0 }, isInstalled: true, diskBytes: 2 ** 44,
+    name,
+    files,
+    stores,
+    faults: { 'bad-disk': 0, paused: 0, isolated: 0 },
+    isInstalled: true,
+    diskBytes: 2 ** 44,
     open(deliver) {
       changed = (volume) => deliver({ type: 'host', port: 'replicatedStorage', event: { changed: volume } });
       return {
         call(op, call) {
           const boot = boots;
-          const reply: Reply = (event) => fabric.later(latencyMs, () => deliver({ type: 'host', port: 'replicatedStorage', op, event }));
-          fabric.later(latencyMs, () => boot === boots ? perform(call, reply) : reply(failure('the engine was reset')));
+          const reply: Reply = (event) =>
+            fabric.later(latencyMs, () => deliver({ type: 'host', port: 'replicatedStorage', op, event }));
+          fabric.later(latencyMs, () =>
+            boot === boots ? perform(call, reply) : reply(failure('the engine was reset')),
+          );
         },
       };
     },

@@ -33,7 +33,10 @@ const superblock = 1;
 
 /** `pauseMs` gives the time until the program's next burst, or null if it will never write again. */
 export function createFileSystem(
-  fabric: StorageFabric, front: Front, witness: DiskWitness, program: { isRunning(): boolean; pauseMs(): number | null },
+  fabric: StorageFabric,
+  front: Front,
+  witness: DiskWitness,
+  program: { isRunning(): boolean; pauseMs(): number | null },
 ): FileSystem {
   const { random } = fabric;
   /** The blocks that are being written. A file system never has two writes to one block under way. */
@@ -75,20 +78,26 @@ export function createFileSystem(
     // Unlike the real engine, it doesn't look for a file system first: the protocol must not rely on that.
     format(reply) {
       witness.formats();
-      front.submit({ type: 'write', block: 0, value: superblock }, (answer) => answer === null ? reply(ioError) : flush(reply));
+      front.submit({ type: 'write', block: 0, value: superblock }, (answer) =>
+        answer === null ? reply(ioError) : flush(reply),
+      );
     },
     mount(path, reply) {
       if (front.path !== null) return reply({ ok: true });
       // Like ext4, it flushes what it has found before it relies on that.
-      flush((flushed) => !flushed.ok ? reply(flushed) : front.submit({ type: 'read' }, (blocks) => {
-        if (blocks === null) return reply(ioError);
-        if (front.path !== null) return reply({ ok: true });
-        witness.mounted(blocks);
-        if (blocks[0] !== superblock) return reply({ ok: false, message: 'the device has no file system' });
-        front.path = path;
-        burst();
-        reply({ ok: true });
-      }));
+      flush((flushed) =>
+        !flushed.ok
+          ? reply(flushed)
+          : front.submit({ type: 'read' }, (blocks) => {
+              if (blocks === null) return reply(ioError);
+              if (front.path !== null) return reply({ ok: true });
+              witness.mounted(blocks);
+              if (blocks[0] !== superblock) return reply({ ok: false, message: 'the device has no file system' });
+              front.path = path;
+              burst();
+              reply({ ok: true });
+            }),
+      );
     },
     sync(reply) {
       if (busy.size === 0) flush(reply);

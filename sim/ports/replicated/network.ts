@@ -44,7 +44,8 @@ export function sendRequest<T>(fabric: StorageFabric, request: StoreRequest<T>):
   function arrive(): void {
     if (request.isWanted()) wantedMs = fabric.nowMs();
     else if (fabric.nowMs() - wantedMs > lingerMs) return;
-    const host = fabric.host(target.node), store = host?.stores.get(volume);
+    const host = fabric.host(target.node),
+      store = host?.stores.get(volume);
     const isServed = store?.port === target.address.port && store.export === target.export && store.key === key;
     if (host === undefined || !isServed || !isReachable(fabric, from, host)) return fabric.later(retryMs, arrive);
     const result = host.faults['bad-disk'] > 0 ? 'error' : request.perform(store);
@@ -65,4 +66,5 @@ function isReachable(fabric: StorageFabric, from: StorageHost, to: StorageHost):
 }
 
 /** Now and then a request is slow enough for a mark or a fence to overtake it. */
-const latencyMs = ({ random }: StorageFabric): number => random.chance(1, 10) ? random.between(20, 300) : random.between(1, 5);
+const latencyMs = ({ random }: StorageFabric): number =>
+  random.chance(1, 10) ? random.between(20, 300) : random.between(1, 5);

@@ -28,8 +28,12 @@ export interface Store {
   published: { readonly changed: readonly number[] } | { readonly hashes: readonly number[] } | null;
 }
 
-export const newCopyFile = (sizeBytes: number): CopyFile =>
-  ({ blocks: allBlocks.map(() => 0), durable: allBlocks.map(() => 0), sizeBytes, lastSerial: 0 });
+export const newCopyFile = (sizeBytes: number): CopyFile => ({
+  blocks: allBlocks.map(() => 0),
+  durable: allBlocks.map(() => 0),
+  sizeBytes,
+  lastSerial: 0,
+});
 
 export function writeBlock({ file, marks }: Store, block: number, value: number): void {
   file.blocks[block] = value;
@@ -42,6 +46,8 @@ export function flushFile(file: CopyFile): void {
 
 /** Each block that was not flushed may or may not have reached the disk. */
 export function cutPower(file: CopyFile, random: Random): void {
-  file.blocks = file.blocks.map((value, block) => value === file.durable[block] || random.chance(1, 3) ? value : file.durable[block] ?? 0);
+  file.blocks = file.blocks.map((value, block) =>
+    value === file.durable[block] || random.chance(1, 3) ? value : (file.durable[block] ?? 0),
+  );
   flushFile(file);
 }

@@ -19,7 +19,10 @@ import type { Traits } from './types.ts';
 /** A number, or `majority`. */
 export const needsAnnotation = 'shoal.dev/needs-replicas';
 
-export interface Described { readonly application: RehearsedApplication; readonly traits: Traits }
+export interface Described {
+  readonly application: RehearsedApplication;
+  readonly traits: Traits;
+}
 
 export interface Subjects {
   readonly objects: readonly KubeObject[];
@@ -30,37 +33,59 @@ export interface Subjects {
 }
 
 /** Disks that a pod names itself. Nothing in the cluster says which nodes can reach them. */
-const inlineDisks = ['awsElasticBlockStore', 'gcePersistentDisk', 'azureDisk', 'cinder', 'vsphereVolume', 'iscsi', 'fc', 'rbd'];
+const inlineDisks = [
+  'awsElasticBlockStore',
+  'gcePersistentDisk',
+  'azureDisk',
+  'cinder',
+  'vsphereVolume',
+  'iscsi',
+  'fc',
+  'rbd',
+];
 
 export function describeApplications({ objects, workloads, pods, startupOf }: Subjects): Described[] {
-  const ownerOf = ownersAmong(workloads), findDependencies = dependencyFinder(objects);
-  const autoscalers = autoscalersOf(objects), volumes = volumesByClaim(objects);
+  const ownerOf = ownersAmong(workloads),
+    findDependencies = dependencyFinder(objects);
+  const autoscalers = autoscalersOf(objects),
+    volumes = volumesByClaim(objects);
   const managed = pods.filter((pod) => !isStaticPod(pod));
   const owners = new Map([...workloads, ...managed].map(ownerOf).map((owner) => [owner.id, owner]));
   const podsById = Map.groupBy(managed, (pod) => ownerOf(pod).id);
 
   function describe(owner: Owner): Described[] {
-    const { id, namespace, controller, workload } = owner, own = podsById.get(id) ?? [];
+    const { id, namespace, controller, workload } = owner,
+      own = podsById.get(id) ?? [];
     // A running pod also has what webhooks have added to its template.
     const template: PodTemplateSpec | undefined = own[0] ?? workload?.spec.template;
     if (template === undefined) return [];
     const { spec } = template;
-    const annotated = (key: string): string | undefined => [workload, workload?.spec.template, ...own]
-      .map((object) => object?.metadata?.annotations?.[key]).find((value) => value !== undefined);
+    const annotated = (key: string): string | undefined =>
+      [workload, workload?.spec.template, ...own]
+        .map((object) => object?.metadata?.annotations?.[key])
+        .find((value) => value !== undefined);
     const autoscaler = autoscalers.get(id);
     const replicas = Math.max(workload?.spec.replicas ?? own.length, autoscaler?.min ?? 0);
     const { found, missing } = findDependencies(namespace, template, annotated(dependsOnAnnotation));
-    const needed = annotated(needsAnnotation)?.trim(), isNeedValid = /^(majority|[1-9]\d*)$/.test(needed ?? '1');
-    const keeping = annotated(localDataAnnotation), isKeepingValid = [undefined, 'important', 'disposable'].includes(keeping);
+    const needed = annotated(needsAnnotation)?.trim(),
+      isNeedValid = /^(majority|[1-9]\d*)$/.test(needed ?? '1');
+    const keeping = annotated(localDataAnnotation),
+      isKeepingValid = [undefined, 'important', 'disposable'].includes(keeping);
     const keepsNothing = controller === 'daemon' || controller === 'job';
     const application: RehearsedApplication = {
-      id, name: displayName(owner), ready: own.filter(isReady).length, replicas,
-      startup: startupOf(id, own, spec), stopSeconds: stopSecondsOf(spec),
+      id,
+      name: displayName(owner),
+      ready: own.filter(isReady).length,
+      replicas,
+      startup: startupOf(id, own, spec),
+      stopSeconds: stopSecondsOf(spec),
       // A Job serves nobody, and retries by itself.
       dependsOn: controller === 'job' ? found.filter(({ source }) => source === 'declared') : found,
-      ...autoscaler && { autoscaler },
-      ...needed !== undefined && isNeedValid
-        && { needs: { replicas: needed === 'majority' ? quorum(replicas) : Number(needed), source: 'annotation' } },
+      ...(autoscaler && { autoscaler }),
+      ...(needed !== undefined &&
+        isNeedValid && {
+          needs: { replicas: needed === 'majority' ? quorum(replicas) : Number(needed), source: 'annotation' },
+        }),
     };
     const traits: Traits = {
       controller,
@@ -69,8 +94,8 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
       doubts: [
         ...placementDoubts(workload?.spec.template?.spec ?? spec),
         ...missing.map((name) => `${dependsOnAnnotation} names ${name}, which is not a known Service`),
-        ...isNeedValid ? [] : [`${needsAnnotation} must be a number or "majority", not "${needed}"`],
-        ...isKeepingValid ? [] : [`${localDataAnnotation} must be "important" or "disposable", not "${keeping}"`],
+        ...(isNeedValid ? [] : [`${needsAnnotation} must be a number or "majority", not "${needed}"`]),
+        ...(isKeepingValid ? [] : [`${localDataAnnotation} must be "important" or "disposable", not "${keeping}"`]),
       ],
     };
     return [{ application, traits }];
@@ -82,31 +107,50 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
 function placementDoubts(spec: PodSpec): string[] {
   const { schedulerName = 'default-scheduler', volumes = [] } = spec;
   return [
-    ...schedulerName === 'default-scheduler' ? [] : [`its scheduler ${schedulerName} is not simulated`],
-    ...listAt(spec, 'resourceClaims').length === 0 ? [] : ['the devices of its resourceClaims are not simulated'],
-    ...listAt(spec, 'schedulingGates').length === 0 ? [] : ['a new pod waits until something lifts its schedulingGates'],
-    ...volumes.filter((volume) => inlineDisks.some((type) => at(volume, type) !== undefined))
+    ...(schedulerName === 'default-scheduler' ? [] : [`its scheduler ${schedulerName} is not simulated`]),
+    ...(listAt(spec, 'resourceClaims').length === 0 ? [] : ['the devices of its resourceClaims are not simulated']),
+    ...(listAt(spec, 'schedulingGates').length === 0
+      ? []
+      : ['a new pod waits until something lifts its schedulingGates']),
+    ...volumes
+      .filter((volume) => inlineDisks.some((type) => at(volume, type) !== undefined))
       .map(({ name }) => `nothing says which nodes can reach its disk ${name}`),
   ];
 }
 
 /** By the id of the application that each one scales. */
 function autoscalersOf(objects: readonly KubeObject[]): Map<string, NonNullable<RehearsedApplication['autoscaler']>> {
-  return new Map(ofKind(objects, 'HorizontalPodAutoscaler', 'ScaledObject').map((object) => {
-    const { kind, metadata: { namespace, name } } = object, target = at(object, 'spec.scaleTargetRef');
-    const min = numberAt(object, 'spec.minReplicas') ?? numberAt(object, 'spec.minReplicaCount') ?? 1;
-    const max = numberAt(object, 'spec.maxReplicas') ?? numberAt(object, 'spec.maxReplicaCount') ?? 100;
-    return [`${namespace}/${textAt(target, 'kind') || 'Deployment'}/${textAt(target, 'name')}`, { kind, name, min, max }];
-  }));
+  return new Map(
+    ofKind(objects, 'HorizontalPodAutoscaler', 'ScaledObject').map((object) => {
+      const {
+          kind,
+          metadata: { namespace, name },
+        } = object,
+        target = at(object, 'spec.scaleTargetRef');
+      const min = numberAt(object, 'spec.minReplicas') ?? numberAt(object, 'spec.minReplicaCount') ?? 1;
+      const max = numberAt(object, 'spec.maxReplicas') ?? numberAt(object, 'spec.maxReplicaCount') ?? 100;
+      return [
+        `${namespace}/${textAt(target, 'kind') || 'Deployment'}/${textAt(target, 'name')}`,
+        { kind, name, min, max },
+      ];
+    }),
+  );
 }
 
 /** By the claim's path. A claim from a manifest isn't bound yet, so it gets a volume that is reserved for it or of its class. */
 function volumesByClaim(objects: readonly KubeObject[]): Map<string, PersistentVolume | undefined> {
   const volumes = ofKind<PersistentVolume>(objects, 'PersistentVolume');
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
-  return new Map(ofKind<PersistentVolumeClaim>(objects, 'PersistentVolumeClaim').map((claim) => [
-    pathOf(claim),
-    claim.spec.volumeName ? byName.get(claim.spec.volumeName) : volumes.find(({ spec }) =>
-      (spec.claimRef ? spec.claimRef.name === claim.metadata.name : (spec.storageClassName ?? '') === claim.spec.storageClassName)),
-  ]));
+  return new Map(
+    ofKind<PersistentVolumeClaim>(objects, 'PersistentVolumeClaim').map((claim) => [
+      pathOf(claim),
+      claim.spec.volumeName
+        ? byName.get(claim.spec.volumeName)
+        : volumes.find(({ spec }) =>
+            spec.claimRef
+              ? spec.claimRef.name === claim.metadata.name
+              : (spec.storageClassName ?? '') === claim.spec.storageClassName,
+          ),
+    ]),
+  );
 }

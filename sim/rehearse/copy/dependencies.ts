@@ -10,7 +10,8 @@ export const dependsOnAnnotation = 'shoal.dev/depends-on';
 
 const clusterDns = 'kube-system/kube-dns';
 /** Variables whose value is often a Service's name without being an address: `POSTGRES_USER=postgres`. */
-const notAnAddress = /(USER|USERNAME|PASS|PASSWORD|NAME|NAMESPACE|DATABASE|_DB|SCHEMA|ROLE|MODE|TYPE|KIND|DRIVER|ADAPTER|ENGINE|DIALECT|VENDOR|ENV|LABEL|PREFIX|ID)$/i;
+const notAnAddress =
+  /(USER|USERNAME|PASS|PASSWORD|NAME|NAMESPACE|DATABASE|_DB|SCHEMA|ROLE|MODE|TYPE|KIND|DRIVER|ADAPTER|ENGINE|DIALECT|VENDOR|ENV|LABEL|PREFIX|ID)$/i;
 const hostName = String.raw`([a-z0-9][a-z0-9.-]{0,252})`;
 /** Where a word in any text is a host. */
 const hostPatterns = [
@@ -25,7 +26,11 @@ const serviceVariable = /\b([A-Z][A-Z0-9_]{0,62})_SERVICE_HOST\b/g;
 
 export interface DependencyFinder {
   /** `declared` is the annotation's value. `missing` lists what it names in vain. */
-  (namespace: string, template: PodTemplateSpec, declared: string | undefined): { found: Dependency[]; missing: string[] };
+  (
+    namespace: string,
+    template: PodTemplateSpec,
+    declared: string | undefined,
+  ): { found: Dependency[]; missing: string[] };
 }
 
 export function dependencyFinder(objects: readonly KubeObject[]): DependencyFinder {
@@ -34,9 +39,13 @@ export function dependencyFinder(objects: readonly KubeObject[]): DependencyFind
 
   /** `db`, `db.shop`, `db.shop.svc.cluster.local`, or one of these after a pod's name. */
   function serviceAt(namespace: string, host: string): Service | undefined {
-    const labels = host.toLowerCase().replace(/\.svc(\..*)?$|\.$/, '').split('.'), [first, second, third] = labels;
+    const labels = host
+        .toLowerCase()
+        .replace(/\.svc(\..*)?$|\.$/, '')
+        .split('.'),
+      [first, second, third] = labels;
     const headless = (path: string): Service | undefined =>
-      (services.get(path)?.spec.clusterIP === 'None' ? services.get(path) : undefined);
+      services.get(path)?.spec.clusterIP === 'None' ? services.get(path) : undefined;
     if (labels.length === 1) return services.get(`${namespace}/${first}`);
     if (labels.length === 2) return services.get(`${second}/${first}`) ?? headless(`${namespace}/${second}`);
     return labels.length === 3 ? headless(`${third}/${second}`) : undefined;
@@ -52,32 +61,45 @@ export function dependencyFinder(objects: readonly KubeObject[]): DependencyFind
       const names = declared.split(/[\s,]+/).filter((name) => name !== '' && name !== 'none');
       const named = (name: string): Service | undefined => services.get(name) ?? serviceAt(namespace, name);
       return {
-        found: dependencies(names.flatMap((name) => named(name) ?? []), 'declared'),
+        found: dependencies(
+          names.flatMap((name) => named(name) ?? []),
+          'declared',
+        ),
         missing: names.filter((name) => named(name) === undefined),
       };
     }
-    const isOwn = ({ metadata, spec }: Service): boolean => metadata.namespace === namespace
-      && spec.selector !== undefined && matchesLabels(spec.selector, template.metadata?.labels);
+    const isOwn = ({ metadata, spec }: Service): boolean =>
+      metadata.namespace === namespace &&
+      spec.selector !== undefined &&
+      matchesLabels(spec.selector, template.metadata?.labels);
     const mentioned = hostsIn(template, (name) => configMaps.get(`${namespace}/${name}`) ?? {})
       .flatMap((host) => serviceAt(namespace, host) ?? [])
       .filter((service) => !isOwn(service) && behindAlias(service).spec.selector !== undefined);
     const dns = mentioned.length > 0 ? services.get(clusterDns) : undefined;
-    return { found: dependencies([...mentioned, ...dns?.spec.selector === undefined || isOwn(dns) ? [] : [dns]], 'inferred'), missing: [] };
+    return {
+      found: dependencies([...mentioned, ...(dns?.spec.selector === undefined || isOwn(dns) ? [] : [dns])], 'inferred'),
+      missing: [],
+    };
   };
 }
 
 function hostsIn({ spec }: PodTemplateSpec, dataOf: (configMap: string) => Readonly<Record<string, string>>): string[] {
-  const containers = [...spec.initContainers ?? [], ...spec.containers];
+  const containers = [...(spec.initContainers ?? []), ...spec.containers];
   const variables = containers.flatMap(({ env = [], envFrom = [] }) => [
     ...envFrom.flatMap(({ configMapRef }) => Object.entries(dataOf(configMapRef?.name ?? ''))),
     ...env.map((variable) => {
       const reference = at(variable, 'valueFrom.configMapKeyRef');
-      return [variable.name, variable.value ?? dataOf(textAt(reference, 'name'))[textAt(reference, 'key')] ?? ''] as const;
+      return [
+        variable.name,
+        variable.value ?? dataOf(textAt(reference, 'name'))[textAt(reference, 'key')] ?? '',
+      ] as const;
     }),
   ]);
   const handlers = containers.flatMap((container) =>
-    ['startupProbe', 'readinessProbe', 'livenessProbe', 'lifecycle.postStart'].map((path) => at(container, path)));
-  const mounted = (spec.volumes ?? []).flatMap((volume) => [volume, ...listAt(volume, 'projected.sources')])
+    ['startupProbe', 'readinessProbe', 'livenessProbe', 'lifecycle.postStart'].map((path) => at(container, path)),
+  );
+  const mounted = (spec.volumes ?? [])
+    .flatMap((volume) => [volume, ...listAt(volume, 'projected.sources')])
     .flatMap((source) => Object.values(fieldsOf(dataOf(textAt(source, 'configMap.name')))).map(String));
   const texts = [
     ...variables.map(([, value]) => value),
@@ -86,7 +108,9 @@ function hostsIn({ spec }: PodTemplateSpec, dataOf: (configMap: string) => Reado
     ...mounted,
   ];
   return [
-    ...variables.filter(([name]) => /HOST|SERVER/i.test(name) || !notAnAddress.test(name)).flatMap(([, value]) => value.split(',')),
+    ...variables
+      .filter(([name]) => /HOST|SERVER/i.test(name) || !notAnAddress.test(name))
+      .flatMap(([, value]) => value.split(',')),
     ...handlers.flatMap((handler) => [textAt(handler, 'httpGet.host'), textAt(handler, 'tcpSocket.host')]),
     ...texts.flatMap((text) => [
       ...hostPatterns.flatMap((pattern) => [...text.matchAll(pattern)].map(([, host = '']) => host)),

@@ -9,18 +9,69 @@ import type { LocalData } from './types.ts';
 /** `important` or `disposable`. */
 export const localDataAnnotation = 'shoal.dev/local-data';
 
-const databases = new RegExp(`^(${[
-  'postgres(ql)?', 'postgis', 'timescaledb(-ha)?', 'pgvector', 'spilo.*', 'mysql(-server)?', 'mariadb', 'percona.*', 'mssql.*',
-  'mongo(db)?(-community-server)?', 'couch(db|base)', 'cassandra', 'scylla', 'cockroach', 'clickhouse(-server)?', 'neo4j',
-  'influxdb', 'elasticsearch', 'opensearch', 'etcd', 'zookeeper', '(cp-)?kafka', 'rabbitmq', 'minio',
-].join('|')})$`);
+const databases = new RegExp(
+  `^(${[
+    'postgres(ql)?',
+    'postgis',
+    'timescaledb(-ha)?',
+    'pgvector',
+    'spilo.*',
+    'mysql(-server)?',
+    'mariadb',
+    'percona.*',
+    'mssql.*',
+    'mongo(db)?(-community-server)?',
+    'couch(db|base)',
+    'cassandra',
+    'scylla',
+    'cockroach',
+    'clickhouse(-server)?',
+    'neo4j',
+    'influxdb',
+    'elasticsearch',
+    'opensearch',
+    'etcd',
+    'zookeeper',
+    '(cp-)?kafka',
+    'rabbitmq',
+    'minio',
+  ].join('|')})$`,
+);
 /** Used as caches as often as for data. */
 const stores = /^(redis(-stack.*)?|valkey|keydb)$/;
-const dataWord = /^(.*data|datadir|db|database|storage|store|state|uploads?|media|repos?|backups?|wal|persistence|postgres(ql)?|mysql)$/;
-const scratchWord = new RegExp(`^(${[
-  'tmp.*', 'temp', 'scratch', '.*cache', 'run', 'logs?', 'd?shm', 'sock(et)?s?', 'pid', 'conf(ig)?s?', 'etc', 'certs?', 'tls', 'secrets?',
-  'keys?', 'token', 'bin', 'plugins?', 'work(dir|space)?', 'dev', 'proc', 'sys', 'modules', 'kubelet', 'cni', 'envoy', 'istio',
-].join('|')})$`);
+const dataWord =
+  /^(.*data|datadir|db|database|storage|store|state|uploads?|media|repos?|backups?|wal|persistence|postgres(ql)?|mysql)$/;
+const scratchWord = new RegExp(
+  `^(${[
+    'tmp.*',
+    'temp',
+    'scratch',
+    '.*cache',
+    'run',
+    'logs?',
+    'd?shm',
+    'sock(et)?s?',
+    'pid',
+    'conf(ig)?s?',
+    'etc',
+    'certs?',
+    'tls',
+    'secrets?',
+    'keys?',
+    'token',
+    'bin',
+    'plugins?',
+    'work(dir|space)?',
+    'dev',
+    'proc',
+    'sys',
+    'modules',
+    'kubelet',
+    'cni',
+    'envoy',
+    'istio',
+  ].join('|')})$`,
+);
 
 const programOf = ({ image }: Container): string => image.replace(/@.*/, '').replace(/.*\//, '').replace(/:.*/, '');
 const wordsOf = (text: string): string[] => text.toLowerCase().split(/[^a-z]+/);
@@ -29,13 +80,16 @@ export const runsDatabase = (spec: PodSpec): boolean =>
   spec.containers.map(programOf).some((program) => databases.test(program) || stores.test(program));
 
 export function localDataOf(
-  spec: PodSpec, declared: string | undefined, volumeOf: (claim: string) => PersistentVolume | undefined,
+  spec: PodSpec,
+  declared: string | undefined,
+  volumeOf: (claim: string) => PersistentVolume | undefined,
 ): LocalData[] {
   if (declared === 'disposable') return [];
   const volumes = new Map((spec.volumes ?? []).map((volume) => [volume.name, volume]));
   const found = spec.containers.flatMap((container): LocalData[] => {
     const isDatabase = databases.test(programOf(container));
-    const written = (container.volumeMounts ?? []).filter(({ readOnly }) => readOnly !== true)
+    const written = (container.volumeMounts ?? [])
+      .filter(({ readOnly }) => readOnly !== true)
       .map((mount) => ({ mount, volume: volumes.get(mount.name) }));
     // A mount without a volume belongs to a StatefulSet's claim template.
     const persists = written.some(({ volume }) => volume === undefined || isPersistent(volume));
@@ -49,7 +103,11 @@ export function localDataOf(
       const words = wordsOf(`${mount.name} ${mount.mountPath} ${volume?.hostPath?.path ?? ''}`);
       const isScratch = words.some((word) => scratchWord.test(word));
       const isData = words.some((word) => dataWord.test(word)) || (isDatabase && !persists);
-      if (declared !== 'important' && (isScratch || (!isData && (persists || at(volume, 'emptyDir.medium') === 'Memory')))) return [];
+      if (
+        declared !== 'important' &&
+        (isScratch || (!isData && (persists || at(volume, 'emptyDir.medium') === 'Memory')))
+      )
+        return [];
       const place = `the ${type === 'ephemeral' ? 'ephemeral volume' : type} ${mount.name}`;
       return [{ place, isCertain: isData || declared === 'important', staysOnNode: type === 'hostPath' }];
     });
@@ -62,6 +120,16 @@ export function localDataOf(
   return [...new Map(found.map((each) => [each.place, each])).values()];
 }
 
-const transientTypes = ['name', 'emptyDir', 'ephemeral', 'hostPath', 'configMap', 'secret', 'projected', 'downwardAPI', 'image'];
+const transientTypes = [
+  'name',
+  'emptyDir',
+  'ephemeral',
+  'hostPath',
+  'configMap',
+  'secret',
+  'projected',
+  'downwardAPI',
+  'image',
+];
 
 const isPersistent = (volume: object): boolean => Object.keys(volume).some((type) => !transientTypes.includes(type));

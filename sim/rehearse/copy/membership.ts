@@ -25,10 +25,12 @@ export function platformOf(nodes: readonly Node[]): Platform | undefined {
 export function describeNode({ metadata: { name, labels = {} }, spec, status }: Node): ScenarioNode {
   const oldZone = labels['failure-domain.beta.kubernetes.io/zone'];
   return {
-    name, group: name,
-    labels: { ...oldZone === undefined ? {} : { [zoneLabel]: oldZone }, ...labels },
+    name,
+    group: name,
+    labels: { ...(oldZone === undefined ? {} : { [zoneLabel]: oldZone }), ...labels },
     capacity: capacityOf(status?.allocatable ?? status?.capacity ?? {}),
-    taints: (spec?.taints ?? []).filter(({ key }) => !isOutageKey(key) && key !== taintUnschedulable)
+    taints: (spec?.taints ?? [])
+      .filter(({ key }) => !isOutageKey(key) && key !== taintUnschedulable)
       .map(({ timeAdded, ...taint }) => taint),
     unschedulable: spec?.unschedulable ?? false,
   };
@@ -37,7 +39,9 @@ export function describeNode({ metadata: { name, labels = {} }, spec, status }: 
 /** The voters that a Shoal cluster settles on: spread over failure domains, and otherwise the first of these nodes. */
 export function spreadVoters(all: readonly ScenarioNode[]): string[] {
   const nodes = membersOf(all);
-  const domains = new Map(nodes.map(({ name, labels }) => [peerId(name), domainLabels.map((key) => labels[key] ?? '')]));
+  const domains = new Map(
+    nodes.map(({ name, labels }) => [peerId(name), domainLabels.map((key) => labels[key] ?? '')]),
+  );
   let candidates = nodes.map(({ name }) => ({ id: peerId(name) }) as LogMember);
   const voters: LogMember[] = [];
   while (voters.length < votersFor(nodes.length) && candidates.length > 0) {
@@ -52,7 +56,10 @@ export function spreadVoters(all: readonly ScenarioNode[]): string[] {
 export function controlPlaneOf(nodes: readonly ScenarioNode[], pods: readonly Pod[]): string[] {
   const withRole = (...roles: string[]): string[] =>
     nodes.filter(({ labels }) => roles.some((role) => `${roleLabel}${role}` in labels)).map(({ name }) => name);
-  const etcd = pods.filter((pod) => isStaticPod(pod) && pod.metadata.labels?.['component'] === 'etcd')
+  const etcd = pods
+    .filter((pod) => isStaticPod(pod) && pod.metadata.labels?.['component'] === 'etcd')
     .flatMap(({ spec }) => spec.nodeName ?? []);
-  return [etcd, withRole('etcd'), withRole('control-plane', 'master', 'controlplane')].find(({ length }) => length > 0) ?? [];
+  return (
+    [etcd, withRole('etcd'), withRole('control-plane', 'master', 'controlplane')].find(({ length }) => length > 0) ?? []
+  );
 }

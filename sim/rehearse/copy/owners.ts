@@ -19,8 +19,12 @@ export interface Owner {
 
 /** By group and kind. Other projects have kinds of the same names, with other rules. */
 const controllers = new Map<string, Controller>([
-  ['apps/Deployment', 'replicas'], ['apps/ReplicaSet', 'replicas'], ['v1/ReplicationController', 'replicas'],
-  ['apps/StatefulSet', 'ordinals'], ['apps/DaemonSet', 'daemon'], ['batch/Job', 'job'],
+  ['apps/Deployment', 'replicas'],
+  ['apps/ReplicaSet', 'replicas'],
+  ['v1/ReplicationController', 'replicas'],
+  ['apps/StatefulSet', 'ordinals'],
+  ['apps/DaemonSet', 'daemon'],
+  ['batch/Job', 'job'],
 ]);
 
 /** The kubelet runs it from a file: it belongs to its node, and no drain evicts it. */
@@ -37,7 +41,8 @@ export function ownersAmong(workloads: readonly Workload[]): (object: KubeObject
   }
 
   return function ownerOf(object): Owner {
-    const { namespace = '', name, labels } = object.metadata, reference = controllerOf(object);
+    const { namespace = '', name, labels } = object.metadata,
+      reference = controllerOf(object);
     const isPart = object.kind === 'Pod' || (object.kind === 'ReplicaSet' && reference?.kind === 'Deployment');
     if (reference === null || !isPart) return ownerNamed(namespace, object, name);
     const owner = ownerNamed(namespace, reference, reference.name);
@@ -45,6 +50,10 @@ export function ownersAmong(workloads: readonly Workload[]): (object: KubeObject
     if (owner.workload !== undefined) return ownerOf(owner.workload);
     const suffix = `-${labels?.['pod-template-hash']}`;
     if (!reference.name.endsWith(suffix)) return owner;
-    return ownerNamed(namespace, { apiVersion: 'apps/v1', kind: 'Deployment' }, reference.name.slice(0, -suffix.length));
+    return ownerNamed(
+      namespace,
+      { apiVersion: 'apps/v1', kind: 'Deployment' },
+      reference.name.slice(0, -suffix.length),
+    );
   };
 }

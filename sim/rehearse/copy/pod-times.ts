@@ -11,12 +11,14 @@ const unitSeconds: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3
 
 /** A hook that does more than sleep may take its whole grace period. Programs are assumed to obey SIGTERM at once. */
 export function stopSecondsOf(spec: PodSpec): number {
-  const hookSeconds = [...spec.initContainers ?? [], ...spec.containers].map(({ lifecycle }) => {
+  const hookSeconds = [...(spec.initContainers ?? []), ...spec.containers].map(({ lifecycle }) => {
     const hook = lifecycle?.preStop;
     if (hook === undefined) return 0;
     if (at(hook, 'sleep') !== undefined) return numberAt(hook, 'sleep.seconds') ?? 0;
-    const [, amount, unit = ''] = /^(?:\S*sh -c )?(?:\S*\/)?sleep (\d+(?:\.\d+)?)([smh]?);?$/
-      .exec(textsAt(hook, 'exec.command').join(' ').trim()) ?? [];
+    const [, amount, unit = ''] =
+      /^(?:\S*sh -c )?(?:\S*\/)?sleep (\d+(?:\.\d+)?)([smh]?);?$/.exec(
+        textsAt(hook, 'exec.command').join(' ').trim(),
+      ) ?? [];
     return amount === undefined ? Infinity : Number(amount) * (unitSeconds[unit] ?? 1);
   });
   return Math.min(Math.max(...hookSeconds), spec.terminationGracePeriodSeconds ?? defaultGraceSeconds);
@@ -26,7 +28,8 @@ export function stopSecondsOf(spec: PodSpec): number {
 export function startupEstimator(rules: readonly ImageRule[]): (spec: PodSpec) => number {
   const matchers = rules.map((rule) => ({ rule, pattern: patternOf(rule.match) }));
   const secondsOf = (image: string, phase: 'pull' | 'startup' | 'run', defaultMs: number): number =>
-    (matchers.find(({ rule, pattern }) => rule[phase] !== undefined && pattern.matches(image))?.rule[phase] ?? defaultMs) / 1000;
+    (matchers.find(({ rule, pattern }) => rule[phase] !== undefined && pattern.matches(image))?.rule[phase] ??
+      defaultMs) / 1000;
 
   function readySeconds({ image, startupProbe, readinessProbe, lifecycle }: Container): number {
     const hookSeconds = numberAt(lifecycle, 'postStart.sleep.seconds') ?? 0;

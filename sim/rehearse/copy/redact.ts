@@ -31,11 +31,13 @@ function withoutAnnotations<T extends { readonly annotations?: Readonly<Record<s
 function withoutFreeForm<T>(value: T): T {
   if (Array.isArray(value)) return value.map(withoutFreeForm) as T;
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).flatMap(([key, inner]) => {
-    if (key === 'url') return [[key, 'https://external']];
-    if (key === 'labels' || key === 'matchLabels' || key === 'selector') return [[key, inner]];
-    return freeForm.has(key) ? [] : [[key, withoutFreeForm(inner)]];
-  })) as T;
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([key, inner]) => {
+      if (key === 'url') return [[key, 'https://external']];
+      if (key === 'labels' || key === 'matchLabels' || key === 'selector') return [[key, inner]];
+      return freeForm.has(key) ? [] : [[key, withoutFreeForm(inner)]];
+    }),
+  ) as T;
 }
 
 /** A container's last words, in its status, can quote its settings. */
@@ -59,11 +61,12 @@ function redactSpec({ ephemeralContainers, ...spec }: PodSpec): PodSpec {
   };
   // Such a claim is deleted with its pod, and the replacement gets a new one wherever it lands.
   const volumes = spec.volumes?.map((volume) =>
-    (at(volume, 'ephemeral') === undefined ? withoutFreeForm(volume) : { name: volume.name, emptyDir: {} }));
+    at(volume, 'ephemeral') === undefined ? withoutFreeForm(volume) : { name: volume.name, emptyDir: {} },
+  );
   return {
     ...spec,
     containers: spec.containers.map(redactContainer),
-    ...spec.initContainers && { initContainers: spec.initContainers.map(redactContainer) },
-    ...volumes && { volumes },
+    ...(spec.initContainers && { initContainers: spec.initContainers.map(redactContainer) }),
+    ...(volumes && { volumes }),
   };
 }

@@ -22,26 +22,41 @@ export type Admit = (pod: Pod) => Pod | string;
 
 export function createAdmission({ objects, complete }: Snapshot): Admit {
   const state = { ...emptyContents(defaultServiceCidr) };
-  for (const object of ofKind([...objects.foundation, ...objects.limits], 'Namespace', 'LimitRange', 'PriorityClass', 'RuntimeClass')) {
+  for (const object of ofKind(
+    [...objects.foundation, ...objects.limits],
+    'Namespace',
+    'LimitRange',
+    'PriorityClass',
+    'RuntimeClass',
+  )) {
     const resource = builtIn.byKind(object.apiVersion, object.kind);
     if (resource !== null) place(state, keyOf(nameOfResource(resource), object), object);
   }
 
-  const writeOf = (object: KubeObject): Admission => ({
-    operation: 'CREATE', object, old: null, name: object.metadata.name, warnings: [], audit: new Map(),
-    writing: { state, route: { resource: podResource, namespace: object.metadata.namespace, subresource: '' } },
-  }) as unknown as Admission;
+  const writeOf = (object: KubeObject): Admission =>
+    ({
+      operation: 'CREATE',
+      object,
+      old: null,
+      name: object.metadata.name,
+      warnings: [],
+      audit: new Map(),
+      writing: { state, route: { resource: podResource, namespace: object.metadata.namespace, subresource: '' } },
+    }) as unknown as Admission;
   const reasonOf = ({ problem }: Problem): string => (problem.message ?? '').replace(/^pods ".*?" is forbidden: /, '');
 
   return (given) => {
     let pod = defaultLimits(writeOf(given), given);
-    for (const [kind, plugin] of [['PriorityClass', ranked], ['RuntimeClass', withRuntimeClass]] as const) {
+    for (const [kind, plugin] of [
+      ['PriorityClass', ranked],
+      ['RuntimeClass', withRuntimeClass],
+    ] as const) {
       const next = plugin(writeOf(pod), pod);
       if (!isProblem(next)) pod = next;
       // A class that the input merely lacks leaves the pod as it is.
       else if (complete.includes(kind) && /not found|was found/.test(reasonOf(next))) return reasonOf(next);
     }
     const refusal = checkLimits(writeOf(pod)) ?? podSecurity(writeOf(pod));
-    return refusal === null ? pod as Pod : reasonOf(refusal);
+    return refusal === null ? (pod as Pod) : reasonOf(refusal);
   };
 }

@@ -29,68 +29,98 @@ export interface Outage {
 }
 
 export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage {
-  const { voters, platform, timings, nodes } = snapshot, dead = new Set([...snapshot.down, ...failed]);
+  const { voters, platform, timings, nodes } = snapshot,
+    dead = new Set([...snapshot.down, ...failed]);
   const hasQuorum = voters.length === 0 || voters.filter((name) => !dead.has(name)).length >= quorum(voters.length);
   const isShoal = platform === 'shoal';
   const losesLeader = isShoal ? failed.includes(snapshot.leader ?? '') : voters.some((name) => failed.includes(name));
-  const gossipSeconds = modelLimits.suspicionSeconds + Math.min(
-    limits.nodeUnreachableAfterSuspectMs / 1000, gossipLimits.suspicionMultiplier * Math.max(0.7, Math.log10(nodes.length + 1)));
-  let detectedAt = timings.nodeGraceSeconds === 0 ? gossipSeconds : timings.nodeGraceSeconds + (isShoal ? modelLimits.suspicionSeconds : 0);
+  const gossipSeconds =
+    modelLimits.suspicionSeconds +
+    Math.min(
+      limits.nodeUnreachableAfterSuspectMs / 1000,
+      gossipLimits.suspicionMultiplier * Math.max(0.7, Math.log10(nodes.length + 1)),
+    );
+  let detectedAt =
+    timings.nodeGraceSeconds === 0
+      ? gossipSeconds
+      : timings.nodeGraceSeconds + (isShoal ? modelLimits.suspicionSeconds : 0);
   const lost = nodes.filter(({ name }) => failed.includes(name));
   if (isShoal && lost.some(isWorker)) {
     // A worker that fails together with its member is taken to be looking for another.
-    const graceMs = lost.every(isWorker) ? workerLimits.lostGraceMs : workerLimits.reportSilenceMs + workerLimits.moveGraceMs;
+    const graceMs = lost.every(isWorker)
+      ? workerLimits.lostGraceMs
+      : workerLimits.reportSilenceMs + workerLimits.moveGraceMs;
     detectedAt = graceMs / 1000 + (timings.nodeGraceSeconds || workerLimits.suspectMs / 1000);
   }
   // Any of the control plane's nodes may run the leading controller manager, and its successor starts the grace anew.
   if (losesLeader && !isShoal) detectedAt += kubernetesDefaults.leaderLeaseSeconds;
   const delays = (isShoal ? shoalDelays : kubernetesDelays)(snapshot, failed, dead);
   return {
-    hasQuorum, detectedAt,
+    hasQuorum,
+    detectedAt,
     electionSeconds: losesLeader ? modelLimits.electionSeconds : 0,
     isPaused: (node) => !delays.has(node),
     evictedAt(member) {
-      const delay = delays.get(member.pod.spec.nodeName ?? ''), tolerated = toleratedSeconds(snapshot, member);
+      const delay = delays.get(member.pod.spec.nodeName ?? ''),
+        tolerated = toleratedSeconds(snapshot, member);
       return delay === undefined || tolerated === Infinity || !hasQuorum ? null : detectedAt + delay + tolerated;
     },
   };
 }
 
-const isUnhealthy = (down: number, all: number): boolean => down > 2 && down * 100 >= all * limits.disruptedNodesPercent;
+const isUnhealthy = (down: number, all: number): boolean =>
+  down > 2 && down * 100 >= all * limits.disruptedNodesPercent;
 
 /** How long each failed node waits for its turn. Nodes that never get one are left out. */
-function shoalDelays({ nodes, timings }: Snapshot, failed: readonly string[], dead: ReadonlySet<string>): Map<string, number> {
+function shoalDelays(
+  { nodes, timings }: Snapshot,
+  failed: readonly string[],
+  dead: ReadonlySet<string>,
+): Map<string, number> {
   if (dead.size === nodes.length || isUnhealthy(dead.size, nodes.length)) return new Map();
   const { evictionBatchNodesMin, evictionBatchPercent } = failoverLimits;
-  const size = Math.max(evictionBatchNodesMin, Math.ceil(nodes.length * evictionBatchPercent / 100));
+  const size = Math.max(evictionBatchNodesMin, Math.ceil((nodes.length * evictionBatchPercent) / 100));
   return new Map(failed.map((name, i) => [name, Math.floor(i / size) * timings.evictionIntervalSeconds]));
 }
 
 /** Kubernetes taints one node at a time in each zone. It holds back in a zone that is mostly, but not wholly, down. */
-function kubernetesDelays({ nodes, timings }: Snapshot, failed: readonly string[], dead: ReadonlySet<string>): Map<string, number> {
+function kubernetesDelays(
+  { nodes, timings }: Snapshot,
+  failed: readonly string[],
+  dead: ReadonlySet<string>,
+): Map<string, number> {
   const counts = ({ labels }: ScenarioNode): boolean => !('node.kubernetes.io/exclude-disruption' in labels);
   if (nodes.filter(counts).every(({ name }) => dead.has(name))) return new Map();
   const zones = Map.groupBy(nodes, (node) => `${node.labels['topology.kubernetes.io/region']}/${zoneOf(node)}`);
-  return new Map([...zones.values()].flatMap((zone) => {
-    const counted = zone.filter(counts), down = counted.filter(({ name }) => dead.has(name)).length;
-    const isPartlyDown = down < counted.length && isUnhealthy(down, counted.length);
-    if (isPartlyDown && counted.length <= kubernetesDefaults.smallZoneNodesMax) return [];
-    const interval = isPartlyDown ? kubernetesDefaults.slowEvictionSeconds : timings.evictionIntervalSeconds;
-    return zone.filter(({ name }) => failed.includes(name)).map(({ name }, i) => [name, i * interval] as const);
-  }));
+  return new Map(
+    [...zones.values()].flatMap((zone) => {
+      const counted = zone.filter(counts),
+        down = counted.filter(({ name }) => dead.has(name)).length;
+      const isPartlyDown = down < counted.length && isUnhealthy(down, counted.length);
+      if (isPartlyDown && counted.length <= kubernetesDefaults.smallZoneNodesMax) return [];
+      const interval = isPartlyDown ? kubernetesDefaults.slowEvictionSeconds : timings.evictionIntervalSeconds;
+      return zone.filter(({ name }) => failed.includes(name)).map(({ name }, i) => [name, i * interval] as const);
+    }),
+  );
 }
 
 const ofOutage = (spec: PodSpec | undefined): Toleration[] =>
-  (spec?.tolerations ?? []).filter((toleration) => tolerates(toleration, { key: taintUnreachable, effect: 'NoExecute' }));
+  (spec?.tolerations ?? []).filter((toleration) =>
+    tolerates(toleration, { key: taintUnreachable, effect: 'NoExecute' }),
+  );
 
 function toleratedSeconds({ platform, timings, overridesTolerations }: Snapshot, { pod, app }: Member): number {
   const matching = ofOutage(pod.spec).map(({ tolerationSeconds = Infinity }) => Math.max(0, tolerationSeconds));
   // Kubernetes goes by the first toleration that matches.
-  const own = matching.length === 0 ? 0 : Math.min(...platform === 'shoal' ? matching : matching.slice(0, 1));
+  const own = matching.length === 0 ? 0 : Math.min(...(platform === 'shoal' ? matching : matching.slice(0, 1)));
   const template = app.workload?.spec.template?.spec;
-  const isDefault = own !== Infinity && (template === undefined ? own === limits.defaultTolerationSeconds : ofOutage(template).length === 0);
+  const isDefault =
+    own !== Infinity &&
+    (template === undefined ? own === limits.defaultTolerationSeconds : ofOutage(template).length === 0);
   if (!isDefault) return own;
   if (platform === 'kubernetes') return overridesTolerations ? timings.tolerationSeconds : own;
   if (!isReplaceable(pod)) return Math.max(timings.tolerationSeconds, limits.defaultTolerationSeconds);
-  return overridesTolerations || own === limits.defaultTolerationSeconds ? timings.tolerationSeconds : Math.max(own, timings.tolerationSeconds);
+  return overridesTolerations || own === limits.defaultTolerationSeconds
+    ? timings.tolerationSeconds
+    : Math.max(own, timings.tolerationSeconds);
 }

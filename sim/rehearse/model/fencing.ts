@@ -9,7 +9,10 @@ import { canReach, volumesOf } from './volumes.ts';
 export function leaseOf({ snapshot, placer: { view } }: Model, { pod, app }: Member): number | null {
   if (snapshot.platform !== 'shoal') return null;
   const volumes = volumesOf(pod, view.storage).map(({ volume }) => volume);
-  const seconds = (app.controller === 'ordinals' ? leaseSecondsOf(pod) : null) ?? (volumes.some(isReplicatedVolume) ? volumeLeaseSeconds() : null);
-  const isTied = (): boolean => volumes.some((volume) => view.ordered.filter(({ node }) => canReach(volume, node)).length < 2);
+  const seconds =
+    (app.controller === 'ordinals' ? leaseSecondsOf(pod) : null) ??
+    (volumes.some(isReplicatedVolume) ? volumeLeaseSeconds() : null);
+  const isTied = (): boolean =>
+    volumes.some((volume) => view.ordered.filter(({ node }) => canReach(volume, node)).length < 2);
   return seconds === null || isTied() ? null : seconds;
 }

@@ -54,15 +54,21 @@ export class Health {
     this.#touched.set(app, touched);
   }
 
-  healthy(budget: Budget): number { return this.#healthy.get(budget) ?? 0; }
+  healthy(budget: Budget): number {
+    return this.#healthy.get(budget) ?? 0;
+  }
 
-  isServing(service: string): boolean { return this.#levelOf(service, this.#current()) !== 'down'; }
+  isServing(service: string): boolean {
+    return this.#levelOf(service, this.#current()) !== 'down';
+  }
 
   record(at: number): void {
     const conditions = this.#current();
     for (const app of new Set([...this.readings.keys(), ...conditions.keys()])) {
-      const ready = this.#ready.get(app) ?? 0, condition = conditions.get(app) ?? up;
-      const readings = this.readings.get(app) ?? [], last = readings.at(-1);
+      const ready = this.#ready.get(app) ?? 0,
+        condition = conditions.get(app) ?? up;
+      const readings = this.readings.get(app) ?? [],
+        last = readings.at(-1);
       if (last?.ready === ready && last.level === condition.level) continue;
       readings.push({ at, ready, desired: app.replicas, ...condition });
       this.readings.set(app, readings);
@@ -84,16 +90,19 @@ export class Health {
         }
       }
     }
-    return this.#conditions = conditions;
+    return (this.#conditions = conditions);
   }
 
   #ownCondition(app: App): Condition {
-    const { budgets = [], isServed = false } = this.#touched.get(app) ?? {}, ready = this.#ready.get(app) ?? 0;
+    const { budgets = [], isServed = false } = this.#touched.get(app) ?? {},
+      ready = this.#ready.get(app) ?? 0;
     if (app.needs?.source === 'annotation') return ready < app.needs.replicas ? { level: 'down' } : up;
     // A Job serves nobody, and a node that is down needs no daemon.
     const mayVanish = app.controller === 'job' || (app.controller === 'daemon' && !isServed);
     if (ready === 0 && !mayVanish) return { level: 'down' };
-    const budget = [...budgets].find((each) => this.healthy(each) < Math.min(each.desired, this.#healthyBefore.get(each) ?? 0));
+    const budget = [...budgets].find(
+      (each) => this.healthy(each) < Math.min(each.desired, this.#healthyBefore.get(each) ?? 0),
+    );
     return budget === undefined ? up : { level: 'belowBudget', budget };
   }
 

@@ -15,18 +15,25 @@ import { stallOf } from './replication.ts';
 import type { Replica, Run } from './run.ts';
 
 /** The pods that an application had ready, and for those that it lost, the last replica of each one's line. */
-interface Lines { readonly before: readonly Replica[]; readonly lost: readonly Replica[] }
+interface Lines {
+  readonly before: readonly Replica[];
+  readonly lost: readonly Replica[];
+}
 
 export function judge(run: Run): Record<string, Outcome> {
   const blocked = Map.groupBy(run.toEvict, ({ app }) => app);
-  return Object.fromEntries(run.model.apps.flatMap((app) => {
-    const outcome = run.health.readings.has(app) || blocked.has(app) ? outcomeOf(run, app, blocked.get(app)?.[0]) : null;
-    return outcome === null ? [] : [[app.id, outcome]];
-  }));
+  return Object.fromEntries(
+    run.model.apps.flatMap((app) => {
+      const outcome =
+        run.health.readings.has(app) || blocked.has(app) ? outcomeOf(run, app, blocked.get(app)?.[0]) : null;
+      return outcome === null ? [] : [[app.id, outcome]];
+    }),
+  );
 }
 
 function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome | null {
-  const readings = run.health.readings.get(app) ?? [], lines = linesOf(run, app);
+  const readings = run.health.readings.get(app) ?? [],
+    lines = linesOf(run, app);
   const isDaemon = app.controller === 'daemon';
   if (isDaemon && readings.every(({ level }) => level === 'up')) return null;
   const downSeconds = duration(readings, ({ level }) => level === 'down');
@@ -36,26 +43,48 @@ function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome 
   const worst = readings.findLast(({ level }) => level === 'down') ?? readings.findLast(({ level }) => level !== 'up');
   const blockage = unevicted?.hold ? holdFinding(unevicted.hold) : null;
   const findings = [
-    missing.length > 0 && !isDaemon ? obstacleOf({ run, app, missing }) : null, blockage, dependencyFinding(readings),
+    missing.length > 0 && !isDaemon ? obstacleOf({ run, app, missing }) : null,
+    blockage,
+    dependencyFinding(readings),
   ].filter((finding) => finding !== null);
   const keptItsNeed = app.needs !== undefined && worst === undefined;
-  const data = dataFate(run, app, lines, keptItsNeed), doubts = [...data.doubts, ...doubtsOf(run, app, lines, worst === undefined)];
-  const stall = missing.length > 0 ? null : lines.before.map(({ pod }) => stallOf(run.model, pod, run.failure)).find(Boolean)?.reason ?? null;
-  const why = [exposure(run, lines), stall, shortage(app, worst), ...findings.map(([, text]) => text), data.loss, ...doubts];
+  const data = dataFate(run, app, lines, keptItsNeed),
+    doubts = [...data.doubts, ...doubtsOf(run, app, lines, worst === undefined)];
+  const stall =
+    missing.length > 0
+      ? null
+      : (lines.before.map(({ pod }) => stallOf(run.model, pod, run.failure)).find(Boolean)?.reason ?? null);
+  const why = [
+    exposure(run, lines),
+    stall,
+    shortage(app, worst),
+    ...findings.map(([, text]) => text),
+    data.loss,
+    ...doubts,
+  ];
   return {
-    downSeconds, degradedSeconds,
-    ...belowBudgetSeconds !== 0 && { belowBudgetSeconds },
-    ...data.loss !== null && { losesData: true },
-    ...blockage !== null && { blocksDrain: true },
-    ...doubts.length > 0 && { unknown: true },
+    downSeconds,
+    degradedSeconds,
+    ...(belowBudgetSeconds !== 0 && { belowBudgetSeconds }),
+    ...(data.loss !== null && { losesData: true }),
+    ...(blockage !== null && { blocksDrain: true }),
+    ...(doubts.length > 0 && { unknown: true }),
     obstacle: findings.find(([obstacle]) => obstacle !== 'dependency' || degradedSeconds === null)?.[0] ?? null,
     why: why.filter((part) => part !== null).join('; '),
-    timeline: [{ at: 0, ready: app.ready, desired: app.replicas }, ...readings.map(({ at, ready, desired }) => ({ at, ready, desired }))],
+    timeline: [
+      { at: 0, ready: app.ready, desired: app.replicas },
+      ...readings.map(({ at, ready, desired }) => ({ at, ready, desired })),
+    ],
   };
 }
 
 function linesOf(run: Run, app: App): Lines {
-  const lines = [...Map.groupBy((run.replicas.get(app) ?? []).filter(({ origin }) => isReady(origin.pod)), ({ origin }) => origin).values()];
+  const lines = [
+    ...Map.groupBy(
+      (run.replicas.get(app) ?? []).filter(({ origin }) => isReady(origin.pod)),
+      ({ origin }) => origin,
+    ).values(),
+  ];
   return {
     before: lines.map(([first]) => first as Replica),
     lost: lines.filter(([first]) => first?.isReady === false).map((line) => line.at(-1) as Replica),
@@ -66,14 +95,18 @@ function linesOf(run: Run, app: App): Lines {
 function duration(readings: readonly Reading[], holds: (reading: Reading) => boolean): number | null {
   const last = readings.at(-1);
   if (last !== undefined && holds(last)) return null;
-  const seconds = readings.reduce((sum, reading, i) => (holds(reading) ? sum + (readings[i + 1]?.at ?? 0) - reading.at : sum), 0);
+  const seconds = readings.reduce(
+    (sum, reading, i) => (holds(reading) ? sum + (readings[i + 1]?.at ?? 0) - reading.at : sum),
+    0,
+  );
   return Number(seconds.toFixed(3));
 }
 
 /** `minAvailable` states a need. `maxUnavailable` only paces maintenance, so a breach of it counts if it lasts. */
 function budgetBreach(readings: readonly Reading[]): number | null {
   if (readings.at(-1)?.level === 'belowBudget') return null;
-  const breach = ({ level, budget }: Reading): boolean => level === 'belowBudget' && budget?.object.spec?.maxUnavailable === undefined;
+  const breach = ({ level, budget }: Reading): boolean =>
+    level === 'belowBudget' && budget?.object.spec?.maxUnavailable === undefined;
   return duration(readings, breach);
 }
 
@@ -86,43 +119,72 @@ function dependencyFinding(readings: readonly Reading[]): Finding | null {
 
 function shortage({ needs }: App, worst: Reading | undefined): string | null {
   if (worst === undefined || worst.dependency !== undefined) return null;
-  if (worst.budget !== undefined) return `its budget ${worst.budget.object.metadata.name} asks for ${worst.budget.desired}`;
+  if (worst.budget !== undefined)
+    return `its budget ${worst.budget.object.metadata.name} asks for ${worst.budget.desired}`;
   return needs?.source === 'annotation' && needs.replicas > 1 ? `it needs ${needs.replicas}` : null;
 }
 
 function exposure({ failure, outage }: Run, { before, lost }: Lines): string | null {
-  const hit = before.flatMap(({ origin: { pod: { spec } } }) => failure.nodes.filter((node) => node === spec.nodeName));
-  const where = failure.kind === 'zone' && new Set(hit).size > 3 ? 'in that zone' : `on ${[...new Set(hit)].sort().join(', ')}`;
+  const hit = before.flatMap(
+    ({
+      origin: {
+        pod: { spec },
+      },
+    }) => failure.nodes.filter((node) => node === spec.nodeName),
+  );
+  const where =
+    failure.kind === 'zone' && new Set(hit).size > 3 ? 'in that zone' : `on ${[...new Set(hit)].sort().join(', ')}`;
   if (lost.length > hit.length && !outage.hasQuorum) return 'its fenced pods stop when their leases expire';
-  if (hit.length === 0) return lost.every(({ hold }) => hold?.by === 'copies') ? null : 'its pods are displaced by others';
+  if (hit.length === 0)
+    return lost.every(({ hold }) => hold?.by === 'copies') ? null : 'its pods are displaced by others';
   if (before.length === 1) return `its only replica is ${where}`;
   if (hit.length === before.length) return `${hit.length === 2 ? 'both' : `all ${hit.length}`} replicas are ${where}`;
   return `${hit.length} of ${before.length} replicas ${hit.length === 1 ? 'is' : 'are'} ${where}`;
 }
 
 /** An application that states its need, and keeps it, is taken to hold its data on more than one replica. */
-function dataFate(run: Run, app: App, { before, lost }: Lines, keptItsNeed: boolean): { loss: string | null; doubts: string[] } {
-  const hasLeft = ({ pod, origin }: Replica): boolean => pod.spec.nodeName !== undefined && pod.spec.nodeName !== origin.pod.spec.nodeName;
+function dataFate(
+  run: Run,
+  app: App,
+  { before, lost }: Lines,
+  keptItsNeed: boolean,
+): { loss: string | null; doubts: string[] } {
+  const hasLeft = ({ pod, origin }: Replica): boolean =>
+    pod.spec.nodeName !== undefined && pod.spec.nodeName !== origin.pod.spec.nodeName;
   // A fenced pod that merely stops keeps its files.
   const ended = lost.filter((replica) => run.outage.hasQuorum || replica.phase === 'lost');
   const gone = app.localData.filter(({ staysOnNode }) => (staysOnNode ? ended.some(hasLeft) : ended.length > 0));
   const data = gone.find(({ isCertain }) => isCertain) ?? gone[0];
   if (data === undefined) return { loss: null, doubts: [] };
-  const fate = data.staysOnNode ? 'stays behind on the old node' : 'is lost', isTotal = ended.length === before.length;
+  const fate = data.staysOnNode ? 'stays behind on the old node' : 'is lost',
+    isTotal = ended.length === before.length;
   if (data.isCertain && isTotal) return { loss: `its data in ${data.place} ${fate}`, doubts: [] };
-  if (data.isCertain) return { loss: null, doubts: keptItsNeed ? [] : [`a replica's data in ${data.place} ${fate}, and others may not have it`] };
-  return { loss: null, doubts: isTotal ? [`whatever it keeps in ${data.place} ${fate}; ${localDataAnnotation} says if that matters`] : [] };
+  if (data.isCertain)
+    return {
+      loss: null,
+      doubts: keptItsNeed ? [] : [`a replica's data in ${data.place} ${fate}, and others may not have it`],
+    };
+  return {
+    loss: null,
+    doubts: isTotal ? [`whatever it keeps in ${data.place} ${fate}; ${localDataAnnotation} says if that matters`] : [],
+  };
 }
 
 function doubtsOf(run: Run, app: App, { lost }: Lines, stayedUp: boolean): string[] {
   const [first] = lost;
   if (first === undefined) return [];
-  const mayReturn = run.model.snapshot.platform === 'kubernetes' && run.failure.kind !== 'drain' && first.phase !== 'lost'
-    && first.pod.spec.tolerations?.some((toleration) => tolerates(toleration, { key: taintUnreachable, effect: 'NoSchedule' }));
+  const mayReturn =
+    run.model.snapshot.platform === 'kubernetes' &&
+    run.failure.kind !== 'drain' &&
+    first.phase !== 'lost' &&
+    first.pod.spec.tolerations?.some((toleration) =>
+      tolerates(toleration, { key: taintUnreachable, effect: 'NoSchedule' }),
+    );
   return [
     ...app.doubts,
-    ...app.controller === 'operator' && app.needs === undefined && stayedUp
-      ? [`nothing says how many pods it needs: give it a disruption budget or ${needsAnnotation}`] : [],
-    ...mayReturn ? ['it tolerates the taints of a dead node, so a replacement may be placed there'] : [],
+    ...(app.controller === 'operator' && app.needs === undefined && stayedUp
+      ? [`nothing says how many pods it needs: give it a disruption budget or ${needsAnnotation}`]
+      : []),
+    ...(mayReturn ? ['it tolerates the taints of a dead node, so a replacement may be placed there'] : []),
   ];
 }

@@ -18,7 +18,9 @@ import { attachmentCheck } from './volumes.ts';
 import { applies, webhooksOf } from './webhooks.ts';
 import type { Webhook } from './webhooks.ts';
 
-export interface App extends RehearsedApplication, Traits { readonly workload: Workload | undefined }
+export interface App extends RehearsedApplication, Traits {
+  readonly workload: Workload | undefined;
+}
 
 /** What selects a pod. */
 export interface Selection {
@@ -28,7 +30,10 @@ export interface Selection {
   readonly webhooks: readonly Webhook[];
 }
 
-export interface Member extends Selection { readonly pod: Pod; readonly app: App }
+export interface Member extends Selection {
+  readonly pod: Pod;
+  readonly app: App;
+}
 
 export interface Model {
   readonly snapshot: Snapshot;
@@ -46,19 +51,33 @@ export interface Model {
 
 export function createModel(snapshot: Snapshot, policy: SchedulingPolicy): Model {
   const { foundation, pods, workloads, routing } = snapshot.objects;
-  const placer = new Placer(snapshot, policy), ownerOf = ownersAmong(workloads), budgets = budgetsOf(snapshot);
+  const placer = new Placer(snapshot, policy),
+    ownerOf = ownersAmong(workloads),
+    budgets = budgetsOf(snapshot);
   const roots = new Map(workloads.map(ownerOf).map(({ id, workload }) => [id, workload]));
-  const apps = new Map(snapshot.applications.map((each): [string, App] =>
-    [each.id, { ...each, ...snapshot.traits[each.id] as Traits, workload: roots.get(each.id) }]));
-  const services = ofKind<Service>(routing, 'Service'), known = new Map(services.map((service) => [pathOf(service), service]));
-  const selecting = Map.groupBy(services.filter(({ spec }) => spec.selector !== undefined), ({ metadata }) => metadata.namespace);
+  const apps = new Map(
+    snapshot.applications.map((each): [string, App] => [
+      each.id,
+      { ...each, ...(snapshot.traits[each.id] as Traits), workload: roots.get(each.id) },
+    ]),
+  );
+  const services = ofKind<Service>(routing, 'Service'),
+    known = new Map(services.map((service) => [pathOf(service), service]));
+  const selecting = Map.groupBy(
+    services.filter(({ spec }) => spec.selector !== undefined),
+    ({ metadata }) => metadata.namespace,
+  );
   // The others are served from outside the cluster, or from a part of it that the input lacks.
-  const webhooks = webhooksOf(routing).filter(({ service }) => service !== null
-    && (known.has(service) ? known.get(service)?.spec.selector !== undefined : snapshot.complete.includes('Service')));
+  const webhooks = webhooksOf(routing).filter(
+    ({ service }) =>
+      service !== null &&
+      (known.has(service) ? known.get(service)?.spec.selector !== undefined : snapshot.complete.includes('Service')),
+  );
   const selections = new Map<string, Selection>();
 
   function select(pod: Pod): Selection {
-    const { namespace = '', labels } = pod.metadata, key = JSON.stringify([namespace, labels]);
+    const { namespace = '', labels } = pod.metadata,
+      key = JSON.stringify([namespace, labels]);
     const selection = selections.get(key) ?? {
       services: (selecting.get(namespace) ?? []).filter(({ spec }) => matchesLabels(spec.selector, labels)).map(pathOf),
       budgets: budgets.filter(({ object }) => covers(object, pod)),
@@ -73,7 +92,10 @@ export function createModel(snapshot: Snapshot, policy: SchedulingPolicy): Model
     return app === undefined ? [] : { ...select(pod), pod, app };
   });
   return {
-    snapshot, placer, members, select,
+    snapshot,
+    placer,
+    members,
+    select,
     apps: [...apps.values()],
     served: new Set(members.filter(({ pod }) => isReady(pod)).flatMap((member) => member.services)),
     admit: createAdmission(snapshot),

@@ -12,7 +12,7 @@ import type { Workload } from '../../runner/applications.ts';
 /** Names and uids that follow from `prefix` alone, so that a trial doesn't depend on those before it. */
 export function namingContext(prefix: string): ReconcileContext {
   let count = 0;
-  const next = (): string => `${prefix}${count += 1}`;
+  const next = (): string => `${prefix}${(count += 1)}`;
   return { nowWallMs: 0, refusal: null, newUid: next, suffix: next };
 }
 
@@ -21,17 +21,21 @@ export function namingContext(prefix: string): ReconcileContext {
  * changed since makes a different one.
  */
 export function replacementOf(pod: Pod, workload: Workload | undefined, context: ReconcileContext): Pod {
-  const isStateful = workload?.kind === 'StatefulSet', latest = textAt(workload, 'status.updateRevision');
+  const isStateful = workload?.kind === 'StatefulSet',
+    latest = textAt(workload, 'status.updateRevision');
   if (isStateful && latest !== '' && pod.metadata.labels?.[revisionLabel] !== latest) {
     const set = workload as StatefulSet;
     return newStatefulPod(set, ordinalOf(set, pod) ?? 0, { name: latest, template: set.spec.template }, context);
   }
-  const { deletionTimestamp, ...metadata } = pod.metadata, { nodeName, ...spec } = pod.spec;
+  const { deletionTimestamp, ...metadata } = pod.metadata,
+    { nodeName, ...spec } = pod.spec;
   const pinned = workload?.spec.template?.spec.nodeName;
   const name = isStateful ? metadata.name : `${metadata.generateName ?? `${metadata.name}-`}${context.suffix()}`;
   return {
-    ...pod, metadata: { ...metadata, name, uid: context.newUid() },
-    spec: { ...spec, ...pinned && { nodeName: pinned } }, status: { phase: 'Pending' },
+    ...pod,
+    metadata: { ...metadata, name, uid: context.newUid() },
+    spec: { ...spec, ...(pinned && { nodeName: pinned }) },
+    status: { phase: 'Pending' },
   };
 }
 
@@ -39,17 +43,27 @@ export function replacementOf(pod: Pod, workload: Workload | undefined, context:
 export function firstReplica(workload: Workload, context: ReconcileContext): { pod: Pod; sets: Workload[] } {
   const template = workload.spec.template as PodTemplateSpec;
   if (workload.kind !== 'Deployment') return { pod: podFromTemplate(workload, template, context), sets: [] };
-  const { apiVersion, kind, metadata: { name, uid } } = workload, hash = { 'pod-template-hash': context.suffix() };
+  const {
+      apiVersion,
+      kind,
+      metadata: { name, uid },
+    } = workload,
+    hash = { 'pod-template-hash': context.suffix() };
   const labels = { ...template.metadata?.labels, ...hash };
   const hashed = { ...template, metadata: { ...template.metadata, labels } };
   const set: Workload = {
-    apiVersion, kind: 'ReplicaSet',
+    apiVersion,
+    kind: 'ReplicaSet',
     metadata: {
-      ...workload.metadata, name: `${name}-${hash['pod-template-hash']}`, uid: context.newUid(), labels,
+      ...workload.metadata,
+      name: `${name}-${hash['pod-template-hash']}`,
+      uid: context.newUid(),
+      labels,
       ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
     },
     spec: {
-      replicas: workload.spec.replicas ?? 1, template: hashed,
+      replicas: workload.spec.replicas ?? 1,
+      template: hashed,
       selector: { ...workload.spec.selector, matchLabels: { ...workload.spec.selector?.matchLabels, ...hash } },
     },
   };
@@ -60,4 +74,8 @@ export function running(pod: Pod, ready: boolean): Pod {
   return { ...pod, status: { phase: 'Running', conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }] } };
 }
 
-export const boundTo = (pod: Pod, nodeName: string): Pod => ({ ...pod, spec: { ...pod.spec, nodeName }, status: { phase: 'Pending' } });
+export const boundTo = (pod: Pod, nodeName: string): Pod => ({
+  ...pod,
+  spec: { ...pod.spec, nodeName },
+  status: { phase: 'Pending' },
+});

@@ -21,7 +21,15 @@ interface Case {
 
 /** The first that applies is the explanation. */
 const explanations: readonly ((subject: Case) => Finding | null)[] = [
-  lostQuorum, barePod, refused, strandedClaim, operator, pinned, noRoom, attached, notReplaced,
+  lostQuorum,
+  barePod,
+  refused,
+  strandedClaim,
+  operator,
+  pinned,
+  noRoom,
+  attached,
+  notReplaced,
 ];
 
 export function obstacleOf(subject: Case): Finding {
@@ -37,16 +45,24 @@ export function holdFinding(hold: Hold): Finding {
   switch (hold.by) {
     case 'webhook': {
       const { name, service, hasConditions } = hold.webhook;
-      return ['webhook', `the webhook ${name} fails closed, and its Service ${shortPath(service ?? '')} is down`
-        + (hasConditions ? ' (its matchConditions are assumed to hold)' : '')];
+      return [
+        'webhook',
+        `the webhook ${name} fails closed, and its Service ${shortPath(service ?? '')} is down` +
+          (hasConditions ? ' (its matchConditions are assumed to hold)' : ''),
+      ];
     }
-    case 'admission': return ['admission', `a new pod is refused: ${hold.detail}`];
-    case 'quota': return ['admission', hold.detail];
-    case 'copies': return ['claim', hold.detail];
-    case 'budget': return ['budget', hold.detail];
+    case 'admission':
+      return ['admission', `a new pod is refused: ${hold.detail}`];
+    case 'quota':
+      return ['admission', hold.detail];
+    case 'copies':
+      return ['claim', hold.detail];
+    case 'budget':
+      return ['budget', hold.detail];
     case 'attachment':
       return ['attachment', `its claim ${hold.detail} stays attached to another node, until its pod there is gone`];
-    default: return ['other', hold.detail];
+    default:
+      return ['other', hold.detail];
   }
 }
 
@@ -69,17 +85,26 @@ function barePod({ app }: Case): Finding | null {
   return app.controller === 'none' ? ['bare-pod', 'nothing recreates a pod that has no controller'] : null;
 }
 
-function refused(subject: Case): Finding | null { return heldBy(subject, 'webhook', 'admission', 'quota', 'copies'); }
+function refused(subject: Case): Finding | null {
+  return heldBy(subject, 'webhook', 'admission', 'quota', 'copies');
+}
 
-function attached(subject: Case): Finding | null { return heldBy(subject, 'attachment'); }
+function attached(subject: Case): Finding | null {
+  return heldBy(subject, 'attachment');
+}
 
 function strandedClaim({ run, missing }: Case): Finding | null {
-  const { view } = run.model.placer, others = survivors(run);
-  const stranded = missing.flatMap(({ pod }) => volumesOf(pod, view.storage))
+  const { view } = run.model.placer,
+    others = survivors(run);
+  const stranded = missing
+    .flatMap(({ pod }) => volumesOf(pod, view.storage))
     .find(({ volume }) => !others.some((node) => canReach(volume, node)));
   if (stranded === undefined) return null;
-  const isLocal = run.failure.kind !== 'zone' || view.ordered.filter(({ node }) => canReach(stranded.volume, node)).length < 2;
-  const where = isLocal ? `is on the ${run.failure.kind === 'drain' ? 'drained' : 'dead'} node` : 'is tied to that zone';
+  const isLocal =
+    run.failure.kind !== 'zone' || view.ordered.filter(({ node }) => canReach(stranded.volume, node)).length < 2;
+  const where = isLocal
+    ? `is on the ${run.failure.kind === 'drain' ? 'drained' : 'dead'} node`
+    : 'is tied to that zone';
   return ['claim', `its claim ${stranded.claim.metadata.name} ${where}`];
 }
 
@@ -89,7 +114,8 @@ function operator({ app, missing }: Case): Finding | null {
 }
 
 function pinned({ run, app, missing }: Case): Finding | null {
-  const spec = missing[0]?.pod.spec, others = survivors(run);
+  const spec = missing[0]?.pod.spec,
+    others = survivors(run);
   if (others.length === 0) return ['room', 'there is no other node'];
   if (app.workload?.spec.template?.spec.nodeName) return ['pinned', 'its template sets nodeName'];
   if (spec === undefined || others.some((node) => matchesNodeAffinity(spec, node))) return null;
@@ -97,9 +123,11 @@ function pinned({ run, app, missing }: Case): Finding | null {
 }
 
 function noRoom({ missing }: Case): Finding | null {
-  const pending = missing.filter(({ hold }) => hold?.by === 'scheduler'), [first] = pending;
+  const pending = missing.filter(({ hold }) => hold?.by === 'scheduler'),
+    [first] = pending;
   if (first?.hold?.by !== 'scheduler') return null;
-  const message = first.hold.detail, { cpuMilli, memoryBytes, others } = requestOf(first.pod);
+  const message = first.hold.detail,
+    { cpuMilli, memoryBytes, others } = requestOf(first.pod);
   const needs: (readonly [complaint: string, amount: string])[] = [
     ['Insufficient cpu', `${cpuMilli / 1000} CPU`],
     ['Insufficient memory', memoryText(memoryBytes)],
@@ -116,11 +144,14 @@ function notReplaced({ run, app, missing }: Case): Finding | null {
   const pod = missing.find(({ phase }) => phase === 'lost')?.pod;
   if (pod === undefined) return null;
   if (app.controller === 'ordinals') {
-    const remedy = run.model.snapshot.platform === 'shoal'
-      ? `removed with \`shoal leave\`; ${fenceAnnotation} in its pod template would let it move by itself`
-      : 'deleted, or tainted as node.kubernetes.io/out-of-service';
+    const remedy =
+      run.model.snapshot.platform === 'shoal'
+        ? `removed with \`shoal leave\`; ${fenceAnnotation} in its pod template would let it move by itself`
+        : 'deleted, or tainted as node.kubernetes.io/out-of-service';
     return ['identity', `${pod.metadata.name} is not replaced until its node returns or is ${remedy}`];
   }
-  const reason = run.outage.isPaused(pod.spec.nodeName ?? '') ? 'evictions stop while so many nodes are down' : 'they tolerate the outage';
+  const reason = run.outage.isPaused(pod.spec.nodeName ?? '')
+    ? 'evictions stop while so many nodes are down'
+    : 'they tolerate the outage';
   return ['other', `its pods are not evicted: ${reason}`];
 }

@@ -25,11 +25,19 @@ export type NodeState = 'ready' | 'cordoned' | 'dead';
 
 export type Decision =
   | { readonly node: string }
-  | { readonly node: null; readonly message: string; readonly room: { readonly node: string; readonly victims: readonly Pod[] } | null };
+  | {
+      readonly node: null;
+      readonly message: string;
+      readonly room: { readonly node: string; readonly victims: readonly Pod[] } | null;
+    };
 
 const viewed = new Map<string, ResourceName>([
-  ['Namespace', resources.namespaces], ['Node', resources.nodes], ['Pod', resources.pods],
-  ['PersistentVolume', storage.volumes], ['PersistentVolumeClaim', storage.claims], ['StorageClass', storage.classes],
+  ['Namespace', resources.namespaces],
+  ['Node', resources.nodes],
+  ['Pod', resources.pods],
+  ['PersistentVolume', storage.volumes],
+  ['PersistentVolumeClaim', storage.claims],
+  ['StorageClass', storage.classes],
   ['StorageNode', storageNodes],
 ]);
 
@@ -43,13 +51,20 @@ export class Placer {
   #podsCounted = 0;
 
   constructor(snapshot: Snapshot, policy: SchedulingPolicy) {
-    const profile = profileOf(policy), { foundation, pods } = snapshot.objects;
+    const profile = profileOf(policy),
+      { foundation, pods } = snapshot.objects;
     this.#snapshot = snapshot;
     // The policy's own filter stays last, so it only sees nodes where the pod fits.
     this.#profile = { ...profile, filters: profile.filters.toSpliced(-1, 0, ...volumeFilters(snapshot)) };
     for (const node of snapshot.nodes) this.setNode(node, snapshot.down.includes(node.name) ? 'dead' : 'ready');
     // Every node is taken to have the engine of replicated volumes.
-    for (const { name } of snapshot.nodes) this.put({ apiVersion: 'v1', kind: 'StorageNode', metadata: { ...unstored, name }, problem: null } as StorageNode);
+    for (const { name } of snapshot.nodes)
+      this.put({
+        apiVersion: 'v1',
+        kind: 'StorageNode',
+        metadata: { ...unstored, name },
+        problem: null,
+      } as StorageNode);
     for (const object of [...foundation, ...pods]) if (viewed.has(object.kind)) this.put(object);
     this.checkpoint();
   }
@@ -58,9 +73,13 @@ export class Placer {
     this.put(nodeObject(node, state, this.#snapshot.runtimes[node.name]));
   }
 
-  put(object: KubeObject): void { this.#set(keyFor(object), object); }
+  put(object: KubeObject): void {
+    this.#set(keyFor(object), object);
+  }
 
-  remove(object: KubeObject): void { this.#set(keyFor(object), null); }
+  remove(object: KubeObject): void {
+    this.#set(keyFor(object), null);
+  }
 
   checkpoint(): void {
     this.#undo.clear();
@@ -80,11 +99,13 @@ export class Placer {
   /** `budgetsOf` lets preemption spare pods. Without it, nothing is preempted. */
   decide(pod: Pod, budgetsOf?: VictimSource['budgetsOf']): Decision {
     try {
-      const candidate = candidateOf(pod), placement = placePod(candidate, this.view, this.#profile);
+      const candidate = candidateOf(pod),
+        placement = placePod(candidate, this.view, this.#profile);
       if (placement.node !== null) return placement;
       const podsOn = (node: string): Pod[] =>
-        [...this.view.podsByNode.get(node) ?? []].sort().map((key) => this.#objects.get(key) as Pod);
-      const room = budgetsOf === undefined ? null : preemptAmong(candidate, this.view, { podsOn, budgetsOf }, this.#profile);
+        [...(this.view.podsByNode.get(node) ?? [])].sort().map((key) => this.#objects.get(key) as Pod);
+      const room =
+        budgetsOf === undefined ? null : preemptAmong(candidate, this.view, { podsOn, budgetsOf }, this.#profile);
       return { node: null, message: placement.message, room };
     } catch (error) {
       if (error instanceof PolicyError) return { node: null, message: error.message, room: null };
@@ -93,12 +114,19 @@ export class Placer {
   }
 
   #set(key: ObjectKey, object: KubeObject | null): void {
-    const previous = this.#objects.get(key) ?? null, subject = object ?? previous;
+    const previous = this.#objects.get(key) ?? null,
+      subject = object ?? previous;
     if (subject === null) return;
     if (!this.#undo.has(key)) this.#undo.set(key, previous);
     if (object === null) this.#objects.delete(key);
     else this.#objects.set(key, object);
-    updateView(this.view, { type: object === null ? 'DELETED' : 'MODIFIED', key, object: subject, previous, revision: revision(0) });
+    updateView(this.view, {
+      type: object === null ? 'DELETED' : 'MODIFIED',
+      key,
+      object: subject,
+      previous,
+      revision: revision(0),
+    });
   }
 }
 
@@ -107,20 +135,28 @@ const keyFor = (object: KubeObject): ObjectKey => keyOf(viewed.get(object.kind) 
 export const unstored = { uid: '', resourceVersion: '', creationTimestamp: '' };
 
 function nodeObject(node: ScenarioNode, state: NodeState, runtime: string | undefined): Node {
-  const { name, labels, capacity } = node, unschedulable = state === 'cordoned' || node.unschedulable === true;
+  const { name, labels, capacity } = node,
+    unschedulable = state === 'cordoned' || node.unschedulable === true;
   const taints: Taint[] = [...node.taints];
   if (unschedulable) taints.push({ key: taintUnschedulable, effect: 'NoSchedule' });
-  if (state === 'dead') taints.push({ key: taintUnreachable, effect: 'NoSchedule' }, { key: taintUnreachable, effect: 'NoExecute' });
+  if (state === 'dead')
+    taints.push({ key: taintUnreachable, effect: 'NoSchedule' }, { key: taintUnreachable, effect: 'NoExecute' });
   const allocatable = {
-    ...capacity.extended, cpu: `${capacity.cpuMilli}m`, memory: `${capacity.memoryBytes}`, pods: `${capacity.pods}`,
+    ...capacity.extended,
+    cpu: `${capacity.cpuMilli}m`,
+    memory: `${capacity.memoryBytes}`,
+    pods: `${capacity.pods}`,
     'ephemeral-storage': `${capacity.ephemeralStorageBytes ?? 0}`,
   };
   return {
-    apiVersion: 'v1', kind: 'Node', metadata: { ...unstored, name, labels },
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { ...unstored, name, labels },
     spec: { taints, unschedulable },
     status: {
-      allocatable, conditions: [{ type: 'Ready', status: state === 'dead' ? 'Unknown' : 'True' }],
-      ...runtime !== undefined && { nodeInfo: { containerRuntimeVersion: runtime } },
+      allocatable,
+      conditions: [{ type: 'Ready', status: state === 'dead' ? 'Unknown' : 'True' }],
+      ...(runtime !== undefined && { nodeInfo: { containerRuntimeVersion: runtime } }),
     },
   };
 }

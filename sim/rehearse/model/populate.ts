@@ -24,49 +24,75 @@ import { Provisioner } from './provisioning.ts';
 import { Quotas } from './quotas.ts';
 import { attachmentCheck } from './volumes.ts';
 
-export interface Populated { readonly snapshot: Snapshot; readonly assumptions: readonly string[] }
+export interface Populated {
+  readonly snapshot: Snapshot;
+  readonly assumptions: readonly string[];
+}
 
 /**
  * New pods of the `fresh` applications become ready. Those of others were seen to be missing, for reasons that may be
  * unknown here, so they only take up room.
  */
 export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: ReadonlySet<string>): Populated {
-  const { objects, applications } = snapshot, total = applications.reduce((sum, { replicas }) => sum + replicas, 0);
-  if (total > modelLimits.podsMax) throw new BadInput(`a rehearsal takes at most ${modelLimits.podsMax} pods, not ${total}`);
-  const pods = objects.pods.filter(({ status }) => status?.phase !== undefined), sets: Workload[] = [];
+  const { objects, applications } = snapshot,
+    total = applications.reduce((sum, { replicas }) => sum + replicas, 0);
+  if (total > modelLimits.podsMax)
+    throw new BadInput(`a rehearsal takes at most ${modelLimits.podsMax} pods, not ${total}`);
+  const pods = objects.pods.filter(({ status }) => status?.phase !== undefined),
+    sets: Workload[] = [];
   const placer = new Placer({ ...snapshot, objects: { ...objects, pods } }, policy);
-  const provisioner = new Provisioner(placer, snapshot.platform), quotas = new Quotas(objects.limits, pods);
-  const admit = createAdmission(snapshot), attachedElsewhere = attachmentCheck(objects.foundation, placer.view);
-  const ownerOf = ownersAmong(objects.workloads), context = namingContext(`p${pods.length}x`);
+  const provisioner = new Provisioner(placer, snapshot.platform),
+    quotas = new Quotas(objects.limits, pods);
+  const admit = createAdmission(snapshot),
+    attachedElsewhere = attachmentCheck(objects.foundation, placer.view);
+  const ownerOf = ownersAmong(objects.workloads),
+    context = namingContext(`p${pods.length}x`);
   const workloads = new Map(objects.workloads.map((workload) => [applicationId(workload), workload]));
-  const templatesOf = (id: string): ClaimTemplate[] => listAt(workloads.get(id), 'spec.volumeClaimTemplates') as ClaimTemplate[];
+  const templatesOf = (id: string): ClaimTemplate[] =>
+    listAt(workloads.get(id), 'spec.volumeClaimTemplates') as ClaimTemplate[];
   const nodeNamed = (name: string): Node | undefined => placer.view.nodes.get(name)?.node;
   const podsById = Map.groupBy(pods, (pod) => ownerOf(pod).id);
-  const doubts = new Map<string, string>(), shortfalls = new Map<string, string>();
+  const doubts = new Map<string, string>(),
+    shortfalls = new Map<string, string>();
 
   for (const pod of pods) {
-    const { id } = ownerOf(pod), [unknown] = provisioner.prepare(pod, templatesOf(id));
+    const { id } = ownerOf(pod),
+      [unknown] = provisioner.prepare(pod, templatesOf(id));
     provisioner.provide(pod, nodeNamed(pod.spec.nodeName ?? '') as Node);
     if (unknown !== undefined) doubts.set(id, `the input lacks the volume of its claim ${unknown}`);
   }
 
   function missingPods({ id, replicas }: RehearsedApplication): Pod[] {
-    const workload = workloads.get(id), own = podsById.get(id) ?? [];
+    const workload = workloads.get(id),
+      own = podsById.get(id) ?? [];
     if (workload === undefined) return [];
     if (workload.kind === 'DaemonSet') {
-      const slots = fresh.has(id) ? slotsOf(workload as DaemonSet, placer.view.ordered.map(({ node }) => node), own) : [];
-      return slots.filter((slot) => slot.wanted && slot.pods.length === 0).map(({ node }) => newDaemonPod(workload as DaemonSet, node, '', context));
+      const slots = fresh.has(id)
+        ? slotsOf(
+            workload as DaemonSet,
+            placer.view.ordered.map(({ node }) => node),
+            own,
+          )
+        : [];
+      return slots
+        .filter((slot) => slot.wanted && slot.pods.length === 0)
+        .map(({ node }) => newDaemonPod(workload as DaemonSet, node, '', context));
     }
     if (workload.kind === 'StatefulSet') {
-      const set = workload as StatefulSet, version = { name: textAt(set, 'status.updateRevision'), template: set.spec.template };
+      const set = workload as StatefulSet,
+        version = { name: textAt(set, 'status.updateRevision'), template: set.spec.template };
       return Array.from({ length: fresh.has(id) ? replicas : 0 }, (_, i) => firstOrdinal(set) + i)
         .filter((ordinal) => own.every(({ metadata }) => metadata.name !== podName(set, ordinal)))
         .map((ordinal) => newStatefulPod(set, ordinal, version, context));
     }
     const first = own[0] === undefined ? firstReplica(workload, context) : { pod: own[0], sets: [] };
     sets.push(...first.sets);
-    const { platform, timings } = snapshot, template = workload.spec.template as PodTemplateSpec;
-    const pod = platform === 'shoal' && own.length === 0 ? withFastFailover(first.pod, template, timings.tolerationSeconds) : first.pod;
+    const { platform, timings } = snapshot,
+      template = workload.spec.template as PodTemplateSpec;
+    const pod =
+      platform === 'shoal' && own.length === 0
+        ? withFastFailover(first.pod, template, timings.tolerationSeconds)
+        : first.pod;
     return Array.from({ length: replicas - own.length }, () => replacementOf(pod, workload, context));
   }
 
@@ -81,24 +107,29 @@ export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: Re
     const bound = boundTo(pod, decision.node);
     placer.put(bound);
     quotas.count(bound, 1);
-    const claim = attachedElsewhere(bound), started = claim === undefined && fresh.has(id) ? running(bound, true) : bound;
+    const claim = attachedElsewhere(bound),
+      started = claim === undefined && fresh.has(id) ? running(bound, true) : bound;
     placer.put(started);
     pods.push(started);
     return claim === undefined ? null : `its claim ${claim} is attached to another node`;
   }
 
   const unplaced = objects.pods.filter(({ status }) => status?.phase === undefined);
-  let waiting = [...applications.flatMap(missingPods), ...unplaced].flatMap((pod) => {
-    const { id, controller } = ownerOf(pod), admitted = admit(pod);
-    if (typeof admitted !== 'string') return { id, pod: admitted, isDaemon: controller === 'daemon' };
-    shortfalls.set(id, admitted);
-    return [];
-  }).sort((a, b) => Number(b.isDaemon) - Number(a.isDaemon) || (b.pod.spec.priority ?? 0) - (a.pod.spec.priority ?? 0));
+  let waiting = [...applications.flatMap(missingPods), ...unplaced]
+    .flatMap((pod) => {
+      const { id, controller } = ownerOf(pod),
+        admitted = admit(pod);
+      if (typeof admitted !== 'string') return { id, pod: admitted, isDaemon: controller === 'daemon' };
+      shortfalls.set(id, admitted);
+      return [];
+    })
+    .sort((a, b) => Number(b.isDaemon) - Number(a.isDaemon) || (b.pod.spec.priority ?? 0) - (a.pod.spec.priority ?? 0));
   // A pod may have to wait for another that it has an affinity to.
   for (let before = Infinity; waiting.length < before;) {
     before = waiting.length;
     waiting = waiting.filter(({ id, pod }) => {
-      const count = pods.length, reason = add(id, pod);
+      const count = pods.length,
+        reason = add(id, pod);
       if (reason !== null) shortfalls.set(id, reason);
       return pods.length === count;
     });
@@ -107,14 +138,26 @@ export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: Re
   pods.sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
   const { claims, volumes } = placer.view.storage;
   const foundation = [
-    ...objects.foundation.filter(({ kind }) => !kind.startsWith('PersistentVolume')), ...volumes.values(), ...claims.values(),
+    ...objects.foundation.filter(({ kind }) => !kind.startsWith('PersistentVolume')),
+    ...volumes.values(),
+    ...claims.values(),
   ];
-  const traits = Object.fromEntries(Object.entries(snapshot.traits).map(([id, own]) =>
-    [id, { ...own, doubts: [...own.doubts, ...doubts.has(id) ? [doubts.get(id) as string] : []] }]));
-  const filled = recount({ ...snapshot, traits, objects: { ...objects, foundation, pods, workloads: [...objects.workloads, ...sets] } },
-    waiting.filter(({ isDaemon }) => isDaemon).map(({ id }) => id));
-  const short = filled.applications.filter(({ id, ready, replicas }) => fresh.has(id) && shortfalls.has(id) && ready < Math.max(1, replicas))
-    .map(({ id, name, ready, replicas }) => `${name} had ${ready} of ${replicas} replicas ready before any fault: ${shortfalls.get(id)}`);
+  const traits = Object.fromEntries(
+    Object.entries(snapshot.traits).map(([id, own]) => [
+      id,
+      { ...own, doubts: [...own.doubts, ...(doubts.has(id) ? [doubts.get(id) as string] : [])] },
+    ]),
+  );
+  const filled = recount(
+    { ...snapshot, traits, objects: { ...objects, foundation, pods, workloads: [...objects.workloads, ...sets] } },
+    waiting.filter(({ isDaemon }) => isDaemon).map(({ id }) => id),
+  );
+  const short = filled.applications
+    .filter(({ id, ready, replicas }) => fresh.has(id) && shortfalls.has(id) && ready < Math.max(1, replicas))
+    .map(
+      ({ id, name, ready, replicas }) =>
+        `${name} had ${ready} of ${replicas} replicas ready before any fault: ${shortfalls.get(id)}`,
+    );
   return { snapshot: filled, assumptions: [...provisioner.assumptions, ...short] };
 }
 
@@ -123,19 +166,29 @@ function recount(snapshot: Snapshot, unplacedDaemons: readonly string[]): Snapsh
   const ownerOf = ownersAmong(snapshot.objects.workloads);
   const podsById = Map.groupBy(snapshot.objects.pods, (pod) => ownerOf(pod).id);
   const counted = snapshot.applications.map(({ needs, ...application }) => {
-    const own = podsById.get(application.id) ?? [], controller = snapshot.traits[application.id]?.controller;
+    const own = podsById.get(application.id) ?? [],
+      controller = snapshot.traits[application.id]?.controller;
     return {
-      ...application, ready: own.filter(isReady).length, ...needs?.source === 'annotation' && { needs },
+      ...application,
+      ready: own.filter(isReady).length,
+      ...(needs?.source === 'annotation' && { needs }),
       // A Job that isn't running yet is not down.
-      ...controller === 'job' && { replicas: own.filter(isReady).length },
-      ...controller === 'daemon' && { replicas: own.length + unplacedDaemons.filter((id) => id === application.id).length },
+      ...(controller === 'job' && { replicas: own.filter(isReady).length }),
+      ...(controller === 'daemon' && {
+        replicas: own.length + unplacedDaemons.filter((id) => id === application.id).length,
+      }),
     };
   });
-  const needs = new Map(budgetsOf({ ...snapshot, applications: counted })
-    .filter(({ applications, desired }) => applications.length === 1 && desired > 0).map(({ applications, desired }) => [applications[0], desired]));
+  const needs = new Map(
+    budgetsOf({ ...snapshot, applications: counted })
+      .filter(({ applications, desired }) => applications.length === 1 && desired > 0)
+      .map(({ applications, desired }) => [applications[0], desired]),
+  );
   const applications = counted.map((application): RehearsedApplication => {
     const replicas = needs.get(application.id);
-    return replicas === undefined || application.needs !== undefined ? application : { ...application, needs: { replicas, source: 'budget' } };
+    return replicas === undefined || application.needs !== undefined
+      ? application
+      : { ...application, needs: { replicas, source: 'budget' } };
   });
   return { ...snapshot, applications };
 }

@@ -1,10 +1,24 @@
 // Gives volumes to the claims of pods that come from manifests or an incomplete dump. No storage driver runs here, so
 // the provisioner's name decides how far a volume reaches, and an unknown one gets the worst case: a single node.
 
-import { copiesAnnotation, minCopiesAnnotation, replicatedClassName, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
 import {
-  classKey, claimKey, claimNamesOf, classNameOf, isClaimBound, isReservedFor, localProvisioner, noProvisioner, requestedSize,
-  volumeFits, volumeKey,
+  copiesAnnotation,
+  minCopiesAnnotation,
+  replicatedClassName,
+  replicatedProvisioner,
+} from '../../../cluster/objects/replicated-class.ts';
+import {
+  classKey,
+  claimKey,
+  claimNamesOf,
+  classNameOf,
+  isClaimBound,
+  isReservedFor,
+  localProvisioner,
+  noProvisioner,
+  requestedSize,
+  volumeFits,
+  volumeKey,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -17,10 +31,14 @@ import { canReach } from './volumes.ts';
 
 type Reach = 'its node' | 'its zone' | 'no node';
 
-const zonalDisks = /ebs|gce-pd|pd\.csi|azure-disk|disk\.csi|cinder|dobs|hetzner|linodebs|diskplugin|blockvolume|scaleway|vsphere/;
+const zonalDisks =
+  /ebs|gce-pd|pd\.csi|azure-disk|disk\.csi|cinder|dobs|hetzner|linodebs|diskplugin|blockvolume|scaleway|vsphere/;
 const networkDisks = /replicated\.shoal|longhorn|rbd|portworx|pxd|linstor|mayastor|iscsi|trident/;
 const fileShares = /nfs|efs|cephfs|filestore|azure-file|file\.csi|smb|gluster|juicefs/;
-const defaultMarks = ['storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class'];
+const defaultMarks = [
+  'storageclass.kubernetes.io/is-default-class',
+  'storageclass.beta.kubernetes.io/is-default-class',
+];
 
 export class Provisioner {
   /** One sentence for each class whose volumes were made up. */
@@ -31,17 +49,21 @@ export class Provisioner {
   constructor(placer: Placer, platform: Platform) {
     const classes = [...placer.view.storage.classes.values()];
     this.#placer = placer;
-    this.#defaultClass = classes.findLast(({ metadata }) => defaultMarks.some((mark) => metadata.annotations?.[mark] === 'true'))
-      ?.metadata.name ?? (platform === 'shoal' ? 'local' : 'default');
+    this.#defaultClass =
+      classes.findLast(({ metadata }) => defaultMarks.some((mark) => metadata.annotations?.[mark] === 'true'))?.metadata
+        .name ?? (platform === 'shoal' ? 'local' : 'default');
   }
 
   /** Makes the pod's claims fit for scheduling. Returns the names of those whose volumes the input doesn't have. */
   prepare(pod: Pod, templates: readonly ClaimTemplate[]): string[] {
-    const { claims, volumes } = this.#placer.view.storage, { namespace = '', name: podName } = pod.metadata;
+    const { claims, volumes } = this.#placer.view.storage,
+      { namespace = '', name: podName } = pod.metadata;
     return claimNamesOf(pod).filter((name) => {
       const template = templates.find(({ metadata }) => `${metadata?.name}-${podName}` === name);
       const claim: PersistentVolumeClaim = claims.get(claimKey(namespace, name)) ?? {
-        apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { ...template?.metadata, ...unstored, namespace, name },
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { ...template?.metadata, ...unstored, namespace, name },
         spec: template?.spec ?? { accessModes: ['ReadWriteOnce'] },
       };
       const named = volumes.get(volumeKey(claim.spec.volumeName ?? ''));
@@ -56,7 +78,10 @@ export class Provisioner {
     for (const name of claimNamesOf(pod)) {
       const claim = this.#placer.view.storage.claims.get(claimKey(pod.metadata.namespace, name));
       if (claim === undefined || isClaimBound(claim)) continue;
-      this.#bind(claim, this.#candidates(claim).find((volume) => canReach(volume, node)) ?? this.#newVolume(claim, node));
+      this.#bind(
+        claim,
+        this.#candidates(claim).find((volume) => canReach(volume, node)) ?? this.#newVolume(claim, node),
+      );
     }
   }
 
@@ -67,18 +92,30 @@ export class Provisioner {
 
   /** Binds the claim to a volume that is there, or lets it wait for the scheduler's choice of a node. */
   #await(given: PersistentVolumeClaim): void {
-    const { classes, volumes } = this.#placer.view.storage, { volumeName, ...spec } = given.spec;
+    const { classes, volumes } = this.#placer.view.storage,
+      { volumeName, ...spec } = given.spec;
     const hasClass = classNameOf(given) !== '' || spec.storageClassName === '';
     const className = hasClass ? classNameOf(given) : this.#defaultClass;
-    const claim = { ...given, metadata: { ...given.metadata, annotations: {} }, spec: { ...spec, storageClassName: className }, status: {} };
+    const claim = {
+      ...given,
+      metadata: { ...given.metadata, annotations: {} },
+      spec: { ...spec, storageClassName: className },
+      status: {},
+    };
     const known = classes.get(classKey(className));
-    const [existing] = [...this.#candidates(claim), ...known === undefined ? this.#candidates(given) : []];
-    if (existing !== undefined && known?.volumeBindingMode !== 'WaitForFirstConsumer') return this.#bind(claim, existing);
-    const name = className || 'none', hasVolumes = [...volumes.values()].some((volume) => volume.metadata.uid !== '' && classNameOf(volume) === name);
+    const [existing] = [...this.#candidates(claim), ...(known === undefined ? this.#candidates(given) : [])];
+    if (existing !== undefined && known?.volumeBindingMode !== 'WaitForFirstConsumer')
+      return this.#bind(claim, existing);
+    const name = className || 'none',
+      hasVolumes = [...volumes.values()].some((volume) => volume.metadata.uid !== '' && classNameOf(volume) === name);
     const provisioner = known?.provisioner ?? builtIn.get(name) ?? 'unknown';
     const waiting: StorageClass = {
-      apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { ...unstored, name }, ...known,
-      provisioner: provisioner === noProvisioner && !hasVolumes ? 'unknown' : provisioner, volumeBindingMode: 'WaitForFirstConsumer',
+      apiVersion: 'storage.k8s.io/v1',
+      kind: 'StorageClass',
+      metadata: { ...unstored, name },
+      ...known,
+      provisioner: provisioner === noProvisioner && !hasVolumes ? 'unknown' : provisioner,
+      volumeBindingMode: 'WaitForFirstConsumer',
     };
     this.#placer.put(waiting);
     this.#placer.put({ ...claim, spec: { ...claim.spec, storageClassName: name } } as PersistentVolumeClaim);
@@ -87,33 +124,53 @@ export class Provisioner {
   #bind(claim: PersistentVolumeClaim, volume: PersistentVolume): void {
     const claimRef = { namespace: claim.metadata.namespace ?? '', name: claim.metadata.name };
     this.#placer.put({ ...volume, spec: { ...volume.spec, claimRef }, status: { phase: 'Bound' } } as PersistentVolume);
-    this.#placer.put({ ...claim, spec: { ...claim.spec, volumeName: volume.metadata.name }, status: { phase: 'Bound' } } as PersistentVolumeClaim);
+    this.#placer.put({
+      ...claim,
+      spec: { ...claim.spec, volumeName: volume.metadata.name },
+      status: { phase: 'Bound' },
+    } as PersistentVolumeClaim);
   }
 
   #newVolume(claim: PersistentVolumeClaim, { metadata: node }: Node): PersistentVolume {
-    const className = classNameOf(claim), { accessModes = [] } = claim.spec;
-    const { provisioner: driver = 'unknown', parameters: { copies, minCopies } = {} } = this.#placer.view.storage.classes.get(classKey(className)) ?? {};
-    const annotations = { ...copies && { [copiesAnnotation]: copies }, ...minCopies && { [minCopiesAnnotation]: minCopies } };
-    const zone = node.labels?.[zoneLabel], name = `pvc-${claim.metadata.namespace}-${claim.metadata.name}`;
-    const isShared = fileShares.test(driver) || (driver !== localProvisioner && accessModes.some((mode) => mode.endsWith('Many')));
+    const className = classNameOf(claim),
+      { accessModes = [] } = claim.spec;
+    const { provisioner: driver = 'unknown', parameters: { copies, minCopies } = {} } =
+      this.#placer.view.storage.classes.get(classKey(className)) ?? {};
+    const annotations = {
+      ...(copies && { [copiesAnnotation]: copies }),
+      ...(minCopies && { [minCopiesAnnotation]: minCopies }),
+    };
+    const zone = node.labels?.[zoneLabel],
+      name = `pvc-${claim.metadata.namespace}-${claim.metadata.name}`;
+    const isShared =
+      fileShares.test(driver) || (driver !== localProvisioner && accessModes.some((mode) => mode.endsWith('Many')));
     const isDisk = !isShared && (zonalDisks.test(driver) || networkDisks.test(driver));
     let reach: Reach = isShared || isDisk ? 'no node' : 'its node';
     if (isDisk && zonalDisks.test(driver) && zone !== undefined) reach = 'its zone';
     if (![...builtIn.values()].includes(driver)) {
       this.assumptions.add(`Each volume of class ${className} is assumed to exist, and to be tied to ${reach}.`);
     }
-    const term = reach === 'its zone' ? { matchExpressions: [{ key: zoneLabel, operator: 'In' as const, values: [zone ?? ''] }] }
-      : { matchFields: [{ key: 'metadata.name', operator: 'In' as const, values: [node.name] }] };
+    const term =
+      reach === 'its zone'
+        ? { matchExpressions: [{ key: zoneLabel, operator: 'In' as const, values: [zone ?? ''] }] }
+        : { matchFields: [{ key: 'metadata.name', operator: 'In' as const, values: [node.name] }] };
     return {
-      apiVersion: 'v1', kind: 'PersistentVolume', metadata: { ...unstored, name, annotations },
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { ...unstored, name, annotations },
       spec: {
-        accessModes, capacity: { storage: requestedSize(claim) }, storageClassName: className,
-        ...(isDisk || driver === localProvisioner) && { csi: { driver, volumeHandle: name } },
-        ...reach !== 'no node' && { nodeAffinity: { required: { nodeSelectorTerms: [term] } } },
+        accessModes,
+        capacity: { storage: requestedSize(claim) },
+        storageClassName: className,
+        ...((isDisk || driver === localProvisioner) && { csi: { driver, volumeHandle: name } }),
+        ...(reach !== 'no node' && { nodeAffinity: { required: { nodeSelectorTerms: [term] } } }),
       },
     };
   }
 }
 
 /** The provisioners of the classes that every Shoal cluster has. */
-const builtIn = new Map([['local', localProvisioner], [replicatedClassName, replicatedProvisioner]]);
+const builtIn = new Map([
+  ['local', localProvisioner],
+  [replicatedClassName, replicatedProvisioner],
+]);

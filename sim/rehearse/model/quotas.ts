@@ -20,13 +20,19 @@ export class Quotas {
     for (const pod of pods) this.count(pod, 1);
   }
 
-  covers(pod: Pod): boolean { return this.#ledgers.has(pod.metadata.namespace); }
+  covers(pod: Pod): boolean {
+    return this.#ledgers.has(pod.metadata.namespace);
+  }
 
   /** Why a quota refuses the new pod, or null. */
   refusal(pod: Pod): string | null {
-    return (this.#ledgers.get(pod.metadata.namespace) ?? [])
-      .map((ledger) => charge({ ...ledger, used: new Map(ledger.used) }, { resource: resources.pods, before: null, now: pod }))
-      .find((refusal) => refusal !== null) ?? null;
+    return (
+      (this.#ledgers.get(pod.metadata.namespace) ?? [])
+        .map((ledger) =>
+          charge({ ...ledger, used: new Map(ledger.used) }, { resource: resources.pods, before: null, now: pod }),
+        )
+        .find((refusal) => refusal !== null) ?? null
+    );
   }
 
   /** `spared` is a name that goes on counting the pod. */

@@ -22,23 +22,37 @@ export interface Stall {
 export function stallOf({ snapshot, placer }: Model, pod: Pod, failure: Failure): Stall | null {
   if (failure.kind === 'drain' || snapshot.platform !== 'shoal') return null;
   const alive = snapshot.nodes.length - snapshot.down.length - failure.nodes.length;
-  const stalls = volumesOf(pod, placer.view.storage).filter(({ volume }) => isReplicatedVolume(volume)).flatMap(({ claim, volume }) => {
-    const { left, required } = copiesAfter(snapshot, volume, failure);
-    if (left >= required) return [];
-    const seconds = replicatedLimits.rebuildAfterMs / 1000 + (quantityValue(volumeSize(volume)) ?? 0) / replicatedLimits.rebuildBytesPerSecond;
-    const reason = `its claim ${claim.metadata.name} is left with ${left} of the ${required} copies that writes need`;
-    return { until: left === 0 || alive < required ? null : seconds, reason };
-  });
+  const stalls = volumesOf(pod, placer.view.storage)
+    .filter(({ volume }) => isReplicatedVolume(volume))
+    .flatMap(({ claim, volume }) => {
+      const { left, required } = copiesAfter(snapshot, volume, failure);
+      if (left >= required) return [];
+      const seconds =
+        replicatedLimits.rebuildAfterMs / 1000 +
+        (quantityValue(volumeSize(volume)) ?? 0) / replicatedLimits.rebuildBytesPerSecond;
+      const reason = `its claim ${claim.metadata.name} is left with ${left} of the ${required} copies that writes need`;
+      return { until: left === 0 || alive < required ? null : seconds, reason };
+    });
   return stalls.sort((a, b) => (b.until ?? Number.MAX_VALUE) - (a.until ?? Number.MAX_VALUE))[0] ?? null;
 }
 
 /** Where the copies' nodes aren't known, the failure takes as many as their spread over zones allows. */
-function copiesAfter({ nodes, down, copies: known }: Snapshot, volume: PersistentVolume, failure: Failure): { left: number; required: number } {
+function copiesAfter(
+  { nodes, down, copies: known }: Snapshot,
+  volume: PersistentVolume,
+  failure: Failure,
+): { left: number; required: number } {
   const own = known[volume.metadata.name];
-  if (own !== undefined) return { left: own.nodes.filter((node) => !failure.nodes.includes(node)).length, required: own.required };
+  if (own !== undefined)
+    return { left: own.nodes.filter((node) => !failure.nodes.includes(node)).length, required: own.required };
   const redundancy = redundancyOf(volume);
   if (typeof redundancy === 'string') return { left: 0, required: 1 };
-  const copies = Math.min(redundancy.copies, nodes.length), failed = nodes.filter(({ name }) => failure.nodes.includes(name));
-  const inZones = failure.kind === 'zone' ? Math.ceil(copies / zonesOf(nodes).length) * zonesOf(failed).length : Infinity;
-  return { left: Math.max(0, copies - down.length - Math.min(failed.length, inZones)), required: Math.min(redundancy.minCopies, copies) };
+  const copies = Math.min(redundancy.copies, nodes.length),
+    failed = nodes.filter(({ name }) => failure.nodes.includes(name));
+  const inZones =
+    failure.kind === 'zone' ? Math.ceil(copies / zonesOf(nodes).length) * zonesOf(failed).length : Infinity;
+  return {
+    left: Math.max(0, copies - down.length - Math.min(failed.length, inZones)),
+    required: Math.min(redundancy.minCopies, copies),
+  };
 }

@@ -41,7 +41,10 @@ export interface Replica extends Member {
 /** What a replica is waiting for. */
 export type Hold =
   | { readonly by: 'webhook'; readonly webhook: Webhook }
-  | { readonly by: 'admission' | 'quota' | 'scheduler' | 'attachment' | 'order' | 'budget' | 'copies'; readonly detail: string };
+  | {
+      readonly by: 'admission' | 'quota' | 'scheduler' | 'attachment' | 'order' | 'budget' | 'copies';
+      readonly detail: string;
+    };
 
 /** Which of the pods that wait together the scheduler takes first. In a real cluster that is chance. */
 export type Order = 'smallest' | 'largest';
@@ -71,18 +74,24 @@ export class Run {
     this.outage = outageOf(model.snapshot, failure.kind === 'drain' ? [] : failure.nodes);
     this.health = new Health(model);
     this.#quotas = new Quotas(model.snapshot.objects.limits, model.snapshot.objects.pods);
-    this.replicas = Map.groupBy(model.members.map((origin): Replica => {
-      const ready = isReady(origin.pod);
-      return { ...origin, origin, phase: 'running', isReady: ready, becomesReady: ready, availableAt: 0, hold: null };
-    }), ({ app }) => app);
+    this.replicas = Map.groupBy(
+      model.members.map((origin): Replica => {
+        const ready = isReady(origin.pod);
+        return { ...origin, origin, phase: 'running', isReady: ready, becomesReady: ready, availableAt: 0, hold: null };
+      }),
+      ({ app }) => app,
+    );
   }
 
   /** In seconds. */
-  get now(): number { return this.#heap.nowMs() / 1000; }
+  get now(): number {
+    return this.#heap.nowMs() / 1000;
+  }
 
   /** Leaves the model's placer in the final state; the caller rolls it back. */
   play(): void {
-    const { kind, nodes } = this.failure, all = [...this.replicas.values()].flat();
+    const { kind, nodes } = this.failure,
+      all = [...this.replicas.values()].flat();
     const hit = all.filter(({ pod }) => nodes.includes(pod.spec.nodeName ?? ''));
     for (const node of this.model.snapshot.nodes) {
       if (nodes.includes(node.name)) this.model.placer.setNode(node, kind === 'drain' ? 'cordoned' : 'dead');
@@ -123,15 +132,20 @@ export class Run {
   }
 
   #lose(replica: Replica): void {
-    const { snapshot } = this.model, lease = leaseOf(this.model, replica);
+    const { snapshot } = this.model,
+      lease = leaseOf(this.model, replica);
     this.#setReady(replica, false);
     replica.phase = 'lost';
     if (!this.outage.hasQuorum) return;
-    if (lease !== null) return this.#at(this.outage.electionSeconds + failoverWaitMs(lease) / 1000, () => this.#remove(replica, true));
+    if (lease !== null)
+      return this.#at(this.outage.electionSeconds + failoverWaitMs(lease) / 1000, () => this.#remove(replica, true));
     let evictedAt = this.outage.evictedAt(replica);
     if (evictedAt === null) return;
     // Shoal holds back evictions that break a budget, in case the node is about to return.
-    if (snapshot.platform === 'shoal' && replica.budgets.some((budget) => this.health.healthy(budget) < budget.desired)) {
+    if (
+      snapshot.platform === 'shoal' &&
+      replica.budgets.some((budget) => this.health.healthy(budget) < budget.desired)
+    ) {
       evictedAt = Math.max(evictedAt, this.outage.detectedAt + failoverLimits.briefOutageSeconds);
     }
     this.#at(evictedAt, () => {
@@ -139,8 +153,9 @@ export class Run {
       if (replica.app.controller !== 'ordinals') this.#replace(replica);
       if (!this.#quotas.covers(replica.pod)) return;
       const syncSeconds = snapshot.platform === 'kubernetes' ? kubernetesDefaults.quotaSyncSeconds : 0;
-      this.#at(this.now + (replica.pod.spec.terminationGracePeriodSeconds ?? 0) + syncSeconds,
-        () => this.#quotas.count(replica.pod, -1, 'count/pods'));
+      this.#at(this.now + (replica.pod.spec.terminationGracePeriodSeconds ?? 0) + syncSeconds, () =>
+        this.#quotas.count(replica.pod, -1, 'count/pods'),
+      );
     });
   }
 
@@ -161,7 +176,8 @@ export class Run {
 
   /** Deletes a pod on a node that is alive. */
   #stop(replica: Replica): void {
-    const { controller, stopSeconds = 0 } = replica.app, hasStarted = replica.pod.status?.phase === 'Running';
+    const { controller, stopSeconds = 0 } = replica.app,
+      hasStarted = replica.pod.status?.phase === 'Running';
     const waitsForEnd = controller === 'ordinals' || controller === 'operator';
     this.#setReady(replica, false);
     this.#update(replica, 'stopping', terminating(replica.pod));
@@ -181,7 +197,14 @@ export class Run {
     if (app.controller === 'none' || app.controller === 'daemon') return;
     const pod = replacementOf(old, app.workload, this.#context);
     const replica: Replica = {
-      ...this.model.select(pod), pod, app, origin, phase: 'wanted', isReady: false, availableAt: 0, hold: null,
+      ...this.model.select(pod),
+      pod,
+      app,
+      origin,
+      phase: 'wanted',
+      isReady: false,
+      availableAt: 0,
+      hold: null,
       becomesReady: becomesReady && app.controller !== 'operator',
     };
     this.replicas.get(app)?.push(replica);
@@ -189,7 +212,9 @@ export class Run {
   }
 
   #closedGate({ webhooks }: Replica, gate: Gate): Hold | null {
-    const webhook = webhooks.find(({ gates, service }) => gates.includes(gate) && !this.health.isServing(service ?? ''));
+    const webhook = webhooks.find(
+      ({ gates, service }) => gates.includes(gate) && !this.health.isServing(service ?? ''),
+    );
     return webhook === undefined ? null : { by: 'webhook', webhook };
   }
 
@@ -204,15 +229,23 @@ export class Run {
   }
 
   #budgetHold({ budgets, pod, isReady: ready }: Replica): Hold | null {
-    const [budget] = budgets, names = budgets.map(({ object }) => object.metadata.name).join(', ');
+    const [budget] = budgets,
+      names = budgets.map(({ object }) => object.metadata.name).join(', ');
     if (budget === undefined || pod.status?.phase === 'Pending') return null;
-    if (budgets.length > 1) return { by: 'budget', detail: `no pod can be evicted that several disruption budgets cover: ${names}` };
-    const isSpared = !ready && (budget.object.spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow'
-      || (budget.desired > 0 && this.health.healthy(budget) >= budget.desired));
-    return isSpared || this.#allowed(budget) > 0 ? null : { by: 'budget', detail: `its disruption budget ${names} allows no eviction` };
+    if (budgets.length > 1)
+      return { by: 'budget', detail: `no pod can be evicted that several disruption budgets cover: ${names}` };
+    const isSpared =
+      !ready &&
+      (budget.object.spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow' ||
+        (budget.desired > 0 && this.health.healthy(budget) >= budget.desired));
+    return isSpared || this.#allowed(budget) > 0
+      ? null
+      : { by: 'budget', detail: `its disruption budget ${names} allows no eviction` };
   }
 
-  #allowed(budget: Budget): number { return budget.isClosed ? 0 : this.health.healthy(budget) - budget.desired; }
+  #allowed(budget: Budget): number {
+    return budget.isClosed ? 0 : this.health.healthy(budget) - budget.desired;
+  }
 
   #react(): void {
     for (const replica of this.#waiting) if (replica.phase === 'wanted') this.#create(replica);
@@ -221,7 +254,8 @@ export class Run {
     for (const replica of this.#waiting) if (replica.phase === 'bound') this.#start(replica);
     this.#waiting = this.#waiting.filter(({ phase }) => phase === 'wanted' || phase === 'pending' || phase === 'bound');
     this.health.record(this.now);
-    const canEvict = (replica: Replica): boolean => (this.#closedGate(replica, 'evict') ?? this.#budgetHold(replica)) === null;
+    const canEvict = (replica: Replica): boolean =>
+      (this.#closedGate(replica, 'evict') ?? this.#budgetHold(replica)) === null;
     if (this.#isRetryDue || !this.toEvict.some(canEvict)) return;
     this.#isRetryDue = true;
     const { evictionRetrySeconds } = modelLimits;
@@ -231,7 +265,8 @@ export class Run {
   #create(replica: Replica): void {
     replica.hold = this.#orderHold(replica) ?? this.#closedGate(replica, 'replace');
     if (replica.hold !== null) return;
-    const pod = this.model.admit(replica.pod), refusal = typeof pod === 'string' ? pod : this.#quotas.refusal(pod);
+    const pod = this.model.admit(replica.pod),
+      refusal = typeof pod === 'string' ? pod : this.#quotas.refusal(pod);
     if (typeof pod === 'string' || refusal !== null) {
       replica.hold = { by: typeof pod === 'string' ? 'admission' : 'quota', detail: refusal ?? '' };
       return;
@@ -244,27 +279,45 @@ export class Run {
   #orderHold({ app, pod }: Replica): Hold | null {
     const set = app.workload as StatefulSet | undefined;
     if (set?.kind !== 'StatefulSet' || set.spec.podManagementPolicy === 'Parallel') return null;
-    const earlier = this.replicas.get(app)?.find((other) => other.phase !== 'gone'
-      && (ordinalOf(set, other.pod) ?? 0) < (ordinalOf(set, pod) ?? 0) && (!other.isReady || other.availableAt > this.now));
-    return earlier === undefined ? null : { by: 'order', detail: `${pod.metadata.name} waits for ${earlier.pod.metadata.name} to be ready` };
+    const earlier = this.replicas
+      .get(app)
+      ?.find(
+        (other) =>
+          other.phase !== 'gone' &&
+          (ordinalOf(set, other.pod) ?? 0) < (ordinalOf(set, pod) ?? 0) &&
+          (!other.isReady || other.availableAt > this.now),
+      );
+    return earlier === undefined
+      ? null
+      : { by: 'order', detail: `${pod.metadata.name} waits for ${earlier.pod.metadata.name} to be ready` };
   }
 
   /** Returns whether it placed some pods and left others. */
   #schedule(): boolean {
     const sign = this.#order === 'smallest' ? 1 : -1;
-    const queue = this.#waiting.filter(({ phase }) => phase === 'pending').map((replica, i) => {
-      const { cpuMilli, memoryBytes } = requestOf(replica.pod);
-      return { replica, rank: [-(replica.pod.spec.priority ?? 0), sign * cpuMilli, sign * memoryBytes, sign * i] };
-    }).sort((a, b) => compareRanks(a.rank, b.rank)).map(({ replica }) => replica);
+    const queue = this.#waiting
+      .filter(({ phase }) => phase === 'pending')
+      .map((replica, i) => {
+        const { cpuMilli, memoryBytes } = requestOf(replica.pod);
+        return { replica, rank: [-(replica.pod.spec.priority ?? 0), sign * cpuMilli, sign * memoryBytes, sign * i] };
+      })
+      .sort((a, b) => compareRanks(a.rank, b.rank))
+      .map(({ replica }) => replica);
     this.hadChoice ||= queue.some(({ app }) => app !== queue[0]?.app);
     const placed = queue.filter((replica) => this.#place(replica)).length;
     return placed > 0 && placed < queue.length;
   }
 
   #place(replica: Replica): boolean {
-    const budgetsOf = (pod: Pod): PodDisruptionBudget[] => this.model.select(pod).budgets.map((budget) =>
-      ({ ...budget.object, status: { disruptionsAllowed: this.#allowed(budget), currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 } }));
-    const { pod } = replica, decision = this.model.placer.decide(pod, budgetsOf);
+    const budgetsOf = (pod: Pod): PodDisruptionBudget[] =>
+      this.model
+        .select(pod)
+        .budgets.map((budget) => ({
+          ...budget.object,
+          status: { disruptionsAllowed: this.#allowed(budget), currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
+        }));
+    const { pod } = replica,
+      decision = this.model.placer.decide(pod, budgetsOf);
     // A pod that names its node bypasses the scheduler, and so a cordon.
     const node = pod.spec.nodeName !== undefined && this.failure.kind === 'drain' ? pod.spec.nodeName : decision.node;
     if (node !== null) this.#update(replica, 'bound', boundTo(pod, node));
@@ -280,7 +333,8 @@ export class Run {
   }
 
   #start(replica: Replica): void {
-    const claim = this.model.attachedElsewhere(replica.pod), { startup, workload } = replica.app;
+    const claim = this.model.attachedElsewhere(replica.pod),
+      { startup, workload } = replica.app;
     if (claim !== undefined) {
       replica.hold = { by: 'attachment', detail: claim };
       return;
@@ -301,4 +355,7 @@ export class Run {
   }
 }
 
-const terminating = (pod: Pod): Pod => ({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: '1970-01-01T00:00:00Z' } });
+const terminating = (pod: Pod): Pod => ({
+  ...pod,
+  metadata: { ...pod.metadata, deletionTimestamp: '1970-01-01T00:00:00Z' },
+});

@@ -19,21 +19,32 @@ const volumeZone: Filter = {
   prepare({ pod }, view) {
     const volumes = volumesOf(pod, view.storage);
     if (volumes.length === 0) return null;
-    return ({ node }) => (volumes.every(({ volume }) => isInZoneOf(volume, node)) ? content : ['node(s) had no available volume zone']);
+    return ({ node }) =>
+      volumes.every(({ volume }) => isInZoneOf(volume, node)) ? content : ['node(s) had no available volume zone'];
   },
 };
 
 function volumeLimits({ objects }: Snapshot): Filter {
-  const limits = new Map(ofKind(objects.foundation, 'CSINode').flatMap((node) => listAt(node, 'spec.drivers')
-    .map((driver) => [`${node.metadata.name}/${textAt(driver, 'name')}`, numberAt(driver, 'allocatable.count')] as const)));
+  const limits = new Map(
+    ofKind(objects.foundation, 'CSINode').flatMap((node) =>
+      listAt(node, 'spec.drivers').map(
+        (driver) => [`${node.metadata.name}/${textAt(driver, 'name')}`, numberAt(driver, 'allocatable.count')] as const,
+      ),
+    ),
+  );
   const disksOf = (pod: Pod, view: ClusterView): PersistentVolume[] =>
-    volumesOf(pod, view.storage).map(({ volume }) => volume).filter(({ spec }) => spec.csi !== undefined);
+    volumesOf(pod, view.storage)
+      .map(({ volume }) => volume)
+      .filter(({ spec }) => spec.csi !== undefined);
 
   function exceeds(own: readonly PersistentVolume[], { name }: NodeView, view: ClusterView): boolean {
-    const pods = [...view.podsByNode.get(name) ?? []].flatMap((key) => view.pods.get(key)?.pod ?? []);
+    const pods = [...(view.podsByNode.get(name) ?? [])].flatMap((key) => view.pods.get(key)?.pod ?? []);
     const attached = [...new Set([...own, ...pods.flatMap((pod) => disksOf(pod, view))])];
-    return own.some(({ spec: { csi } }) =>
-      attached.filter(({ spec }) => spec.csi?.driver === csi?.driver).length > (limits.get(`${name}/${csi?.driver}`) ?? Infinity));
+    return own.some(
+      ({ spec: { csi } }) =>
+        attached.filter(({ spec }) => spec.csi?.driver === csi?.driver).length >
+        (limits.get(`${name}/${csi?.driver}`) ?? Infinity),
+    );
   }
 
   return {
@@ -41,7 +52,9 @@ function volumeLimits({ objects }: Snapshot): Filter {
     helpedBy: () => false,
     prepare({ pod }, view) {
       const own = limits.size === 0 ? [] : disksOf(pod, view);
-      return own.length === 0 ? null : (node) => (exceeds(own, node, view) ? ['node(s) exceed max volume count'] : content);
+      return own.length === 0
+        ? null
+        : (node) => (exceeds(own, node, view) ? ['node(s) exceed max volume count'] : content);
     },
   };
 }

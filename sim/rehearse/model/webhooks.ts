@@ -22,7 +22,12 @@ export type Gate = 'replace' | 'evict';
 
 /** The requests that each step takes, as operation and resource. */
 const requests: Readonly<Record<Gate, readonly (readonly [string, string])[]>> = {
-  replace: [['CREATE', 'pods'], ['CREATE', 'pods/binding'], ['UPDATE', 'pods/status'], ['DELETE', 'pods']],
+  replace: [
+    ['CREATE', 'pods'],
+    ['CREATE', 'pods/binding'],
+    ['UPDATE', 'pods/status'],
+    ['DELETE', 'pods'],
+  ],
   evict: [['CREATE', 'pods/eviction']],
 };
 
@@ -31,27 +36,41 @@ export function webhooksOf(objects: readonly KubeObject[]): Webhook[] {
     .flatMap((configuration) => listAt(configuration, 'webhooks'))
     .filter((webhook) => textAt(webhook, 'failurePolicy') !== 'Ignore')
     .map((webhook): Webhook => {
-      const rules = listAt(webhook, 'rules') as ResourceRule[], service = at(webhook, 'clientConfig.service');
+      const rules = listAt(webhook, 'rules') as ResourceRule[],
+        service = at(webhook, 'clientConfig.service');
       return {
         name: textAt(webhook, 'name'),
         service: service === undefined ? null : `${textAt(service, 'namespace')}/${textAt(service, 'name')}`,
         gates: (['replace', 'evict'] as const).filter((gate) =>
-          requests[gate].some(([operation, resource]) => rules.some((rule) => ruleCovers(rule, operation, resource)))),
-        namespaceSelector: at(webhook, 'namespaceSelector') ?? {}, objectSelector: at(webhook, 'objectSelector') ?? {},
+          requests[gate].some(([operation, resource]) => rules.some((rule) => ruleCovers(rule, operation, resource))),
+        ),
+        namespaceSelector: at(webhook, 'namespaceSelector') ?? {},
+        objectSelector: at(webhook, 'objectSelector') ?? {},
         hasConditions: listAt(webhook, 'matchConditions').length > 0,
       };
     })
     .filter(({ gates }) => gates.length > 0);
 }
 
-function ruleCovers({ operations, apiGroups, resources = [], scope }: ResourceRule, operation: string, resource: string): boolean {
-  const has = (list: readonly string[] | undefined, value: string): boolean => list?.some((each) => each === '*' || each === value) ?? false;
+function ruleCovers(
+  { operations, apiGroups, resources = [], scope }: ResourceRule,
+  operation: string,
+  resource: string,
+): boolean {
+  const has = (list: readonly string[] | undefined, value: string): boolean =>
+    list?.some((each) => each === '*' || each === value) ?? false;
   const [main = '', sub = ''] = resource.split('/');
-  return scope !== 'Cluster' && has(operations, operation) && has(apiGroups, '') && resources.some((pattern) => {
-    const [ownMain = '', ownSub = ''] = pattern.split('/');
-    return has([ownMain], main) && has([ownSub], sub);
-  });
+  return (
+    scope !== 'Cluster' &&
+    has(operations, operation) &&
+    has(apiGroups, '') &&
+    resources.some((pattern) => {
+      const [ownMain = '', ownSub = ''] = pattern.split('/');
+      return has([ownMain], main) && has([ownSub], sub);
+    })
+  );
 }
 
 export const applies = (webhook: Webhook, pod: Pod, namespaceLabels: Labels | undefined): boolean =>
-  matchesSelector(webhook.namespaceSelector, namespaceLabels) && matchesSelector(webhook.objectSelector, pod.metadata.labels);
+  matchesSelector(webhook.namespaceSelector, namespaceLabels) &&
+  matchesSelector(webhook.objectSelector, pod.metadata.labels);

@@ -49,49 +49,67 @@ const countField = '(count)';
 export function createBaseline(runs: readonly Run[], { nodes, ignore }: BaselineOptions): Baseline {
   const samples = (runs[0]?.checkpoints ?? []).map((_, stage) => runs.flatMap((run) => run.checkpoints[stage] ?? []));
   const isStable = (key: ObjectKey): boolean => runs.every((run) => run.keys.has(key));
-  const idOf = (key: ObjectKey): string => isStable(key) ? key : `${key.slice(0, key.lastIndexOf('/'))}/*`;
+  const idOf = (key: ObjectKey): string => (isStable(key) ? key : `${key.slice(0, key.lastIndexOf('/'))}/*`);
   const isIgnored = (object: KubeObject, field?: string): boolean => matchesRule(ignore, object, field);
 
   /** The compared objects of a checkpoint, by id. */
   function viewOf({ state, written }: Checkpoint, compared: ReadonlySet<ObjectKey>): Map<string, View> {
     const all = everything(state);
-    const names = new Map<string | undefined, string>(all.map(({ key, object }) =>
-      [object.metadata.uid, isStable(key) ? nameOf(object) : `a ${object.kind}`]));
+    const names = new Map<string | undefined, string>(
+      all.map(({ key, object }) => [object.metadata.uid, isStable(key) ? nameOf(object) : `a ${object.kind}`]),
+    );
     const context = { nodes, nameOfUid: (uid: string) => names.get(uid) };
     const wanted = all.filter(({ key }) => (isStable(key) ? compared : written).has(key));
-    return new Map([...Map.groupBy(wanted, ({ key }) => idOf(key))].map(([id, group]) => {
-      const objects = group.map(({ object }) => object);
-      const trees = objects.map((object) => project(object, context));
-      return [id, { objects, tree: mergeTrees(id.endsWith('*') ? [{ [countField]: `${objects.length}` }, ...trees] : trees) }];
-    }));
+    return new Map(
+      [...Map.groupBy(wanted, ({ key }) => idOf(key))].map(([id, group]) => {
+        const objects = group.map(({ object }) => object);
+        const trees = objects.map((object) => project(object, context));
+        return [
+          id,
+          { objects, tree: mergeTrees(id.endsWith('*') ? [{ [countField]: `${objects.length}` }, ...trees] : trees) },
+        ];
+      }),
+    );
   }
 
   function differences(stage: number, checkpoint: Checkpoint): Difference[] {
     const clean = samples[stage] ?? [];
     const compared = new Set([checkpoint, ...clean].flatMap(({ written }) => [...written]));
-    const actual = viewOf(checkpoint, compared), views = clean.map((each) => viewOf(each, compared));
+    const actual = viewOf(checkpoint, compared),
+      views = clean.map((each) => viewOf(each, compared));
     return [...new Set([...views, actual].flatMap((view) => [...view.keys()]))].flatMap((id) => {
-      const seen = actual.get(id), usual = views.find((view) => view.has(id))?.get(id);
+      const seen = actual.get(id),
+        usual = views.find((view) => view.has(id))?.get(id);
       const object = (seen ?? usual)?.objects[0] as KubeObject;
       const found = [...mismatches(shapeOf(views.map((view) => view.get(id)?.tree)), seen?.tree)];
-      const isGroup = id.endsWith('*'), name = isGroup ? `${object.kind} objects with generated names` : nameOf(object);
+      const isGroup = id.endsWith('*'),
+        name = isGroup ? `${object.kind} objects with generated names` : nameOf(object);
       if (isGroup && found.some(({ path: [field = countField] }) => field === countField)) {
         const text = `there ${countText(seen, object.kind)}, but without the fault there ${countText(usual, object.kind, false)}`;
         const isMissing = (seen?.objects.length ?? 0) < (usual?.objects.length ?? 0);
         return isIgnored(object) ? [] : { id, name: `the number of ${object.kind} objects`, isMissing, text };
       }
-      return found.filter(({ path }) => !isIgnored(object, pathText(path)))
+      return found
+        .filter(({ path }) => !isIgnored(object, pathText(path)))
         .map((mismatch) => ({ id, name, isMissing: seen === undefined, text: describe(name, object, mismatch) }));
     });
   }
 
   return {
-    runs, idOf, differences, isIgnored,
+    runs,
+    idOf,
+    differences,
+    isIgnored,
     add: (stage, checkpoint) => void samples[stage]?.push(checkpoint),
     sampleCount: (stage) => samples[stage]?.length ?? 0,
     keeps: (stage, key) => (samples[stage] ?? []).every(({ state }) => get(state, key) !== null),
-    deletionsMax: (stage, id) => Math.max(0, ...(samples[stage] ?? []).map(({ deletions }) =>
-      [...deletions].reduce((sum, [key, count]) => sum + (idOf(key) === id ? count : 0), 0))),
+    deletionsMax: (stage, id) =>
+      Math.max(
+        0,
+        ...(samples[stage] ?? []).map(({ deletions }) =>
+          [...deletions].reduce((sum, [key, count]) => sum + (idOf(key) === id ? count : 0), 0),
+        ),
+      ),
     varies(stage, key) {
       const texts = (samples[stage] ?? []).map((each) => JSON.stringify(viewOf(each, new Set([key])).get(key)?.tree));
       return new Set(texts).size > 1;
@@ -99,7 +117,10 @@ export function createBaseline(runs: readonly Run[], { nodes, ignore }: Baseline
   };
 }
 
-interface View { readonly objects: readonly KubeObject[]; readonly tree: Tree }
+interface View {
+  readonly objects: readonly KubeObject[];
+  readonly tree: Tree;
+}
 
 function countText(view: View | undefined, kind: string, withNames = true): string {
   const names = view?.objects.map(({ metadata }) => metadata.name) ?? [];
@@ -110,11 +131,14 @@ function countText(view: View | undefined, kind: string, withNames = true): stri
 }
 
 function describe(name: string, { kind }: KubeObject, { path, expected, actual }: Mismatch): string {
-  if (path.length === 0) return actual === undefined ? `${name} is missing` : `${name} exists, but not without the fault`;
+  if (path.length === 0)
+    return actual === undefined ? `${name} is missing` : `${name} exists, but not without the fault`;
   const field = `${name}: ${pathText(path)}`;
-  if (actual !== undefined && expected !== undefined && kind === 'Secret' && path[0] === 'data') return `${field} differs`;
+  if (actual !== undefined && expected !== undefined && kind === 'Secret' && path[0] === 'data')
+    return `${field} differs`;
   const shown = (value: Tree | undefined): string => {
-    if (typeof value !== 'string' || (kind === 'Secret' && path[0] === 'data')) return value === undefined ? 'absent' : 'set';
+    if (typeof value !== 'string' || (kind === 'Secret' && path[0] === 'data'))
+      return value === undefined ? 'absent' : 'set';
     return value.length > valueCharsMax ? `${value.slice(0, valueCharsMax)}…` : value;
   };
   const usual = expected?.type === 'value' ? expected.value : expected && {};

@@ -33,14 +33,21 @@ export interface Journal {
 /** Calls `onProgress` when an object changes in more than its times, its versions and what `ignore` covers. */
 export function createJournal(cluster: Cluster, run: Run, ignore: readonly string[], onProgress: () => void): Journal {
   const context = { nodes: new Set<string>(), nameOfUid: () => undefined };
-  const written = new Set<ObjectKey>(), deletions = new Map<ObjectKey, number>(), locks = new Map<ObjectKey, KubeObject>();
+  const written = new Set<ObjectKey>(),
+    deletions = new Map<ObjectKey, number>(),
+    locks = new Map<ObjectKey, KubeObject>();
   /** The operator's writes since anyone else made progress, by object; creations count by resource. */
   const streaks = new Map<string, { count: number; readonly since: number }>();
   const writtenInStage = new Set<ObjectKey>();
-  let stage = 0, streak = { count: 0, since: 0 };
+  let stage = 0,
+    streak = { count: 0, since: 0 };
 
-  const changedFields = ({ previous, object }: Change): string[] => previous === null ? []
-    : [...mismatches(shapeOf([project(previous, context)]), project(object, context))].map(({ path }) => pathText(path));
+  const changedFields = ({ previous, object }: Change): string[] =>
+    previous === null
+      ? []
+      : [...mismatches(shapeOf([project(previous, context)]), project(object, context))].map(({ path }) =>
+          pathText(path),
+        );
 
   for (const { key } of everything(cluster.state())) run.keys.add(key);
   cluster.events.on('commit', (changes) => {
@@ -59,8 +66,10 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
     const verb = type === 'ADDED' ? 'create' : beginsDeletion(change) ? 'delete' : 'update';
     const changed = verb === 'update' ? changedFields(change) : [];
     // Removing the last finalizer deletes the object as it was.
-    const fields = type === 'DELETED' && verb === 'update' ? ['metadata.finalizers']
-      : changed.filter((field) => !field.endsWith('observedGeneration'));
+    const fields =
+      type === 'DELETED' && verb === 'update'
+        ? ['metadata.finalizers']
+        : changed.filter((field) => !field.endsWith('observedGeneration'));
     const write: Write = { stage, verb, key, object, fields, isStatus };
     written.add(key);
     into.push(write);
@@ -68,19 +77,25 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
   }
 
   const direct = createTransport(cluster.world, cluster.loop, cluster.leader);
-  const client = createClient({
-    ...direct,
-    async request(request) {
-      const { revision } = cluster.state(), response = await direct.request(request);
-      const target = targetOf(request.path.split('?')[0] ?? '', cluster.state());
-      if (request.method === 'GET' || target === null || response.status >= 300) return response;
-      for (const change of changesOfWrite(cluster.state(), revision, target, response.body)) record(change, false, run.changes);
-      return response;
+  const client = createClient(
+    {
+      ...direct,
+      async request(request) {
+        const { revision } = cluster.state(),
+          response = await direct.request(request);
+        const target = targetOf(request.path.split('?')[0] ?? '', cluster.state());
+        if (request.method === 'GET' || target === null || response.status >= 300) return response;
+        for (const change of changesOfWrite(cluster.state(), revision, target, response.body))
+          record(change, false, run.changes);
+        return response;
+      },
     },
-  }, 'shoal-sim');
+    'shoal-sim',
+  );
 
   return {
-    client, locks,
+    client,
+    locks,
     beginStage(next) {
       stage = next;
       streaks.clear();
@@ -89,7 +104,8 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
     wrote(change, isStatus) {
       if (isLock(change.object)) locks.set(change.key, change.object);
       if (isBookkeeping(change.object)) return null;
-      const id = change.type === 'ADDED' && change.object.metadata.generateName ? splitKey(change.key).resource : change.key;
+      const id =
+        change.type === 'ADDED' && change.object.metadata.generateName ? splitKey(change.key).resource : change.key;
       streak = streaks.get(id) ?? { count: 0, since: performance.now() };
       streak.count += 1;
       streaks.set(id, streak);
@@ -97,9 +113,15 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
       return record(change, isStatus, run.writes);
     },
     hotLoop() {
-      const { hotWrites, hotMs, hotWritesPerSecond } = operatorLimits, { count } = streak, ms = performance.now() - streak.since;
+      const { hotWrites, hotMs, hotWritesPerSecond } = operatorLimits,
+        { count } = streak,
+        ms = performance.now() - streak.since;
       return count >= hotWrites && ms >= hotMs && count / (ms / 1000) >= hotWritesPerSecond ? { count, ms } : null;
     },
-    checkpoint: () => ({ state: contentsOf(cluster.state()), written: new Set(written), deletions: new Map(deletions) }),
+    checkpoint: () => ({
+      state: contentsOf(cluster.state()),
+      written: new Set(written),
+      deletions: new Map(deletions),
+    }),
   };
 }

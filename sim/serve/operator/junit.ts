@@ -8,9 +8,14 @@ const skipReasons = {
 };
 
 export function junitXml(suite: string, attempts: readonly Attempt[], textOf: (finding: Finding) => string): string {
-  const count = (...outcomes: Attempt['outcome'][]): number => attempts.filter(({ outcome }) => outcomes.includes(outcome)).length;
+  const count = (...outcomes: Attempt['outcome'][]): number =>
+    attempts.filter(({ outcome }) => outcomes.includes(outcome)).length;
   const totals = attributes({
-    name: suite, tests: attempts.length, failures: count('failed'), errors: 0, skipped: count('not-tried', 'not-reached'),
+    name: suite,
+    tests: attempts.length,
+    failures: count('failed'),
+    errors: 0,
+    skipped: count('not-tried', 'not-reached'),
     time: seconds(attempts.reduce((sum, { ms }) => sum + ms, 0)),
   });
   const cases = attempts.map(({ title, outcome, ms, finding }) => {
@@ -22,15 +27,26 @@ export function junitXml(suite: string, attempts: readonly Attempt[], textOf: (f
     if (outcome === 'passed' || outcome === 'failed') return `${head}/>`;
     return `${head}><skipped ${attributes({ message: skipReasons[outcome] })}/></testcase>`;
   });
-  return ['<?xml version="1.0" encoding="UTF-8"?>', '<testsuites>', `  <testsuite ${totals}>`, ...cases, '  </testsuite>', '</testsuites>', '']
-    .join('\n');
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    '<testsuites>',
+    `  <testsuite ${totals}>`,
+    ...cases,
+    '  </testsuite>',
+    '</testsuites>',
+    '',
+  ].join('\n');
 }
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(3);
 
 const attributes = (values: Readonly<Record<string, string | number>>): string =>
-  Object.entries(values).map(([name, value]) => `${name}="${escape(String(value))}"`).join(' ');
+  Object.entries(values)
+    .map(([name, value]) => `${name}="${escape(String(value))}"`)
+    .join(' ');
 
 /** XML has no way to write most control characters, which a program's output may contain. */
 const escape = (text: string): string =>
-  text.replace(/(?![\n\t])[\p{Cc}\p{Cs}\uFFFE\uFFFF]/gu, ' ').replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
+  text
+    .replace(/(?![\n\t])[\p{Cc}\p{Cs}\uFFFE\uFFFF]/gu, ' ')
+    .replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);

@@ -17,7 +17,8 @@ export interface Performance {
 
 /** Returns a function that begins a stage. */
 export function createPerformer(cluster: Cluster): (stage: Stage) => Performance {
-  const inject = createInjector(cluster), undos = new Map<TimedFault, (() => void) | null>();
+  const inject = createInjector(cluster),
+    undos = new Map<TimedFault, (() => void) | null>();
   let follow = (): void => {};
   cluster.events.on('commit', () => follow());
 
@@ -31,27 +32,34 @@ export function createPerformer(cluster: Cluster): (stage: Stage) => Performance
       if (action.type === 'recovery') undos.get(action.fault)?.();
       if (action.type !== 'step') return null;
       // A timeout counts simulated time, which is skipped while the operator's own clock hardly moves.
-      const step = startStep(cluster, 'timeoutMs' in action.step ? { ...action.step, timeoutMs: Infinity } : action.step);
+      const step = startStep(
+        cluster,
+        'timeoutMs' in action.step ? { ...action.step, timeoutMs: Infinity } : action.step,
+      );
       reason = step.obstacle;
       return step.done;
     }
 
-    const advance = follow = (): void => {
+    const advance = (follow = (): void => {
       if (!hasActed) return;
       while (pending[0] !== undefined && waitingReason(cluster.state(), pending[0].wait) === null) pending.shift();
-    };
-    cluster.loop.spawn(act().then((failure) => {
-      reason = () => failure;
-      hasActed = failure === null;
-      advance();
-    }));
+    });
+    cluster.loop.spawn(
+      act().then((failure) => {
+        reason = () => failure;
+        hasActed = failure === null;
+        advance();
+      }),
+    );
 
     return {
       hasActed: () => hasActed,
       obstacle() {
         if (!hasActed) return { step: title, reason: reason() ?? 'the cluster had not accepted it' };
         const [next] = pending;
-        return next === undefined ? null : { step: next.title, reason: waitingReason(cluster.state(), next.wait) ?? '' };
+        return next === undefined
+          ? null
+          : { step: next.title, reason: waitingReason(cluster.state(), next.wait) ?? '' };
       },
     };
   };

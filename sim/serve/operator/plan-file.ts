@@ -14,16 +14,30 @@ const planSchema = z.strictObject({
   finding: z.string().optional(),
   /** The titles of the scenario's stages, which the fault refers to by position. */
   stages: z.array(z.string()),
-  fault: z.discriminatedUnion('type', [
-    z.strictObject({
-      type: z.enum(['crash', 'lost-reply']), stage, verb: z.enum(['create', 'update', 'delete']),
-      object: z.string().regex(/^[^/]+\/[^/]+\/[^/]*\/[^/]+$/, 'expected GROUP/RESOURCE/NAMESPACE/NAME'),
-      isStatus: z.boolean(), nth: z.int().min(1),
-    }),
-    z.strictObject({ type: z.literal('stale-view'), stage, resource: z.string(), viewStage: stage, viewAfter: z.string().nullable() }),
-    z.strictObject({ type: z.literal('missed-events'), stage: stage.min(1), lastStage: stage, resource: z.string() }),
-    z.strictObject({ type: z.literal('downtime'), stage: stage.min(1), lastStage: stage }),
-  ]).refine((fault) => !('lastStage' in fault) || fault.lastStage >= fault.stage, '"lastStage" must not be before "stage"'),
+  fault: z
+    .discriminatedUnion('type', [
+      z.strictObject({
+        type: z.enum(['crash', 'lost-reply']),
+        stage,
+        verb: z.enum(['create', 'update', 'delete']),
+        object: z.string().regex(/^[^/]+\/[^/]+\/[^/]*\/[^/]+$/, 'expected GROUP/RESOURCE/NAMESPACE/NAME'),
+        isStatus: z.boolean(),
+        nth: z.int().min(1),
+      }),
+      z.strictObject({
+        type: z.literal('stale-view'),
+        stage,
+        resource: z.string(),
+        viewStage: stage,
+        viewAfter: z.string().nullable(),
+      }),
+      z.strictObject({ type: z.literal('missed-events'), stage: stage.min(1), lastStage: stage, resource: z.string() }),
+      z.strictObject({ type: z.literal('downtime'), stage: stage.min(1), lastStage: stage }),
+    ])
+    .refine(
+      (fault) => !('lastStage' in fault) || fault.lastStage >= fault.stage,
+      '"lastStage" must not be before "stage"',
+    ),
 });
 
 export function planText(fault: OperatorFault, stages: readonly Stage[], finding: string): string {
@@ -32,11 +46,16 @@ export function planText(fault: OperatorFault, stages: readonly Stage[], finding
 
 /** Throws `BadInput` unless the scenario begins with the stages that the fault needs. */
 export function readPlan(file: string, stages: readonly Stage[]): OperatorFault {
-  const { value: { fault, stages: titles }, locate } = readChecked(file, planSchema);
+  const {
+    value: { fault, stages: titles },
+    locate,
+  } = readChecked(file, planSchema);
   for (let i = 0; i <= ('lastStage' in fault ? fault.lastStage : fault.stage); i += 1) {
     if (titles[i] !== undefined && titles[i] === stages[i]?.title) continue;
-    throw new BadInput(`${locate(['stages', i])}: the plan is for another scenario: it has ${titles[i] ?? 'nothing'} `
-      + `where this one has ${stages[i]?.title ?? 'nothing'}`);
+    throw new BadInput(
+      `${locate(['stages', i])}: the plan is for another scenario: it has ${titles[i] ?? 'nothing'} ` +
+        `where this one has ${stages[i]?.title ?? 'nothing'}`,
+    );
   }
   return fault;
 }

@@ -15,7 +15,8 @@ interface Candidate {
 }
 
 /** What each earlier candidate of the same family, and of the same type, takes off a score. */
-const familyPenalty = 20, typePenalty = 2;
+const familyPenalty = 20,
+  typePenalty = 2;
 
 export function derivePlans(baseline: Baseline): OperatorFault[] {
   const run = baseline.runs[0] as Run;
@@ -24,29 +25,46 @@ export function derivePlans(baseline: Baseline): OperatorFault[] {
   const counts = new Map<string, number>();
   const countOf = (name: string): number => counts.set(name, (counts.get(name) ?? -1) + 1).get(name) ?? 0;
   const byScore = (a: Candidate, b: Candidate): number => b.score - a.score;
-  return [...distinct.values()].sort(byScore)
-    .map((each) => ({ ...each, score: each.score - familyPenalty * countOf(each.family) })).sort(byScore)
-    .map((each) => ({ ...each, score: each.score - typePenalty * countOf(each.fault.type) })).sort(byScore)
+  return [...distinct.values()]
+    .sort(byScore)
+    .map((each) => ({ ...each, score: each.score - familyPenalty * countOf(each.family) }))
+    .sort(byScore)
+    .map((each) => ({ ...each, score: each.score - typePenalty * countOf(each.fault.type) }))
+    .sort(byScore)
     .map(({ fault }) => fault);
 }
 
 const resourceOf = (key: ObjectKey): string => splitKey(key).resource;
 
 function* afterWrites(baseline: Baseline, run: Run): Generator<Candidate> {
-  const labelOf = ({ stage, verb, key, isStatus }: Write): string => `${stage} ${verb} ${baseline.idOf(key)} ${isStatus}`;
+  const labelOf = ({ stage, verb, key, isStatus }: Write): string =>
+    `${stage} ${verb} ${baseline.idOf(key)} ${isStatus}`;
   const groups = baseline.runs.map(({ writes }) => Map.groupBy(writes, labelOf));
   const firstStage = run.writes[0]?.stage;
   for (const [i, write] of run.writes.entries()) {
-    const { stage, verb, key, isStatus } = write, object = baseline.idOf(key), label = labelOf(write);
+    const { stage, verb, key, isStatus } = write,
+      object = baseline.idOf(key),
+      label = labelOf(write);
     const nth = (groups[0]?.get(label)?.indexOf(write) ?? 0) + 1;
     // A write that only some runs make is not a dependable place for a fault.
     if (groups.some((group) => (group.get(label)?.length ?? 0) < nth)) continue;
     const hasSequel = run.writes.slice(i + 1).some((later) => later.stage === stage && !later.isStatus);
     const isRandom = verb === 'create' && (object !== key || baseline.varies(stage, key));
     // A write is risky if it destroys the evidence of unfinished work, or can't be repeated with the same result.
-    const risk = isRandom ? (object === key ? 65 : 85) : verb === 'delete' ? 85 : verb === 'update' ? (isStatus ? 45 : 50) : 40;
+    const risk = isRandom
+      ? object === key
+        ? 65
+        : 85
+      : verb === 'delete'
+        ? 85
+        : verb === 'update'
+          ? isStatus
+            ? 45
+            : 50
+          : 40;
     const score = (hasSequel || isRandom ? risk : risk - 35) + (stage === firstStage ? 0 : 10);
-    const trigger = { stage, verb, object, isStatus, nth }, family = `${verb} ${resourceOf(key)} ${isStatus}`;
+    const trigger = { stage, verb, object, isStatus, nth },
+      family = `${verb} ${resourceOf(key)} ${isStatus}`;
     yield { fault: { type: 'crash', ...trigger }, score, family };
     yield { fault: { type: 'lost-reply', ...trigger }, score: score - 5, family };
   }
@@ -56,15 +74,24 @@ function* staleViews(baseline: Baseline, run: Run): Generator<Candidate> {
   const cached = run.cached as ReadonlySet<string>;
   const destroys = (from: number, to: number): boolean =>
     run.writes.some(({ stage, verb }) => verb === 'delete' && stage >= from && stage <= to);
-  const view = (resource: string, viewStage: number, viewAfter: string | null, stage: number, score: number): Candidate => ({
+  const view = (
+    resource: string,
+    viewStage: number,
+    viewAfter: string | null,
+    stage: number,
+    score: number,
+  ): Candidate => ({
     fault: { type: 'stale-view', stage, resource, viewStage, viewAfter },
     // An operator that deletes in response to a change may do so again when it sees the change undone.
-    score: score + (destroys(viewStage, stage) ? 25 : 0), family: `stale ${resource} ${viewAfter === null}`,
+    score: score + (destroys(viewStage, stage) ? 25 : 0),
+    family: `stale ${resource} ${viewAfter === null}`,
   });
   for (const change of run.changes.filter(({ key }) => cached.has(resourceOf(key)))) {
-    const { stage, key, verb } = change, next = nextChange(run, change);
+    const { stage, key, verb } = change,
+      next = nextChange(run, change);
     yield view(resourceOf(key), stage, null, stage, verb === 'update' ? 65 : 45);
-    if (next !== undefined && baseline.idOf(key) === key) yield view(resourceOf(key), stage, key, next.stage, verb === 'delete' ? 70 : 40);
+    if (next !== undefined && baseline.idOf(key) === key)
+      yield view(resourceOf(key), stage, key, next.stage, verb === 'delete' ? 70 : 40);
   }
   for (const { stage, key, verb } of run.writes.filter((write) => cached.has(resourceOf(write.key)))) {
     const isRandom = verb === 'create' && (baseline.idOf(key) !== key || baseline.varies(stage, key));
@@ -80,12 +107,15 @@ function* missedStates(run: Run): Generator<Candidate> {
     yield { fault: { type: 'downtime', stage, lastStage }, score: score - 1, family };
   }
   for (const change of run.changes) {
-    const { stage, key, verb, object, fields } = change, next = nextChange(run, change);
+    const { stage, key, verb, object, fields } = change,
+      next = nextChange(run, change);
     const isHeld = verb === 'delete' && (object.metadata.finalizers ?? []).length > 0;
     yield* blind(resourceOf(key), stage, stage, verb === 'delete' && !isHeld ? 75 : 25);
     if (next?.stage !== stage + 1 || isHeld) continue;
     // An intermediate state matters if the next step erases it.
-    const overlaps = next.fields.some((field) => fields.some((each) => each.startsWith(field) || field.startsWith(each)));
+    const overlaps = next.fields.some((field) =>
+      fields.some((each) => each.startsWith(field) || field.startsWith(each)),
+    );
     if (verb === 'delete' || next.verb === 'delete' || overlaps) {
       yield* blind(resourceOf(key), stage, next.stage, next.verb === 'delete' ? 40 : 85);
     }
@@ -95,10 +125,15 @@ function* missedStates(run: Run): Generator<Candidate> {
     const before = run.checkpoints[stage - 1];
     for (const [key, count] of deletions) {
       if (before === undefined || get(before.state, key) === null || count === before.deletions.get(key)) continue;
-      const resource = resourceOf(key), isOwn = run.writes.some((write) => write.stage === stage && write.key === key);
+      const resource = resourceOf(key),
+        isOwn = run.writes.some((write) => write.stage === stage && write.key === key);
       if (!watched.has(resource)) continue;
       const score = resource === 'core/pods' && !isOwn ? 60 : 20;
-      yield { fault: { type: 'missed-events', stage, lastStage: stage, resource }, score, family: `missed ${resource}` };
+      yield {
+        fault: { type: 'missed-events', stage, lastStage: stage, resource },
+        score,
+        family: `missed ${resource}`,
+      };
     }
   }
 }

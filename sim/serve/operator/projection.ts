@@ -15,16 +15,29 @@ export interface ProjectionContext {
 const leaderAnnotation = 'control-plane.alpha.kubernetes.io/leader';
 
 const droppedMetadata = new Set([
-  'uid', 'resourceVersion', 'generation', 'managedFields', 'name', 'namespace', 'deletionGracePeriodSeconds',
+  'uid',
+  'resourceVersion',
+  'generation',
+  'managedFields',
+  'name',
+  'namespace',
+  'deletionGracePeriodSeconds',
 ]);
 /** These count past events, or repeat the rest of the object. */
 const droppedAnnotations = new Set([
-  'deployment.kubernetes.io/revision', 'deprecated.daemonset.template.generation',
+  'deployment.kubernetes.io/revision',
+  'deprecated.daemonset.template.generation',
   'kubectl.kubernetes.io/last-applied-configuration',
 ]);
 /** In the built-in kinds, the cluster chooses or counts these. */
 const droppedBuiltIn = new Set([
-  'nodePort', 'healthCheckNodePort', 'containerID', 'restartCount', 'lastState', 'collisionCount', 'failed',
+  'nodePort',
+  'healthCheckNodePort',
+  'containerID',
+  'restartCount',
+  'lastState',
+  'collisionCount',
+  'failed',
 ]);
 
 const time = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?( ?(Z|[+-]\d\d:?\d\d))?( UTC)?/g;
@@ -52,10 +65,12 @@ export function project(object: KubeObject, context: ProjectionContext): Tree {
     if (key === 'observedGeneration') return value === object.metadata.generation ? 'up to date' : 'out of date';
     if (typeof value === 'string') return projectText(value, context);
     if (typeof value !== 'object') return JSON.stringify(value);
-    const children = (Array.isArray(value) ? keyedItems(value, key) : Object.entries(value)).flatMap(([name, child]) => {
-      const tree = visit(child, name, key);
-      return tree === undefined ? [] : [[name, tree] as const];
-    });
+    const children = (Array.isArray(value) ? keyedItems(value, key) : Object.entries(value)).flatMap(
+      ([name, child]) => {
+        const tree = visit(child, name, key);
+        return tree === undefined ? [] : [[name, tree] as const];
+      },
+    );
     return children.length === 0 ? undefined : Object.fromEntries(children);
   }
 
@@ -64,7 +79,9 @@ export function project(object: KubeObject, context: ProjectionContext): Tree {
 
 function projectText(text: string, { nodes, nameOfUid }: ProjectionContext): Tree | undefined {
   if (nodes.has(text)) return '<a node>';
-  const masked = text.replace(time, '<time>').replace(clusterAddress, '<address>')
+  const masked = text
+    .replace(time, '<time>')
+    .replace(clusterAddress, '<address>')
     .replace(uuid, (uid) => `<uid of ${nameOfUid(uid) ?? 'no existing object'}>`);
   return masked === '<time>' || masked === '' ? undefined : JSON.stringify(masked);
 }
@@ -78,6 +95,7 @@ function keyedItems(items: readonly unknown[], key: string): [string, unknown][]
   });
   // A condition's reason and message tell how it came about, which a fault may change.
   return records.map((item, i) => [
-    `[${by === undefined ? i : String(item?.[by])}]`, key === 'conditions' && by === 'type' ? item?.['status'] ?? item : item,
+    `[${by === undefined ? i : String(item?.[by])}]`,
+    key === 'conditions' && by === 'type' ? (item?.['status'] ?? item) : item,
   ]);
 }

@@ -29,17 +29,24 @@ export interface Checkpoint {
 export type OperatorFault =
   /** Strikes once the `nth` such write of the stage has taken effect. */
   | {
-    readonly type: 'crash' | 'lost-reply'; readonly stage: number;
-    readonly verb: Write['verb']; readonly object: string; readonly isStatus: boolean; readonly nth: number;
-  }
+      readonly type: 'crash' | 'lost-reply';
+      readonly stage: number;
+      readonly verb: Write['verb'];
+      readonly object: string;
+      readonly isStatus: boolean;
+      readonly nth: number;
+    }
   /**
    * Once `stage` has settled, the operator restarts and reads `resource` from a cache that stopped at the start of
    * `viewStage`, or just after that stage changed `viewAfter`.
    */
   | {
-    readonly type: 'stale-view'; readonly stage: number; readonly resource: string;
-    readonly viewStage: number; readonly viewAfter: string | null;
-  }
+      readonly type: 'stale-view';
+      readonly stage: number;
+      readonly resource: string;
+      readonly viewStage: number;
+      readonly viewAfter: string | null;
+    }
   /** Its watches of `resource` stall from `stage` through `lastStage`, and then expire. */
   | { readonly type: 'missed-events'; readonly stage: number; readonly lastStage: number; readonly resource: string }
   /** It is not running from `stage` through `lastStage`. */
@@ -78,8 +85,18 @@ export interface Run {
 }
 
 export const newRun = (): Run => ({
-  checkpoints: [], writes: [], changes: [], keys: new Set(), watched: new Set(), startupWatches: new Set(),
-  cached: new Set(), longestPauseMs: 0, unscriptedExecs: new Set(), struck: null, symptom: null, hasStalled: false,
+  checkpoints: [],
+  writes: [],
+  changes: [],
+  keys: new Set(),
+  watched: new Set(),
+  startupWatches: new Set(),
+  cached: new Set(),
+  longestPauseMs: 0,
+  unscriptedExecs: new Set(),
+  struck: null,
+  symptom: null,
+  hasStalled: false,
 });
 
 /** `StatefulSet db`, or `StatefulSet shop/db` outside the default namespace. */

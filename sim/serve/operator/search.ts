@@ -59,12 +59,17 @@ type LoggedRun = Run & { readonly logFile: string };
 const cleanRunCount = 2;
 
 export async function search(bench: Bench, options: SearchOptions): Promise<SearchResult> {
-  const { scenario, stages } = bench, startedAt = performance.now();
-  const findings: Finding[] = [], attempts: Attempt[] = [], notes: string[] = [];
+  const { scenario, stages } = bench,
+    startedAt = performance.now();
+  const findings: Finding[] = [],
+    attempts: Attempt[] = [],
+    notes: string[] = [];
   /** The signatures of symptoms that appeared before any fault. */
   const unprovoked: string[] = [];
   const controlled = new Set<number>();
-  let baseline: Baseline | null = null, settleMs = options.settleMs, runCount = 0;
+  let baseline: Baseline | null = null,
+    settleMs = options.settleMs,
+    runCount = 0;
 
   async function trial(fault: OperatorFault | null, more: Partial<Trial> = {}): Promise<LoggedRun> {
     const run = await trialOnce(fault, more);
@@ -73,24 +78,44 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     if (!isDoubtful) return run;
     const again = await trialOnce(fault, more);
     if (again.hasStalled && again.symptom?.type === 'exits' && again.struck === null) {
-      throw new BadInput(`this machine is too busy: the simulator was held up for seconds, and the operator exited. See ${again.logFile}`);
+      throw new BadInput(
+        `this machine is too busy: the simulator was held up for seconds, and the operator exited. See ${again.logFile}`,
+      );
     }
-    if (again.symptom === null) notes.push(`In ${run.logFile}, ${run.symptom?.headline}. That didn't repeat, and may be due to a busy machine.`);
+    if (again.symptom === null)
+      notes.push(`In ${run.logFile}, ${run.symptom?.headline}. That didn't repeat, and may be due to a busy machine.`);
     return again;
   }
 
   async function trialOnce(fault: OperatorFault | null, more: Partial<Trial>): Promise<LoggedRun> {
-    const logFile = join(options.out, `run-${String(runCount += 1).padStart(3, '0')}.log`);
+    const logFile = join(options.out, `run-${String((runCount += 1)).padStart(3, '0')}.log`);
     const known = new Set(findings.map(({ symptom }) => symptom.signature));
     const patienceMs = Math.max(operatorLimits.patienceFactor * options.settleMs, 2 * settleMs);
-    const run = await runTrial(bench, { seed: scenario.seed, logFile, baseline, fault, settleMs, patienceMs, known, ...more });
+    const run = await runTrial(bench, {
+      seed: scenario.seed,
+      logFile,
+      baseline,
+      fault,
+      settleMs,
+      patienceMs,
+      known,
+      ...more,
+    });
     if (run.struck === null && run.symptom !== null) unprovoked.push(run.symptom.signature);
     return { ...run, logFile };
   }
 
   function report(fault: OperatorFault | null, run: LoggedRun, seen: number, runs: number): Finding {
     const story = storyOf(fault, run, stages, baseline);
-    const finding = { number: findings.length + 1, fault, symptom: run.symptom as Symptom, story, logFile: run.logFile, seen, runs };
+    const finding = {
+      number: findings.length + 1,
+      fault,
+      symptom: run.symptom as Symptom,
+      story,
+      logFile: run.logFile,
+      seen,
+      runs,
+    };
     findings.push(finding);
     options.onFinding(finding);
     return finding;
@@ -112,13 +137,19 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     const control = await trial(null, { controlStage: symptom.stage, seed: scenario.seed + runCount });
     adaptTo(control);
     if (control.longestPauseMs > options.settleMs) {
-      notes.push(`The operator went on after ${Math.round(control.longestPauseMs / 1000)} s of silence. Give --settle more than that.`);
+      notes.push(
+        `The operator went on after ${Math.round(control.longestPauseMs / 1000)} s of silence. Give --settle more than that.`,
+      );
     }
     return baseline?.sampleCount(symptom.stage) !== before && (await checkAgain()).symptom === null;
   }
 
-  async function attempt(fault: OperatorFault, progress: (doing: string) => void): Promise<Pick<Attempt, 'outcome' | 'finding'>> {
-    let run = await trial(fault), runs = 1;
+  async function attempt(
+    fault: OperatorFault,
+    progress: (doing: string) => void,
+  ): Promise<Pick<Attempt, 'outcome' | 'finding'>> {
+    let run = await trial(fault),
+      runs = 1;
     // A saved plan is worth all its runs, since its bug may depend on timing.
     for (; options.plan !== null && run.symptom === null && runs < options.repeat; runs += 1) run = await trial(fault);
     const { symptom } = run;
@@ -130,22 +161,33 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     if (await isUsual(run, () => trial(fault))) return { outcome: 'passed' };
     const known = new Set([symptom.signature]);
     let seen = 1;
-    for (; runs < options.repeat; runs += 1) if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
+    for (; runs < options.repeat; runs += 1)
+      if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
     return { outcome: 'failed', finding: report(fault, run, seen, runs) };
   }
 
-  const clean: Run[] = [], title = 'no faults', isCleanOnly = options.budgetMs === 0 && options.plan === null;
+  const clean: Run[] = [],
+    title = 'no faults',
+    isCleanOnly = options.budgetMs === 0 && options.plan === null;
   while (clean.length < (isCleanOnly ? 1 : cleanRunCount)) {
     options.onProgress(0, 0, `run ${clean.length + 1} without faults`);
     const run = await trial(null, { seed: scenario.seed + clean.length });
     if (run.symptom !== null) {
       const finding = reportUnprovoked(run);
-      const attempted = [{ fault: null, title, outcome: 'failed', ms: performance.now() - startedAt, finding } as const];
-      return { attempts: attempted, findings, notes: ['No faults were tried, because the operator fails without them.'] };
+      const attempted = [
+        { fault: null, title, outcome: 'failed', ms: performance.now() - startedAt, finding } as const,
+      ];
+      return {
+        attempts: attempted,
+        findings,
+        notes: ['No faults were tried, because the operator fails without them.'],
+      };
     }
     if (run.writes.length === 0 && !isCleanOnly) {
-      throw new BadInput('the operator changed nothing, so there is nothing to test. Give it objects to work on in "manifests" or '
-        + `"changes", or more time with --settle. Its output is in ${run.logFile}`);
+      throw new BadInput(
+        'the operator changed nothing, so there is nothing to test. Give it objects to work on in "manifests" or ' +
+          `"changes", or more time with --settle. Its output is in ${run.logFile}`,
+      );
     }
     adaptTo(run);
     clean.push(run);
@@ -156,7 +198,8 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   baseline = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
   const plans = options.plan === null ? derivePlans(baseline) : [options.plan];
   for (const [i, fault] of plans.entries()) {
-    const began = performance.now(), described = describeFault(fault, stages, baseline);
+    const began = performance.now(),
+      described = describeFault(fault, stages, baseline);
     const isLate = began - startedAt > options.budgetMs && (i >= operatorLimits.faultsMin || findings.length > 0);
     const isOver = isLate || (options.failFast && findings.length > 0);
     const progress = (doing: string): void => options.onProgress(i, plans.length, doing);
@@ -170,8 +213,14 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
 function notesOn({ cached, unscriptedExecs }: Run): string[] {
   const [command] = unscriptedExecs;
   return [
-    ...cached.size > 0 ? [] : ['Stale views were not tried: the operator never reads with resourceVersion=0, which alone allows them.'],
-    ...command === undefined ? [] : [`Commands run in pods, such as \`${command.slice(0, 60)}\`, succeeded with no output. `
-      + 'The scenario\'s "exec" rules can answer them.'],
+    ...(cached.size > 0
+      ? []
+      : ['Stale views were not tried: the operator never reads with resourceVersion=0, which alone allows them.']),
+    ...(command === undefined
+      ? []
+      : [
+          `Commands run in pods, such as \`${command.slice(0, 60)}\`, succeeded with no output. ` +
+            'The scenario\'s "exec" rules can answer them.',
+        ]),
   ];
 }

@@ -63,10 +63,16 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
   const silence = createSilence(cluster, pace, operator.isBusy, !options.realTime);
   const watched = new Set<ResourceName>();
   const [first] = baseline?.runs ?? [];
-  const startupWatches = [...first?.startupWatches ?? []]
-    .filter((resource) => baseline?.runs.every((each) => each.startupWatches.has(resource)));
-  let place: Place = { stage: 0, title: '' }, symptom: Symptom | null = null;
-  let isConnected = false, hasCrashed = false, exitCount = 0, matchingWrites = 0, pauseMs = 0;
+  const startupWatches = [...(first?.startupWatches ?? [])].filter((resource) =>
+    baseline?.runs.every((each) => each.startupWatches.has(resource)),
+  );
+  let place: Place = { stage: 0, title: '' },
+    symptom: Symptom | null = null;
+  let isConnected = false,
+    hasCrashed = false,
+    exitCount = 0,
+    matchingWrites = 0,
+    pauseMs = 0;
 
   const journal = createJournal(cluster, run, options.ignore, () => {
     pauseMs = silence.ms();
@@ -92,7 +98,9 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
       const trigger = writes.find(isTrigger);
       if (trigger === undefined) return true;
       hasCrashed = fault?.type === 'crash';
-      strike(`${hasCrashed ? 'killing the operator' : 'dropping the reply'} after its ${trigger.verb} of ${nameOf(trigger.object)}`);
+      strike(
+        `${hasCrashed ? 'killing the operator' : 'dropping the reply'} after its ${trigger.verb} of ${nameOf(trigger.object)}`,
+      );
       if (hasCrashed) void operator.kill();
       return false;
     },
@@ -100,16 +108,24 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
 
   function isTrigger({ stage, verb, key, isStatus }: Write): boolean {
     if (fault?.type !== 'crash' && fault?.type !== 'lost-reply') return false;
-    const matches = stage === fault.stage && verb === fault.verb && isStatus === fault.isStatus && baseline?.idOf(key) === fault.object;
+    const matches =
+      stage === fault.stage &&
+      verb === fault.verb &&
+      isStatus === fault.isStatus &&
+      baseline?.idOf(key) === fault.object;
     return matches && (matchingWrites += 1) === fault.nth;
   }
 
   function judge(write: Write): Symptom | null {
     const loop = journal.hotLoop();
     if (loop !== null) return neverSettles(place, write, loop.count, loop.ms);
-    if (write.verb !== 'delete' || run.struck === null || baseline === null || baseline.isIgnored(write.object)) return null;
+    if (write.verb !== 'delete' || run.struck === null || baseline === null || baseline.isIgnored(write.object))
+      return null;
     const id = baseline.idOf(write.key);
-    const count = [...journal.checkpoint().deletions].reduce((sum, [key, times]) => sum + (baseline.idOf(key) === id ? times : 0), 0);
+    const count = [...journal.checkpoint().deletions].reduce(
+      (sum, [key, times]) => sum + (baseline.idOf(key) === id ? times : 0),
+      0,
+    );
     // Deleting a duplicate or a temporary object again is how an operator recovers.
     const wasNeeded = id === write.key ? baseline.keeps(place.stage, write.key) : predatesStage(write);
     return wasNeeded && count > baseline.deletionsMax(place.stage, id) ? wrongDeletion(place, write, id) : null;
@@ -147,13 +163,18 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
     }
     exitCount += 1;
     // Exiting is a fair way to deal with a fault, since the kubelet restarts the container.
-    if (run.struck === null || exitCount > operatorLimits.restartsMax) throw new Failure(exits(place, status, exitCount, operator.tail()));
+    if (run.struck === null || exitCount > operatorLimits.restartsMax)
+      throw new Failure(exits(place, status, exitCount, operator.tail()));
     await setTimeout(operatorLimits.restartMs);
     await restart();
   }
 
   return {
-    tap, journal, silence, restart, strike,
+    tap,
+    journal,
+    silence,
+    restart,
+    strike,
     isConnected: () => isConnected,
     isUp: () => isConnected && operator.isRunning() && startupWatches.every((resource) => watched.has(resource)),
     beginStage(next, lengthMs) {
@@ -172,8 +193,10 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
         await restart();
       }
       if (operator.isRunning() && !isConnected && silence.ms() > operatorLimits.connectMs) {
-        throw new BadInput(`the operator made no request in ${operatorLimits.connectMs / 1000} s. It must use the file that `
-          + `KUBECONFIG names; to pass that as a flag, write '$(KUBECONFIG)'. ${lastWords(operator.tail())}`);
+        throw new BadInput(
+          `the operator made no request in ${operatorLimits.connectMs / 1000} s. It must use the file that ` +
+            `KUBECONFIG names; to pass that as a flag, write '$(KUBECONFIG)'. ${lastWords(operator.tail())}`,
+        );
       }
     },
   };

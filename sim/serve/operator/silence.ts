@@ -37,19 +37,31 @@ export interface Silence {
 const sampleMs = 10;
 
 export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolean, skips: boolean): Silence {
-  const { tickMsMax, busyWeight, reactionMs, skipSliceMs, clusterQuietMs, clusterStuckMs, stageSkipMsMax } = operatorLimits;
+  const { tickMsMax, busyWeight, reactionMs, skipSliceMs, clusterQuietMs, clusterStuckMs, stageSkipMsMax } =
+    operatorLimits;
   const longestRunMs = Math.max(0, ...cluster.spec.images.map(({ run = 0 }) => run));
-  let silentMs = 0, stageMs = 0, sampledAt = performance.now(), wasHeard = false, hasStalled = false;
-  let changedAtMs = 0, stageEndMs = 0;
+  let silentMs = 0,
+    stageMs = 0,
+    sampledAt = performance.now(),
+    wasHeard = false,
+    hasStalled = false;
+  let changedAtMs = 0,
+    stageEndMs = 0;
 
   function isClusterIdle(): boolean {
-    const nowMs = cluster.nowMs(), state = cluster.state();
+    const nowMs = cluster.nowMs(),
+      state = cluster.state();
     if (nowMs > stageEndMs + stageSkipMsMax) return true;
     if (nowMs < Math.max(stageEndMs, changedAtMs + clusterQuietMs)) return false;
     const pods = list<Pod>(state, resources.pods);
-    const isPending = pods.some((pod) => isTerminating(pod) || (!isEnded(pod) && (!isReady(pod) || pod.spec.restartPolicy !== 'Always')))
-      || listApplications(state).some((each) =>
-        each.spec.minReadySeconds && numberAt(each, 'status.availableReplicas') !== numberAt(each, 'status.replicas'));
+    const isPending =
+      pods.some(
+        (pod) => isTerminating(pod) || (!isEnded(pod) && (!isReady(pod) || pod.spec.restartPolicy !== 'Always')),
+      ) ||
+      listApplications(state).some(
+        (each) =>
+          each.spec.minReadySeconds && numberAt(each, 'status.availableReplicas') !== numberAt(each, 'status.replicas'),
+      );
     if (!isPending) return true;
     const sinceMs = Math.max(changedAtMs, cluster.programs.busyUntilMs());
     return nowMs > sinceMs + clusterStuckMs + longestRunMs + longestDelayMs(cluster, pods);
@@ -60,7 +72,9 @@ export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolea
     ms: () => silentMs,
     stageMs: () => stageMs,
     hasStalled: () => hasStalled,
-    heard() { wasHeard = true; },
+    heard() {
+      wasHeard = true;
+    },
     reset() {
       silentMs = 0;
       changedAtMs = cluster.nowMs();

@@ -26,14 +26,15 @@ export interface Stage {
 /** Stage 0 starts the operator on the scenario's manifests. */
 export function stagesOf(scenario: Scenario): Stage[] {
   const stage = (title: string, action: StageAction): Stage => ({ title, action, waits: [], lengthMs: 0 });
-  let atMs = 0, last = stage('start-up', { type: 'start' });
+  let atMs = 0,
+    last = stage('start-up', { type: 'start' });
   const timed = [{ atMs, stage: last }];
   for (const [i, step] of scenario.changes.entries()) {
     const title = `step ${i + 1} (${describeStep(step)})`;
     atMs = step.atMs ?? atMs;
     if (step.action === 'sleep') atMs += step.forMs;
     else if (step.action === 'wait') last.waits.push({ wait: step.wait, title });
-    else timed.push({ atMs, stage: last = stage(title, { type: 'step', step }) });
+    else timed.push({ atMs, stage: (last = stage(title, { type: 'step', step })) });
   }
   for (const fault of expandFaults(scenario.faults, scenario.nodes, scenario.seed, scenario.durationMs)) {
     const title = `the fault at ${fault.atMs / 1000} s (${fault.action} ${fault.targets.join(', ')})`;
@@ -43,7 +44,9 @@ export function stagesOf(scenario: Scenario): Stage[] {
     timed.push({ atMs: endMs, stage: stage(`the recovery from ${title}`, { type: 'recovery', fault }) });
   }
   if (timed.length > operatorLimits.stagesMax) {
-    throw new BadInput(`an operator test takes at most ${operatorLimits.stagesMax} steps and faults; split the scenario`);
+    throw new BadInput(
+      `an operator test takes at most ${operatorLimits.stagesMax} steps and faults; split the scenario`,
+    );
   }
   timed.sort((a, b) => a.atMs - b.atMs);
   for (const [i, each] of timed.entries()) {

@@ -6,8 +6,11 @@ import type { OperatorFault } from './records.ts';
 import type { Attempt, Finding, SearchResult } from './search.ts';
 
 const faultNames: Readonly<Record<OperatorFault['type'], string>> = {
-  'crash': 'crash after a write', 'lost-reply': 'lost reply', 'stale-view': 'stale view after a restart',
-  'missed-events': 'missed events', 'downtime': 'downtime',
+  crash: 'crash after a write',
+  'lost-reply': 'lost reply',
+  'stale-view': 'stale view after a restart',
+  'missed-events': 'missed events',
+  downtime: 'downtime',
 };
 
 /** `command` repeats the finding. */
@@ -19,19 +22,33 @@ export function findingText({ number, fault, symptom, story, logFile, seen, runs
 
 export function summaryText({ attempts, findings, notes }: SearchResult, elapsed: string): string {
   const faulty = attempts.filter(({ fault }) => fault !== null);
-  const count = (among: readonly Attempt[], outcome: Attempt['outcome']): number => among.filter((each) => each.outcome === outcome).length;
+  const count = (among: readonly Attempt[], outcome: Attempt['outcome']): number =>
+    among.filter((each) => each.outcome === outcome).length;
   const rows = Object.entries(faultNames).flatMap(([type, name]) => {
     const group = faulty.filter(({ fault }) => fault?.type === type);
-    return group.length === 0 ? [] : [[name, ...(['passed', 'failed', 'not-reached', 'not-tried'] as const).map((each) => count(group, each))]];
+    return group.length === 0
+      ? []
+      : [[name, ...(['passed', 'failed', 'not-reached', 'not-tried'] as const).map((each) => count(group, each))]];
   });
-  const untried = count(faulty, 'not-tried'), tried = count(faulty, 'passed') + count(faulty, 'failed');
+  const untried = count(faulty, 'not-tried'),
+    tried = count(faulty, 'passed') + count(faulty, 'failed');
   const alike = faulty.flatMap(({ fault, title, finding }) =>
-    finding === undefined || finding.fault === fault || finding.fault === null ? [] : `Finding ${finding.number} also follows from: ${title}`);
+    finding === undefined || finding.fault === fault || finding.fault === null
+      ? []
+      : `Finding ${finding.number} also follows from: ${title}`,
+  );
   const verdict = findings.length === 0 ? 'No findings' : plural(findings.length, 'finding');
   return [
-    ...rows.length === 0 ? [] : [textTable([['FAULT', 'PASSED', 'FAILED', 'NOT REACHED', 'NOT TRIED'], ...rows]), ''],
-    ...alike, ...notes,
-    ...untried === 0 ? [] : [`${plural(untried, 'less likely fault')} not tried; the JUnit file lists them. A larger --budget tries more.`],
-    faulty.length === 0 ? `${verdict} without faults, in ${elapsed}.` : `${verdict} under ${tried} of ${plural(faulty.length, 'fault')}, in ${elapsed}.`,
+    ...(rows.length === 0 ? [] : [textTable([['FAULT', 'PASSED', 'FAILED', 'NOT REACHED', 'NOT TRIED'], ...rows]), '']),
+    ...alike,
+    ...notes,
+    ...(untried === 0
+      ? []
+      : [
+          `${plural(untried, 'less likely fault')} not tried; the JUnit file lists them. A larger --budget tries more.`,
+        ]),
+    faulty.length === 0
+      ? `${verdict} without faults, in ${elapsed}.`
+      : `${verdict} under ${tried} of ${plural(faulty.length, 'fault')}, in ${elapsed}.`,
   ].join('\n');
 }

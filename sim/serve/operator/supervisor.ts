@@ -23,8 +23,11 @@ export interface Supervisor {
 
 export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile: string): Supervisor {
   const { outputBytesMax, outputTailChars } = operatorLimits;
-  let log: number | null = openSync(logFile, 'w'), bytes = 0, tail = '';
-  let program: Program | null = null, gone = Promise.resolve();
+  let log: number | null = openSync(logFile, 'w'),
+    bytes = 0,
+    tail = '';
+  let program: Program | null = null,
+    gone = Promise.resolve();
   let ended: { readonly status: number } | { readonly error: unknown } | null = null;
   const note = (text: string): void => void (log !== null && writeSync(log, `=== shoal: ${text}\n`));
 
@@ -42,15 +45,21 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
   }
 
   return {
-    kill, note,
+    kill,
+    note,
     start() {
-      const started = program = startProgram(spec, kubeconfig, keep);
+      const started = (program = startProgram(spec, kubeconfig, keep));
       tail = '';
-      gone = started.exited.then((status) => ({ status }), (error: unknown) => ({ error })).then((outcome) => {
-        if (program !== started) return;
-        program = null;
-        ended = outcome;
-      });
+      gone = started.exited
+        .then(
+          (status) => ({ status }),
+          (error: unknown) => ({ error }),
+        )
+        .then((outcome) => {
+          if (program !== started) return;
+          program = null;
+          ended = outcome;
+        });
     },
     isRunning: () => program !== null,
     isBusy: () => program?.isBusy() ?? false,
@@ -60,7 +69,7 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
       if (outcome !== null && 'error' in outcome) throw outcome.error;
       return outcome?.status ?? null;
     },
-    tail: () => tail.length < outputTailChars ? tail : tail.slice(tail.trimEnd().indexOf('\n') + 1),
+    tail: () => (tail.length < outputTailChars ? tail : tail.slice(tail.trimEnd().indexOf('\n') + 1)),
     async close() {
       await kill();
       if (log !== null) closeSync(log);

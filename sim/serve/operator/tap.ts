@@ -34,12 +34,21 @@ export interface Tap {
   servedStale(): boolean;
 }
 
-interface Stalled { readonly client: ClientsPort; readonly backlog: (() => void)[] }
+interface Stalled {
+  readonly client: ClientsPort;
+  readonly backlog: (() => void)[];
+}
 
 const expiredLine = `${JSON.stringify({
   type: 'ERROR',
   object: {
-    kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure', code: 410, reason: 'Expired', message: 'too old resource version',
+    kind: 'Status',
+    apiVersion: 'v1',
+    metadata: {},
+    status: 'Failure',
+    code: 410,
+    reason: 'Expired',
+    message: 'too old resource version',
   },
 })}\n`;
 
@@ -49,7 +58,8 @@ export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
   let servedStale = false;
 
   function intercept(request: ApiRequest, client: ClientsPort, pass: Handler): void {
-    const target = targetOf(request.path, cluster.state()), query = new URLSearchParams(request.query);
+    const target = targetOf(request.path, cluster.state()),
+      query = new URLSearchParams(request.query);
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const isWatch = isRead && flag(new Map(query), 'watch');
     // Kubernetes answers every other read from etcd, or from a cache that it knows to be current.
@@ -67,11 +77,12 @@ export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
     return {
       ...client,
       // The peer is still handling the commit, which the cluster's state shows only afterwards.
-      respond: (id, response) => void cluster.loop.after(0, () => {
-        const changes = response.status < 300 ? changesOfWrite(cluster.state(), revision, target, response.body) : [];
-        if (hooks.wrote(changes, target)) client.respond(id, response);
-        else client.breakOff(id);
-      }),
+      respond: (id, response) =>
+        void cluster.loop.after(0, () => {
+          const changes = response.status < 300 ? changesOfWrite(cluster.state(), revision, target, response.body) : [];
+          if (hooks.wrote(changes, target)) client.respond(id, response);
+          else client.breakOff(id);
+        }),
     };
   }
 
@@ -92,7 +103,9 @@ export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
   function readStale(request: ApiRequest, view: State, client: ClientsPort, pass: Handler): void {
     servedStale = true;
     const result = handle(request, view, {
-      nowWallMs: cluster.loop.now(), uid: randomUUID, suffix: () => '',
+      nowWallMs: cluster.loop.now(),
+      uid: randomUUID,
+      suffix: () => '',
       peer: { ready: true, notReadyReason: '', serverAddress: '' },
     });
     if (result.type === 'response') return client.respond(request.id, result.response);
@@ -101,15 +114,18 @@ export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
     const query = new URLSearchParams(request.query);
     for (const name of ['sendInitialEvents', 'resourceVersionMatch']) query.delete(name);
     query.set('resourceVersion', `${view.revision}`);
-    pass({ ...request, query: `${query}` }, {
-      ...client, open: (id, status, headers) => client.open(id, status, headers, result.watch.initial),
-    });
+    pass(
+      { ...request, query: `${query}` },
+      { ...client, open: (id, status, headers) => client.open(id, status, headers, result.watch.initial) },
+    );
   }
 
   return {
     intercept,
     servedStale: () => servedStale,
-    stall(resource, view) { stall = { resource, view }; },
+    stall(resource, view) {
+      stall = { resource, view };
+    },
     resume(how) {
       stall = null;
       for (const [id, { client, backlog }] of stalled) {
@@ -132,8 +148,17 @@ export function targetOf(path: string, state: State): ResourceRoute | null {
 }
 
 /** The changes that a successful write made. It was sent when the cluster was at revision `since`. */
-export function changesOfWrite(state: State, since: Revision, target: ResourceRoute, responseBody: string): readonly Change[] {
-  if (!['', 'status', 'scale', 'eviction', 'resize', 'approval', 'ephemeralcontainers', 'finalize'].includes(target.subresource)) {
+export function changesOfWrite(
+  state: State,
+  since: Revision,
+  target: ResourceRoute,
+  responseBody: string,
+): readonly Change[] {
+  if (
+    !['', 'status', 'scale', 'eviction', 'resize', 'approval', 'ephemeralcontainers', 'finalize'].includes(
+      target.subresource,
+    )
+  ) {
     return [];
   }
   const name = target.name || createdName(responseBody);
@@ -149,7 +174,8 @@ export function changesOfWrite(state: State, since: Revision, target: ResourceRo
 }
 
 export const beginsDeletion = ({ type, object, previous }: Change): boolean =>
-  previous?.metadata.deletionTimestamp === undefined && (type === 'DELETED' || object.metadata.deletionTimestamp !== undefined);
+  previous?.metadata.deletionTimestamp === undefined &&
+  (type === 'DELETED' || object.metadata.deletionTimestamp !== undefined);
 
 /** Empty if the response is a list, as that of deleting a collection is. */
 function createdName(body: string): string {

@@ -52,12 +52,19 @@ export interface Trial {
 }
 
 export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
-  const { scenario, credentials, kubeconfig } = bench, run = newRun();
+  const { scenario, credentials, kubeconfig } = bench,
+    run = newRun();
   const operator = createSupervisor(bench.program, kubeconfig, trial.logFile);
   const onUnscriptedExec = (command: string): void => void run.unscriptedExecs.add(command);
   await withLiveCluster({ ...scenario, seed: trial.seed }, { credentials, onUnscriptedExec }, async (cluster, pace) => {
     pace.start(1, operatorLimits.tickMsMax);
-    const session = createSession(cluster, pace, { ...trial, run, operator, realTime: bench.realTime, ignore: bench.ignore });
+    const session = createSession(cluster, pace, {
+      ...trial,
+      run,
+      operator,
+      realTime: bench.realTime,
+      ignore: bench.ignore,
+    });
     const gateway = await openGateway(cluster, pace, { credentials, intercept: session.tap.intercept });
     try {
       saveKubeconfig(kubeconfig, credentials, gateway.url);
@@ -85,9 +92,18 @@ interface Play {
 }
 
 async function play(context: Play): Promise<void> {
-  const { bench: { scenario, stages }, trial: { fault, controlStage }, cluster, session, operator, run } = context;
+  const {
+    bench: { scenario, stages },
+    trial: { fault, controlStage },
+    cluster,
+    session,
+    operator,
+    run,
+  } = context;
   const perform = createPerformer({ ...cluster, client: session.journal.client });
-  const judges = scenario.expect.map((each, i) => watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])));
+  const judges = scenario.expect.map((each, i) =>
+    watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
+  );
   const viewSoFar = fault?.type === 'stale-view' ? captureView(cluster, fault) : null;
   const blind = fault !== null && 'lastStage' in fault ? fault : null;
   let measured: ReturnType<typeof startMeasuring> | null = null;
@@ -104,7 +120,11 @@ async function play(context: Play): Promise<void> {
     }
     const performance = perform(stage);
     if (blind !== null && number >= blind.stage && number <= blind.lastStage) {
-      await until(context, place, () => session.silence.ms() >= operatorLimits.briefMs && session.silence.isClusterIdle());
+      await until(
+        context,
+        place,
+        () => session.silence.ms() >= operatorLimits.briefMs && session.silence.isClusterIdle(),
+      );
       if (number < blind.lastStage) {
         // The next step can't be taken behind the operator's back if this one needs the operator.
         if (!performance.hasActed()) return void (run.struck = null);
@@ -117,7 +137,7 @@ async function play(context: Play): Promise<void> {
     }
     await settle(context, place, performance);
     if (fault?.type === 'stale-view' && number === fault.stage) {
-      if (!await showStaleView(context, place, fault.resource, view?.())) return;
+      if (!(await showStaleView(context, place, fault.resource, view?.()))) return;
       await settle(context, place, performance);
     }
     run.checkpoints.push(session.journal.checkpoint());
@@ -126,15 +146,19 @@ async function play(context: Play): Promise<void> {
     if (number === controlStage || (fault !== null && number >= fault.stage && run.struck === null)) return;
   }
   const measures = measured?.();
-  const failed = judges.flatMap((judge) => measures === undefined ? [] : judge(measures)).filter(({ passed }) => !passed);
+  const failed = judges
+    .flatMap((judge) => (measures === undefined ? [] : judge(measures)))
+    .filter(({ passed }) => !passed);
   if (failed.length > 0) throw new Failure(unmet({ stage: stages.length - 1, title: '' }, failed));
 }
 
 /** Returns a function to call as each stage begins, whose result reads the view as far as it is known. */
 function captureView(
-  cluster: Cluster, { viewStage, viewAfter }: Extract<OperatorFault, { type: 'stale-view' }>,
+  cluster: Cluster,
+  { viewStage, viewAfter }: Extract<OperatorFault, { type: 'stale-view' }>,
 ): (stage: number) => () => State | undefined {
-  let view: State | undefined, current = 0;
+  let view: State | undefined,
+    current = 0;
   cluster.events.on('commit', (changes) => {
     if (current === viewStage && changes.some(({ key }) => key === viewAfter)) view ??= contentsOf(cluster.state());
   });
@@ -147,14 +171,20 @@ function captureView(
 
 /** Restarts the operator on a cache that lags, and lets that catch up. False if the operator never read from it. */
 async function showStaleView(context: Play, place: Place, resource: string, view: State | undefined): Promise<boolean> {
-  const { session, operator, run, trial } = context, { tap, silence } = session;
+  const { session, operator, run, trial } = context,
+    { tap, silence } = session;
   if (view === undefined) return false;
   await operator.kill();
   session.strike(`serving ${resource} as of revision ${view.revision}`);
   tap.stall(resource, view);
   await session.restart();
-  await until(context, place, () =>
-    session.isConnected() && silence.ms() >= (session.isUp() && tap.servedStale() ? operatorLimits.afterFaultBriefMs : trial.settleMs));
+  await until(
+    context,
+    place,
+    () =>
+      session.isConnected() &&
+      silence.ms() >= (session.isUp() && tap.servedStale() ? operatorLimits.afterFaultBriefMs : trial.settleMs),
+  );
   operator.note('the cache catches up');
   tap.resume('catch-up');
   silence.reset();
@@ -164,12 +194,20 @@ async function showStaleView(context: Play, place: Place, resource: string, view
 
 /** Waits until the stage's outcome is final, and throws `Failure` if it is wrong. */
 async function settle(context: Play, place: Place, performance: Performance): Promise<void> {
-  const { bench, trial: { baseline, settleMs, patienceMs, known, controlStage }, cluster, session, run } = context;
+  const {
+    bench,
+    trial: { baseline, settleMs, patienceMs, known, controlStage },
+    cluster,
+    session,
+    run,
+  } = context;
   const { silence, journal } = session;
-  let comparedAt = -1, differences: Difference[] = [];
+  let comparedAt = -1,
+    differences: Difference[] = [];
 
   await until(context, place, () => {
-    const silentMs = silence.ms(), isFaulty = run.struck !== null;
+    const silentMs = silence.ms(),
+      isFaulty = run.struck !== null;
     // What the operator does about a fault may come late, and after the last stage nobody would see it.
     const mayActLate = isFaulty && (run.struck?.stage === place.stage || place.stage === bench.stages.length - 1);
     const briefMs = mayActLate ? Math.min(settleMs, operatorLimits.afterFaultBriefMs) : operatorLimits.briefMs;
@@ -178,7 +216,8 @@ async function settle(context: Play, place: Place, performance: Performance): Pr
       comparedAt = cluster.state().revision;
       differences = baseline.differences(place.stage, journal.checkpoint()).filter((each) => !isExcused(context, each));
     }
-    const obstacle = performance.obstacle(), isUsual = baseline !== null && differences.length === 0;
+    const obstacle = performance.obstacle(),
+      isUsual = baseline !== null && differences.length === 0;
     if (place.stage === controlStage && silentMs < patienceMs) return false;
     if (obstacle === null && isUsual && session.isUp()) return true;
     if (silentMs < settleMs) return false;
@@ -188,9 +227,10 @@ async function settle(context: Play, place: Place, performance: Performance): Pr
       baseline?.add(place.stage, journal.checkpoint());
       return true;
     }
-    const symptom = obstacle === null || (isFaulty && performance.hasActed())
-      ? endState(place, differences, Math.max(silentMs, patienceMs))
-      : stuck(place, obstacle.step, obstacle.reason, Math.max(silentMs, patienceMs));
+    const symptom =
+      obstacle === null || (isFaulty && performance.hasActed())
+        ? endState(place, differences, Math.max(silentMs, patienceMs))
+        : stuck(place, obstacle.step, obstacle.reason, Math.max(silentMs, patienceMs));
     const limitMs = isFaulty ? patienceMs : Math.max(patienceMs, operatorLimits.waitMs);
     if (silentMs >= limitMs || known.has(symptom.signature)) throw new Failure(symptom);
     return false;
@@ -200,23 +240,36 @@ async function settle(context: Play, place: Place, performance: Performance): Pr
 /** An operator that never saw a stage has no reason to create what only that stage called for. */
 function isExcused({ trial: { fault, baseline } }: Play, { id, isMissing }: Difference): boolean {
   if (!isMissing || fault === null || !('lastStage' in fault) || fault.lastStage === fault.stage) return false;
-  return baseline?.runs.some(({ checkpoints, writes }) => {
-    const before = checkpoints[fault.stage - 1], after = checkpoints[fault.stage];
-    const isNew = (key: ObjectKey): boolean => before !== undefined && after !== undefined
-      && get(before.state, key) === null && get(after.state, key) !== null;
-    return writes.some(({ key }) => baseline.idOf(key) === id && isNew(key));
-  }) ?? false;
+  return (
+    baseline?.runs.some(({ checkpoints, writes }) => {
+      const before = checkpoints[fault.stage - 1],
+        after = checkpoints[fault.stage];
+      const isNew = (key: ObjectKey): boolean =>
+        before !== undefined &&
+        after !== undefined &&
+        get(before.state, key) === null &&
+        get(after.state, key) !== null;
+      return writes.some(({ key }) => baseline.idOf(key) === id && isNew(key));
+    }) ?? false
+  );
 }
 
 async function until({ session, run, trial }: Play, place: Place, isDone: () => boolean): Promise<void> {
-  const { silence } = session, { stageMsMax, waitMs } = operatorLimits;
-  const sinceMs = silence.stageMs(), writesBefore = run.writes.length;
+  const { silence } = session,
+    { stageMsMax, waitMs } = operatorLimits;
+  const sinceMs = silence.stageMs(),
+    writesBefore = run.writes.length;
   while (!isDone()) {
     await session.tick();
-    const elapsedMs = silence.stageMs() - sinceMs, last = run.writes.at(-1), count = run.writes.length - writesBefore;
+    const elapsedMs = silence.stageMs() - sinceMs,
+      last = run.writes.at(-1),
+      count = run.writes.length - writesBefore;
     // Silence that has begun is allowed to run its course.
     if (elapsedMs - silence.ms() < Math.max(stageMsMax, waitMs, 3 * trial.patienceMs)) continue;
-    throw new Failure(last !== undefined && count > 0 ? neverSettles(place, last, count, elapsedMs)
-      : stuck(place, place.title, 'the cluster was still changing by itself', 0));
+    throw new Failure(
+      last !== undefined && count > 0
+        ? neverSettles(place, last, count, elapsedMs)
+        : stuck(place, place.title, 'the cluster was still changing by itself', 0),
+    );
   }
 }

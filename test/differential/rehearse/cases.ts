@@ -3,7 +3,8 @@
 
 import { createRandom } from '../../../cluster/random.ts';
 
-const zoneLabel = 'topology.kubernetes.io/zone', hostLabel = 'kubernetes.io/hostname';
+const zoneLabel = 'topology.kubernetes.io/zone',
+  hostLabel = 'kubernetes.io/hostname';
 
 const pick = (random, choices) => choices[random.below(choices.length)];
 
@@ -13,25 +14,42 @@ function createCase(name, size, zones) {
   const objects = [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
     ...nodes.map((node, i) => ({
-      apiVersion: 'v1', kind: 'Node', status: { capacity: resources, allocatable: resources },
-      metadata: { name: node.name, labels: { case: name, [hostLabel]: node.name, [zoneLabel]: node.zone, pool: i < 2 ? 'a' : 'b' } },
+      apiVersion: 'v1',
+      kind: 'Node',
+      status: { capacity: resources, allocatable: resources },
+      metadata: {
+        name: node.name,
+        labels: { case: name, [hostLabel]: node.name, [zoneLabel]: node.zone, pool: i < 2 ? 'a' : 'b' },
+      },
     })),
   ];
   /** `late` objects are created once the pods run. `apps` has what the verdict needs to know of each application. */
   return { name, nodes, objects, late: [], apps: [] };
 }
 
-function addApp(subject, name, replicas, { kind = 'Deployment', cpu = 100, startSeconds = 1, stopSeconds = 0, pod = {}, spec = {}, annotations } = {}) {
-  const labels = { app: name }, lifecycle = stopSeconds === 0 ? undefined : { preStop: { sleep: { seconds: stopSeconds } } };
+function addApp(
+  subject,
+  name,
+  replicas,
+  { kind = 'Deployment', cpu = 100, startSeconds = 1, stopSeconds = 0, pod = {}, spec = {}, annotations } = {},
+) {
+  const labels = { app: name },
+    lifecycle = stopSeconds === 0 ? undefined : { preStop: { sleep: { seconds: stopSeconds } } };
   const template = {
     metadata: { labels, annotations: { 'start-seconds': `${startSeconds}` } },
     spec: {
       containers: [{ name, image: name, resources: { requests: { cpu: `${cpu}m` } }, lifecycle }],
-      ...pod, nodeSelector: { case: subject.name, ...pod.nodeSelector },
+      ...pod,
+      nodeSelector: { case: subject.name, ...pod.nodeSelector },
     },
   };
   const metadata = { name, namespace: subject.name, annotations };
-  subject.objects.push({ apiVersion: 'apps/v1', kind, metadata, spec: { replicas, selector: { matchLabels: labels }, template, ...spec } });
+  subject.objects.push({
+    apiVersion: 'apps/v1',
+    kind,
+    metadata,
+    spec: { replicas, selector: { matchLabels: labels }, template, ...spec },
+  });
   const app = { name, replicas, needs: 1, needsAtEnd: 1 };
   subject.apps.push(app);
   return app;
@@ -39,48 +57,89 @@ function addApp(subject, name, replicas, { kind = 'Deployment', cpu = 100, start
 
 function addBudget(subject, app, spec) {
   const metadata = { name: app.name, namespace: subject.name };
-  subject.objects.push({ apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata, spec: { selector: { matchLabels: { app: app.name } }, ...spec } });
+  subject.objects.push({
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata,
+    spec: { selector: { matchLabels: { app: app.name } }, ...spec },
+  });
   app.needs = spec.minAvailable ?? 1;
   app.needsAtEnd = spec.minAvailable ?? app.replicas - spec.maxUnavailable;
 }
 
 /** Tied to a node by affinity, or to a zone by a label. */
 function addVolume(subject, claim, node, isZonal) {
-  const name = `${subject.name}-${claim}`, size = { storage: '1Gi' }, shared = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
-  const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions: [{ key: hostLabel, operator: 'In', values: [node.name] }] }] } };
-  subject.objects.push({
-    apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name, labels: isZonal ? { [zoneLabel]: node.zone } : {} },
-    spec: {
-      ...shared, capacity: size, claimRef: { namespace: subject.name, name: claim },
-      ...isZonal ? { nfs: { server: 'localhost', path: '/' } } : { local: { path: '/data' }, nodeAffinity },
+  const name = `${subject.name}-${claim}`,
+    size = { storage: '1Gi' },
+    shared = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
+  const nodeAffinity = {
+    required: { nodeSelectorTerms: [{ matchExpressions: [{ key: hostLabel, operator: 'In', values: [node.name] }] }] },
+  };
+  subject.objects.push(
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name, labels: isZonal ? { [zoneLabel]: node.zone } : {} },
+      spec: {
+        ...shared,
+        capacity: size,
+        claimRef: { namespace: subject.name, name: claim },
+        ...(isZonal ? { nfs: { server: 'localhost', path: '/' } } : { local: { path: '/data' }, nodeAffinity }),
+      },
     },
-  }, {
-    apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: claim, namespace: subject.name },
-    spec: { ...shared, resources: { requests: size }, volumeName: name },
-  });
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: claim, namespace: subject.name },
+      spec: { ...shared, resources: { requests: size }, volumeName: name },
+    },
+  );
 }
 
 const apart = (app, topologyKey) => ({
-  affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey, labelSelector: { matchLabels: { app } } }] } },
+  affinity: {
+    podAntiAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey, labelSelector: { matchLabels: { app } } }],
+    },
+  },
 });
 
 const kinds = {
   plain: (subject, name, random) => addApp(subject, name, 1 + random.below(3), { cpu: 100 * (1 + random.below(5)) }),
   large: (subject, name, random) => addApp(subject, name, subject.nodes.length - random.below(3), { cpu: 2100 }),
-  pooled: (subject, name, random) => addApp(subject, name, 2, { cpu: pick(random, [300, 1200]), pod: { nodeSelector: { pool: 'a' } } }),
-  apart: (subject, name, random) => addApp(subject, name, 2, { pod: apart(name, pick(random, [hostLabel, zoneLabel])) }),
+  pooled: (subject, name, random) =>
+    addApp(subject, name, 2, { cpu: pick(random, [300, 1200]), pod: { nodeSelector: { pool: 'a' } } }),
+  apart: (subject, name, random) =>
+    addApp(subject, name, 2, { pod: apart(name, pick(random, [hostLabel, zoneLabel])) }),
   spread(subject, name) {
-    const constraint = { topologyKey: zoneLabel, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule', labelSelector: { matchLabels: { app: name } } };
-    addBudget(subject, addApp(subject, name, 4, { pod: { topologySpreadConstraints: [constraint] } }), { maxUnavailable: 1 });
+    const constraint = {
+      topologyKey: zoneLabel,
+      maxSkew: 1,
+      whenUnsatisfiable: 'DoNotSchedule',
+      labelSelector: { matchLabels: { app: name } },
+    };
+    addBudget(subject, addApp(subject, name, 4, { pod: { topologySpreadConstraints: [constraint] } }), {
+      maxUnavailable: 1,
+    });
   },
   budgeted(subject, name, random) {
     const app = addApp(subject, name, 2 + random.below(3), { stopSeconds: pick(random, [0, 4]) });
-    addBudget(subject, app, pick(random, [{ minAvailable: app.replicas }, { minAvailable: app.replicas - 1 }, { maxUnavailable: 1 }]));
+    addBudget(
+      subject,
+      app,
+      pick(random, [{ minAvailable: app.replicas }, { minAvailable: app.replicas - 1 }, { maxUnavailable: 1 }]),
+    );
   },
   members(subject, name, random) {
-    const isZonal = random.below(2) === 0, byBudget = random.below(2) === 0, first = random.below(subject.nodes.length);
-    for (let i = 0; i < 3; i++) addVolume(subject, `data-${name}-${i}`, subject.nodes[(first + i) % subject.nodes.length], isZonal);
-    const claim = { metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } };
+    const isZonal = random.below(2) === 0,
+      byBudget = random.below(2) === 0,
+      first = random.below(subject.nodes.length);
+    for (let i = 0; i < 3; i++)
+      addVolume(subject, `data-${name}-${i}`, subject.nodes[(first + i) % subject.nodes.length], isZonal);
+    const claim = {
+      metadata: { name: 'data' },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+    };
     const annotations = byBudget ? {} : { 'shoal.dev/needs-replicas': 'majority' };
     const app = addApp(subject, name, 3, { kind: 'StatefulSet', spec: { volumeClaimTemplates: [claim] }, annotations });
     if (byBudget) addBudget(subject, app, { minAvailable: 2 });
@@ -92,21 +151,40 @@ const kinds = {
   },
   sandboxed(subject, name) {
     const runtimeClassName = `${subject.name}-${name}`;
-    subject.objects.push({ apiVersion: 'node.k8s.io/v1', kind: 'RuntimeClass', metadata: { name: runtimeClassName }, handler: 'kata', overhead: { podFixed: { cpu: '1500m' } } });
+    subject.objects.push({
+      apiVersion: 'node.k8s.io/v1',
+      kind: 'RuntimeClass',
+      metadata: { name: runtimeClassName },
+      handler: 'kata',
+      overhead: { podFixed: { cpu: '1500m' } },
+    });
     addApp(subject, name, subject.nodes.length - 1, { cpu: 600, pod: { runtimeClassName } });
   },
   urgent(subject, name) {
     const priorityClassName = `${subject.name}-${name}`;
-    subject.objects.push({ apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', metadata: { name: priorityClassName }, value: 1000 });
+    subject.objects.push({
+      apiVersion: 'scheduling.k8s.io/v1',
+      kind: 'PriorityClass',
+      metadata: { name: priorityClassName },
+      value: 1000,
+    });
     addApp(subject, name, 2, { cpu: 2100, pod: { priorityClassName } });
   },
   operated(subject, name, random) {
-    const app = { name, replicas: 2 + random.below(2) }, first = random.below(subject.nodes.length);
-    const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Cluster', name, uid: `${subject.name}-${name}`, controller: true }];
+    const app = { name, replicas: 2 + random.below(2) },
+      first = random.below(subject.nodes.length);
+    const ownerReferences = [
+      { apiVersion: 'example.com/v1', kind: 'Cluster', name, uid: `${subject.name}-${name}`, controller: true },
+    ];
     for (let i = 0; i < app.replicas; i++) {
       const nodeSelector = { [hostLabel]: subject.nodes[(first + i) % subject.nodes.length].name };
       const metadata = { name: `${name}-${i}`, namespace: subject.name, labels: { app: name }, ownerReferences };
-      subject.objects.push({ apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeSelector, containers: [{ name, image: name }] } });
+      subject.objects.push({
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata,
+        spec: { nodeSelector, containers: [{ name, image: name }] },
+      });
     }
     subject.apps.push(app);
     addBudget(subject, app, { minAvailable: 1 + random.below(2) });
@@ -115,15 +193,27 @@ const kinds = {
     addApp(subject, name, 1 + random.below(2));
     // A headless Service makes each call fail at once, without any traffic.
     const metadata = { name, namespace: subject.name };
-    subject.objects.push({ apiVersion: 'v1', kind: 'Service', metadata, spec: { clusterIP: 'None', selector: { app: name }, ports: [{ port: 443 }] } });
+    subject.objects.push({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata,
+      spec: { clusterIP: 'None', selector: { app: name }, ports: [{ port: 443 }] },
+    });
     subject.webhookApp = name;
     subject.late.push({
-      apiVersion: 'admissionregistration.k8s.io/v1', kind: 'ValidatingWebhookConfiguration', metadata: { name: subject.name },
-      webhooks: [{
-        name: 'policy.example.com', sideEffects: 'None', admissionReviewVersions: ['v1'], clientConfig: { service: metadata },
-        namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': subject.name } },
-        rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
-      }],
+      apiVersion: 'admissionregistration.k8s.io/v1',
+      kind: 'ValidatingWebhookConfiguration',
+      metadata: { name: subject.name },
+      webhooks: [
+        {
+          name: 'policy.example.com',
+          sideEffects: 'None',
+          admissionReviewVersions: ['v1'],
+          clientConfig: { service: metadata },
+          namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': subject.name } },
+          rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
+        },
+      ],
     });
   },
 };
@@ -132,11 +222,15 @@ const kinds = {
 const bulky = ['large', 'sandboxed', 'urgent', 'pooled'];
 
 export function generateCase(seed) {
-  const random = createRandom(seed), subject = createCase(`case-${seed}`, 4 + random.below(3), 2 + random.below(2));
-  const kind = pick(random, ['node', 'zone', 'zone', 'drain']), target = pick(random, subject.nodes), chosen = new Set();
+  const random = createRandom(seed),
+    subject = createCase(`case-${seed}`, 4 + random.below(3), 2 + random.below(2));
+  const kind = pick(random, ['node', 'zone', 'zone', 'drain']),
+    target = pick(random, subject.nodes),
+    chosen = new Set();
   while (chosen.size < 3) {
     const next = pick(random, Object.keys(kinds));
-    const isCrowded = bulky.includes(next) && [...chosen].some((other) => bulky.includes(other) && `${other}${next}` !== 'largeurgent');
+    const isCrowded =
+      bulky.includes(next) && [...chosen].some((other) => bulky.includes(other) && `${other}${next}` !== 'largeurgent');
     // The stand-in for a webhook's server can't follow a drain fast enough.
     if (!isCrowded && !(next === 'webhook' && kind === 'drain')) chosen.add(next);
   }
@@ -149,21 +243,28 @@ export function generateCase(seed) {
 }
 
 function withFailure(subject, kind, target) {
-  const nodes = subject.nodes.filter((node) => (kind === 'zone' ? node.zone === target.zone : node === target)).map(({ name }) => name);
+  const nodes = subject.nodes
+    .filter((node) => (kind === 'zone' ? node.zone === target.zone : node === target))
+    .map(({ name }) => name);
   return { ...subject, failure: { kind, nodes, flag: `${kind}=${kind === 'zone' ? target.zone : target.name}` } };
 }
 
 /** One replica each, whose time without it is compared. */
 export function timedCases() {
-  const tolerations = [{ key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 60 }];
+  const tolerations = [
+    { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 60 },
+  ];
   return [
     ['node', { startSeconds: 2 }],
     ['zone', { startSeconds: 20, pod: { tolerations } }],
     ['drain', { kind: 'StatefulSet', startSeconds: 5, stopSeconds: 120, pod: { terminationGracePeriodSeconds: 180 } }],
   ].map(([kind, options]) => {
-    const subject = createCase(`time-${kind}`, 3, 3), [target] = subject.nodes;
+    const subject = createCase(`time-${kind}`, 3, 3),
+      [target] = subject.nodes;
     const preference = { matchExpressions: [{ key: hostLabel, operator: 'In', values: [target.name] }] };
-    const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } };
+    const affinity = {
+      nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] },
+    };
     addApp(subject, 'single', 1, { ...options, pod: { ...options.pod, affinity } });
     return withFailure(subject, kind, target);
   });

@@ -3,25 +3,32 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-export const patch = (client, path, body) => client.send('PATCH', path, body, { 'content-type': 'application/strategic-merge-patch+json' });
+export const patch = (client, path, body) =>
+  client.send('PATCH', path, body, { 'content-type': 'application/strategic-merge-patch+json' });
 
 const now = () => new Date().toISOString().replace(/\.\d+/, '');
-const isReady = ({ status }) => status.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ?? false;
+const isReady = ({ status }) =>
+  status.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ?? false;
 
 /** `onChange` is called with the namespace of each pod that changes. */
 export function startKubelets(client, heartbeatMs, onChange) {
-  const alive = new Set(), pods = new Map(), handled = new Set();
+  const alive = new Set(),
+    pods = new Map(),
+    handled = new Set();
   let isStopped = false;
 
-  const beat = (node) => patch(client, `/api/v1/nodes/${node}/status`,
-    { status: { conditions: [{ type: 'Ready', status: 'True', reason: 'KubeletReady', lastHeartbeatTime: now() }] } });
+  const beat = (node) =>
+    patch(client, `/api/v1/nodes/${node}/status`, {
+      status: { conditions: [{ type: 'Ready', status: 'True', reason: 'KubeletReady', lastHeartbeatTime: now() }] },
+    });
 
   async function sendHeartbeats() {
     while (!isStopped) await Promise.allSettled([sleep(heartbeatMs), ...[...alive].map(beat)]);
   }
 
   async function sync({ metadata, spec }) {
-    const path = `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, step = `${metadata.uid} ${'deletionTimestamp' in metadata}`;
+    const path = `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`,
+      step = `${metadata.uid} ${'deletionTimestamp' in metadata}`;
     if (!alive.has(spec.nodeName) || handled.has(step)) return;
     handled.add(step);
     if (metadata.deletionTimestamp !== undefined) {
@@ -31,15 +38,31 @@ export function startKubelets(client, heartbeatMs, onChange) {
     }
     const startTime = now();
     await sleep(1000 * Number(metadata.annotations?.['start-seconds'] ?? 1));
-    const conditions = ['Initialized', 'ContainersReady', 'Ready'].map((type) => ({ type, status: 'True', lastTransitionTime: now() }));
-    const containerStatuses = spec.containers.map(({ name, image }) =>
-      ({ name, image, imageID: image, ready: true, started: true, restartCount: 0, state: { running: { startedAt: startTime } } }));
-    await patch(client, `${path}/status`, { metadata: { uid: metadata.uid }, status: { phase: 'Running', startTime, conditions, containerStatuses } });
+    const conditions = ['Initialized', 'ContainersReady', 'Ready'].map((type) => ({
+      type,
+      status: 'True',
+      lastTransitionTime: now(),
+    }));
+    const containerStatuses = spec.containers.map(({ name, image }) => ({
+      name,
+      image,
+      imageID: image,
+      ready: true,
+      started: true,
+      restartCount: 0,
+      state: { running: { startedAt: startTime } },
+    }));
+    await patch(client, `${path}/status`, {
+      metadata: { uid: metadata.uid },
+      status: { phase: 'Running', startTime, conditions, containerStatuses },
+    });
   }
 
   async function followPods() {
     for (let version = '0'; !isStopped;) {
-      for await (const { type, object } of client.watch(`/api/v1/pods?watch=1&timeoutSeconds=20&resourceVersion=${version}`)) {
+      for await (const { type, object } of client.watch(
+        `/api/v1/pods?watch=1&timeoutSeconds=20&resourceVersion=${version}`,
+      )) {
         if (type === 'ERROR') throw new Error(object.message);
         version = object.metadata.resourceVersion;
         if (type === 'DELETED') pods.delete(object.metadata.uid);
@@ -52,16 +75,22 @@ export function startKubelets(client, heartbeatMs, onChange) {
 
   void sendHeartbeats();
   void followPods();
-  const podsOf = (namespace, app) => [...pods.values()]
-    .filter(({ metadata }) => metadata.namespace === namespace && metadata.labels.app === app && metadata.deletionTimestamp === undefined);
+  const podsOf = (namespace, app) =>
+    [...pods.values()].filter(
+      ({ metadata }) =>
+        metadata.namespace === namespace && metadata.labels.app === app && metadata.deletionTimestamp === undefined,
+    );
   return {
     podsOf,
-    serving: (namespace, app) => podsOf(namespace, app).filter((pod) => isReady(pod) && alive.has(pod.spec.nodeName)).length,
+    serving: (namespace, app) =>
+      podsOf(namespace, app).filter((pod) => isReady(pod) && alive.has(pod.spec.nodeName)).length,
     async boot(node) {
       alive.add(node);
       await beat(node);
     },
     kill: (node) => alive.delete(node),
-    stop() { isStopped = true; },
+    stop() {
+      isStopped = true;
+    },
   };
 }

@@ -20,21 +20,24 @@ if (kubeconfig === undefined || !/^(times|\d+)$/.test(amount) || !/^\d+$/.test(f
   console.error('usage: npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]');
   process.exit(2);
 }
-const grace = Number(process.env.GRACE ?? 50), toleration = Number(process.env.TOLERATION ?? 300), isTimed = amount === 'times';
+const grace = Number(process.env.GRACE ?? 50),
+  toleration = Number(process.env.TOLERATION ?? 300),
+  isTimed = amount === 'times';
 /** A drain that takes longer is blocked. */
 const drainSeconds = isTimed ? 200 : 80;
 /** A case is over once its pods haven't changed for this long. */
 const quietMs = 15_000;
 const casesAtOnce = 14;
 
-const client = await connect(kubeconfig), library = connectLibrary({ kubeconfig });
+const client = await connect(kubeconfig),
+  library = connectLibrary({ kubeconfig });
 /** By namespace, from the failure on. */
 const watched = new Map();
 const kubelets = startKubelets(client, grace * 200, (namespace) => watched.get(namespace)?.());
 
 async function until(what, isDone) {
   const deadlineMs = Date.now() + 1000 * (grace + toleration + 300);
-  while (!await isDone()) {
+  while (!(await isDone())) {
     if (Date.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
     await sleep(1000);
   }
@@ -42,12 +45,18 @@ async function until(what, isDone) {
 
 async function build({ name, objects, nodes, apps, late }) {
   for (const object of objects) {
-    if (object.kind === 'Pod') await until('pods can be created', () => library.get({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { namespace: name, name: 'default' } }));
+    if (object.kind === 'Pod')
+      await until('pods can be created', () =>
+        library.get({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { namespace: name, name: 'default' } }),
+      );
     await library.create(object);
     if (object.kind === 'Node') await kubelets.boot(object.metadata.name);
     if (object.metadata.name !== nodes.at(-1).name) continue;
     await until(`the nodes of ${name} have no taints`, async () =>
-      (await library.list(object, { labelSelector: `case=${name}` })).items.every(({ spec }) => spec.taints === undefined));
+      (await library.list(object, { labelSelector: `case=${name}` })).items.every(
+        ({ spec }) => spec.taints === undefined,
+      ),
+    );
   }
   await until(`${name} runs`, () => apps.every((app) => kubelets.serving(name, app.name) === app.replicas));
   for (const object of late) await library.create(object);
@@ -60,14 +69,18 @@ function webhookSwitch({ name, webhookApp }) {
     const failurePolicy = webhookApp === undefined || kubelets.serving(name, webhookApp) === 0 ? 'Fail' : 'Ignore';
     if (failurePolicy === current) return;
     current = failurePolicy;
-    await patch(client, `/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/${name}`, { webhooks: [{ name: 'policy.example.com', failurePolicy }] });
+    await patch(client, `/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/${name}`, {
+      webhooks: [{ name: 'policy.example.com', failurePolicy }],
+    });
   };
 }
 
 async function fail(subject) {
-  const { name, apps, failure } = subject, switchWebhook = webhookSwitch(subject);
+  const { name, apps, failure } = subject,
+    switchWebhook = webhookSwitch(subject);
   const seen = apps.map((app) => ({ ...app, least: app.replicas, ready: app.replicas, downMs: 0 }));
-  let lastMs = Date.now(), isDrained = failure.kind !== 'drain';
+  let lastMs = Date.now(),
+    isDrained = failure.kind !== 'drain';
   function look() {
     for (const app of seen) {
       if (app.ready === 0) app.downMs += Date.now() - lastMs;
@@ -82,29 +95,42 @@ async function fail(subject) {
   if (isDrained) {
     for (const node of failure.nodes) kubelets.kill(node);
     look();
-    await until(`the dead nodes of ${name} are emptied`, () => pods().every(({ spec }) => !failure.nodes.includes(spec.nodeName)));
+    await until(`the dead nodes of ${name} are emptied`, () =>
+      pods().every(({ spec }) => !failure.nodes.includes(spec.nodeName)),
+    );
   } else {
     const args = ['--kubeconfig', kubeconfig, 'drain', failure.nodes[0], '--force', `--timeout=${drainSeconds}s`];
     isDrained = await new Promise((resolve) => execFile('kubectl', args, (error) => resolve(error === null)));
   }
-  const isDecided = ({ status }) => status.phase === 'Running' || status.conditions?.some(({ reason }) => reason === 'Unschedulable');
-  const hasReacted = async () => (await library.list({ apiVersion: 'apps/v1', kind: 'ReplicaSet' }, { namespace: name })).items
-    .every(({ metadata, spec, status }) => kubelets.podsOf(name, metadata.labels.app).length === spec.replicas || status.conditions !== undefined);
-  await until(`${name} has settled`, async () => Date.now() - lastMs > quietMs && pods().every(isDecided) && await hasReacted());
+  const isDecided = ({ status }) =>
+    status.phase === 'Running' || status.conditions?.some(({ reason }) => reason === 'Unschedulable');
+  const hasReacted = async () =>
+    (await library.list({ apiVersion: 'apps/v1', kind: 'ReplicaSet' }, { namespace: name })).items.every(
+      ({ metadata, spec, status }) =>
+        kubelets.podsOf(name, metadata.labels.app).length === spec.replicas || status.conditions !== undefined,
+    );
+  await until(
+    `${name} has settled`,
+    async () => Date.now() - lastMs > quietMs && pods().every(isDecided) && (await hasReacted()),
+  );
   look();
   watched.delete(name);
-  const lacksRoom = (app) => kubelets.podsOf(name, app.name).some(({ status }) => status.conditions?.some(({ message }) => message?.includes('Insufficient')));
+  const lacksRoom = (app) =>
+    kubelets
+      .podsOf(name, app.name)
+      .some(({ status }) => status.conditions?.some(({ message }) => message?.includes('Insufficient')));
   const harms = seen.flatMap((app) => [
-    ...app.least < app.needs ? [`${app.name} fell to ${app.least}`] : [],
-    ...app.ready < app.needsAtEnd ? [`${app.name} stays at ${app.ready}`] : [],
-    ...lacksRoom(app) ? [`${app.name} has no room`] : [],
+    ...(app.least < app.needs ? [`${app.name} fell to ${app.least}`] : []),
+    ...(app.ready < app.needsAtEnd ? [`${app.name} stays at ${app.ready}`] : []),
+    ...(lacksRoom(app) ? [`${app.name} has no room`] : []),
   ]);
   return { seen, harms: isDrained ? harms : [...harms, 'the drain is blocked'] };
 }
 
 async function remove({ name, objects, late, nodes }) {
   for (const node of nodes) kubelets.kill(node.name);
-  for (const object of [...late, ...objects.filter(({ metadata }) => metadata.namespace === undefined)]) await library.delete(object);
+  for (const object of [...late, ...objects.filter(({ metadata }) => metadata.namespace === undefined)])
+    await library.delete(object);
   await client.send('DELETE', `/api/v1/namespaces/${name}/pods?gracePeriodSeconds=0`);
 }
 
@@ -124,25 +150,37 @@ function compare({ name, failure, apps }, { survives, applications, trials: [{ o
     notes.push(survives ? 'FALSE SURVIVES' : 'FALSE ALARM', JSON.stringify(outcomes));
   }
   if (isTimed) {
-    const predicted = outcomeOf(seen[0])?.downSeconds, observed = seen[0].downMs / 1000;
+    const predicted = outcomeOf(seen[0])?.downSeconds,
+      observed = seen[0].downMs / 1000;
     if (!(Math.abs(predicted - observed) <= observed / 10)) totals.wrongTimes += 1;
     notes.push(`down for ${observed.toFixed(1)} s, predicted ${predicted} s`);
   }
-  console.log([`${name} (${apps.map((app) => app.name).join(', ')}), ${failure.flag}: ${harms.join(', ') || 'harmless'}`, ...notes].join('\n  '));
+  console.log(
+    [
+      `${name} (${apps.map((app) => app.name).join(', ')}), ${failure.flag}: ${harms.join(', ') || 'harmless'}`,
+      ...notes,
+    ].join('\n  '),
+  );
 }
 
-const cases = isTimed ? timedCases() : Array.from({ length: Number(amount) }, (_, i) => generateCase(Number(firstSeed) + i));
+const cases = isTimed
+  ? timedCases()
+  : Array.from({ length: Number(amount) }, (_, i) => generateCase(Number(firstSeed) + i));
 // Kubernetes evicts nothing while every zone is down, so this node outlives all cases.
 const spare = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'spare' } };
 await library.apply(spare);
 await kubelets.boot('spare');
 for (let first = 0; first < cases.length; first += casesAtOnce) {
-  const batch = cases.slice(first, first + casesAtOnce), rehearsals = [];
+  const batch = cases.slice(first, first + casesAtOnce),
+    rehearsals = [];
   try {
     await Promise.all(batch.map(build));
-    const inventory = await readInventory(library), timings = grace === 50 ? undefined : `nodeGrace=${grace}s`;
+    const inventory = await readInventory(library),
+      timings = grace === 50 ? undefined : `nodeGrace=${grace}s`;
     for (const { name, failure } of batch) {
-      rehearsals.push(await rehearse(inventory, { failures: [failure.flag], namespaces: [name], timings, fixes: false }));
+      rehearsals.push(
+        await rehearse(inventory, { failures: [failure.flag], namespaces: [name], timings, fixes: false }),
+      );
     }
     const observed = await Promise.all(batch.map(fail));
     batch.forEach((subject, i) => compare(subject, rehearsals[i], observed[i]));
@@ -152,5 +190,9 @@ for (let first = 0; first < cases.length; first += casesAtOnce) {
 }
 await library.delete(spare);
 kubelets.stop();
-console.log(Object.entries(totals).map(([name, count]) => `${name}: ${count}`).join(', '));
+console.log(
+  Object.entries(totals)
+    .map(([name, count]) => `${name}: ${count}`)
+    .join(', '),
+);
 process.exit(totals.falseSurvives === 0 && totals.falseAlarms <= totals.cases / 20 && totals.wrongTimes === 0 ? 0 : 1);

@@ -2,8 +2,11 @@
 
 import { createRandom } from '../../../cluster/random.ts';
 
-const zone = 'topology.kubernetes.io/zone', host = 'kubernetes.io/hostname', gpu = 'example.com/gpu';
-const hard = 'requiredDuringSchedulingIgnoredDuringExecution', soft = 'preferredDuringSchedulingIgnoredDuringExecution';
+const zone = 'topology.kubernetes.io/zone',
+  host = 'kubernetes.io/hostname',
+  gpu = 'example.com/gpu';
+const hard = 'requiredDuringSchedulingIgnoredDuringExecution',
+  soft = 'preferredDuringSchedulingIgnoredDuringExecution';
 const nodeLabels = { [zone]: ['a', 'b', 'c'], rack: ['1', '2', '3', '4'], disk: ['ssd', 'hdd', ''] };
 const podLabels = { app: ['web', 'db', 'cache'], version: ['1', '2'] };
 const effects = ['NoSchedule', 'NoExecute', 'PreferNoSchedule'];
@@ -21,14 +24,16 @@ export function createGenerator(seed, nodeNames, namespaces) {
   const withoutUndefined = (object) => JSON.parse(JSON.stringify(object));
 
   function requirement(choices, key = pick(Object.keys(choices))) {
-    const operator = pick(['In', 'In', 'NotIn', 'Exists', 'DoesNotExist', ...key === 'rack' ? ['Gt', 'Lt'] : []]);
+    const operator = pick(['In', 'In', 'NotIn', 'Exists', 'DoesNotExist', ...(key === 'rack' ? ['Gt', 'Lt'] : [])]);
     if (operator.includes('Exist')) return { key, operator };
     return { key, operator, values: operator.endsWith('In') ? some(() => pick(choices[key])) : [pick(choices[key])] };
   }
 
   const nodeTerm = () => ({
     matchExpressions: maybe(90, () => some(() => requirement(nodeLabels))),
-    matchFields: maybe(15, () => [{ key: 'metadata.name', operator: pick(['In', 'NotIn']), values: [pick(nodeNames)] }]),
+    matchFields: maybe(15, () => [
+      { key: 'metadata.name', operator: pick(['In', 'NotIn']), values: [pick(nodeNames)] },
+    ]),
   });
 
   function selection(keyLists) {
@@ -52,12 +57,15 @@ export function createGenerator(seed, nodeNames, namespaces) {
   });
 
   function spread() {
-    const isHard = random.chance(4, 5), policy = () => maybe(50, () => pick(['Honor', 'Ignore']));
+    const isHard = random.chance(4, 5),
+      policy = () => maybe(50, () => pick(['Honor', 'Ignore']));
     return {
-      ...selection(['matchLabelKeys']), maxSkew: pick([1, 1, 2]),
+      ...selection(['matchLabelKeys']),
+      maxSkew: pick([1, 1, 2]),
       whenUnsatisfiable: isHard ? 'DoNotSchedule' : 'ScheduleAnyway',
       minDomains: maybe(isHard ? 25 : 0, () => random.between(2, 5)),
-      nodeAffinityPolicy: policy(), nodeTaintsPolicy: policy(),
+      nodeAffinityPolicy: policy(),
+      nodeTaintsPolicy: policy(),
     };
   }
 
@@ -66,22 +74,30 @@ export function createGenerator(seed, nodeNames, namespaces) {
   function toleration() {
     const { key, value, effect } = taint();
     return pick([
-      { key, value, effect }, { key, value, operator: 'Equal' }, { key, operator: 'Exists' }, { operator: 'Exists' },
-      { effect, operator: 'Exists' }, { key: 'node.kubernetes.io/unschedulable', operator: 'Exists' },
+      { key, value, effect },
+      { key, value, operator: 'Equal' },
+      { key, operator: 'Exists' },
+      { operator: 'Exists' },
+      { effect, operator: 'Exists' },
+      { key: 'node.kubernetes.io/unschedulable', operator: 'Exists' },
     ]);
   }
 
   function container(name, portPercent) {
     const amounts = {
-      'cpu': maybe(70, () => pick(['0', '100m', '250m', '0.5', '1'])),
-      'memory': maybe(60, () => pick(['128Mi', '500M', '1Gi'])),
+      cpu: maybe(70, () => pick(['0', '100m', '250m', '0.5', '1'])),
+      memory: maybe(60, () => pick(['128Mi', '500M', '1Gi'])),
       'ephemeral-storage': maybe(10, () => pick(['1Gi', '6Gi'])),
     };
     const limits = { [gpu]: maybe(7, () => '1') };
-    const ports = maybe(portPercent, () => [{
-      containerPort: 80, hostPort: pick([8080, 8080, 8081]), protocol: pick(['TCP', 'TCP', 'UDP']),
-      hostIP: pick([undefined, '0.0.0.0', '127.0.0.1', '127.0.0.2']),
-    }]);
+    const ports = maybe(portPercent, () => [
+      {
+        containerPort: 80,
+        hostPort: pick([8080, 8080, 8081]),
+        protocol: pick(['TCP', 'TCP', 'UDP']),
+        hostIP: pick([undefined, '0.0.0.0', '127.0.0.1', '127.0.0.2']),
+      },
+    ]);
     const resources = pick([{ requests: amounts, limits }, { limits: { ...amounts, ...limits } }]);
     return { name, image: 'shoal.dev/none:1', ports, resources };
   }
@@ -89,14 +105,20 @@ export function createGenerator(seed, nodeNames, namespaces) {
   const initContainer = (_, n) => ({ ...container(`init-${n}`, 20), restartPolicy: maybe(50, () => 'Always') });
 
   return {
-    random, pick,
+    random,
+    pick,
     node(name) {
       const capacity = {
-        'cpu': pick(['2', '3500m', '8']), 'memory': pick(['2Gi', '4G', '8Gi']), 'pods': pick(['3', '110', '110']),
-        'ephemeral-storage': '10Gi', [gpu]: maybe(50, () => pick(['1', '2'])),
+        cpu: pick(['2', '3500m', '8']),
+        memory: pick(['2Gi', '4G', '8Gi']),
+        pods: pick(['3', '110', '110']),
+        'ephemeral-storage': '10Gi',
+        [gpu]: maybe(50, () => pick(['1', '2'])),
       };
       return withoutUndefined({
-        apiVersion: 'v1', kind: 'Node', metadata: { name, labels: { [host]: name, ...labelsFrom(nodeLabels, 90) } },
+        apiVersion: 'v1',
+        kind: 'Node',
+        metadata: { name, labels: { [host]: name, ...labelsFrom(nodeLabels, 90) } },
         spec: {
           unschedulable: maybe(8, () => true),
           taints: maybe(25, () => distinct(some(taint), ({ key, effect }) => key + effect)),
@@ -104,23 +126,26 @@ export function createGenerator(seed, nodeNames, namespaces) {
         status: { capacity, allocatable: capacity, conditions: [{ type: 'Ready', status: 'True' }] },
       });
     },
-    pod: (name) => withoutUndefined({
-      apiVersion: 'v1', kind: 'Pod', metadata: { name, uid: name, namespace: namespace(), labels: labelsFrom(podLabels, 90) },
-      spec: {
-        containers: some((_, n) => container(`main-${n}`, n === 0 ? 25 : 0)),
-        initContainers: maybe(20, () => some(initContainer)),
-        nodeSelector: maybe(15, () => labelsFrom(nodeLabels, 30)),
-        tolerations: maybe(40, () => some(toleration)),
-        affinity: {
-          nodeAffinity: maybe(30, () => ({
-            [hard]: maybe(80, () => ({ nodeSelectorTerms: some(nodeTerm) })),
-            [soft]: maybe(30, () => [{ weight: random.between(1, 100), preference: nodeTerm() }]),
-          })),
-          podAffinity: maybe(25, podTerms),
-          podAntiAffinity: maybe(25, podTerms),
+    pod: (name) =>
+      withoutUndefined({
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name, uid: name, namespace: namespace(), labels: labelsFrom(podLabels, 90) },
+        spec: {
+          containers: some((_, n) => container(`main-${n}`, n === 0 ? 25 : 0)),
+          initContainers: maybe(20, () => some(initContainer)),
+          nodeSelector: maybe(15, () => labelsFrom(nodeLabels, 30)),
+          tolerations: maybe(40, () => some(toleration)),
+          affinity: {
+            nodeAffinity: maybe(30, () => ({
+              [hard]: maybe(80, () => ({ nodeSelectorTerms: some(nodeTerm) })),
+              [soft]: maybe(30, () => [{ weight: random.between(1, 100), preference: nodeTerm() }]),
+            })),
+            podAffinity: maybe(25, podTerms),
+            podAntiAffinity: maybe(25, podTerms),
+          },
+          topologySpreadConstraints: maybe(40, () => distinct(some(spread), ({ topologyKey }) => topologyKey)),
         },
-        topologySpreadConstraints: maybe(40, () => distinct(some(spread), ({ topologyKey }) => topologyKey)),
-      },
-    }),
+      }),
   };
 }

@@ -48,10 +48,14 @@ async function runSeed(seed) {
 }
 
 async function compare(pod) {
-  const { view } = mirror, candidate = candidateOf(pod);
-  const ours = placePod(candidate, view), theirs = await mirror.schedule(pod);
-  const objections = theirs.node === null ? []
-    : prepareChecks(candidate, view, defaultProfile).flatMap(({ check }) => check(view.nodes.get(theirs.node)));
+  const { view } = mirror,
+    candidate = candidateOf(pod);
+  const ours = placePod(candidate, view),
+    theirs = await mirror.schedule(pod);
+  const objections =
+    theirs.node === null
+      ? []
+      : prepareChecks(candidate, view, defaultProfile).flatMap(({ check }) => check(view.nodes.get(theirs.node)));
   totals.cases += 1;
   if (theirs.node === null) totals.unplaceable += 1;
   const bothPlace = ours.node !== null && theirs.node !== null && objections.length === 0;
@@ -72,5 +76,7 @@ function reasonsIn(message) {
   // Only some versions of Kubernetes name the taint.
   const [sentence] = message.replaceAll(/taint \{.*?\}/g, 'taint(s)').split(/\.(?: |$)/);
   return [...sentence.matchAll(/[:,] (\d+) ([^,]+)/g)]
-    .flatMap(([, nodes, reason]) => Array(Number(nodes)).fill(reason)).sort().join();
+    .flatMap(([, nodes, reason]) => Array(Number(nodes)).fill(reason))
+    .sort()
+    .join();
 }

@@ -1,17 +1,42 @@
 // Sequences of changes. Each runs in a namespace of its own, on clusters with one node and the image busybox:1.36.
 
-import { apply, configMap, container, evict, job, ns, own, patch, pod, quota, remove, removeAll, slowly, version, workload } from './steps.ts';
+import {
+  apply,
+  configMap,
+  container,
+  evict,
+  job,
+  ns,
+  own,
+  patch,
+  pod,
+  quota,
+  remove,
+  removeAll,
+  slowly,
+  version,
+  workload,
+} from './steps.ts';
 import type { Manifest, Sequence, Step } from './steps.ts';
 
 const limits = (memory: string): object => ({ resources: { limits: { memory } } });
-const finalizers = ['example.com/hold'], release = { metadata: { finalizers: null } };
+const finalizers = ['example.com/hold'],
+  release = { metadata: { finalizers: null } };
 const selector = { matchLabels: { app: 'app' } };
 
-const claimSpec = (storage = '1Gi'): object =>
-  ({ accessModes: ['ReadWriteOnce'], storageClassName: ns, resources: { requests: { storage } } });
-const claim = (name: string, storage?: string): Manifest => ({ kind: 'PersistentVolumeClaim', metadata: { name }, spec: claimSpec(storage) });
+const claimSpec = (storage = '1Gi'): object => ({
+  accessModes: ['ReadWriteOnce'],
+  storageClassName: ns,
+  resources: { requests: { storage } },
+});
+const claim = (name: string, storage?: string): Manifest => ({
+  kind: 'PersistentVolumeClaim',
+  metadata: { name },
+  spec: claimSpec(storage),
+});
 const volume = (name: string, storage = '1Gi'): Manifest => ({
-  kind: 'PersistentVolume', metadata: { name: `${ns}-${name}` },
+  kind: 'PersistentVolume',
+  metadata: { name: `${ns}-${name}` },
   spec: { accessModes: ['ReadWriteOnce'], storageClassName: ns, capacity: { storage }, hostPath: { path: '/tmp' } },
 });
 const withClaims = (spec: object): Manifest =>
@@ -20,7 +45,8 @@ const withClaims = (spec: object): Manifest =>
 /** A policy that refuses these operations in the sequence's namespace unless the expression holds. */
 const policy = (operations: string[], resources: string[], expression: string): Step[] => [
   apply({
-    kind: 'ValidatingAdmissionPolicy', metadata: { name: ns },
+    kind: 'ValidatingAdmissionPolicy',
+    metadata: { name: ns },
     spec: {
       matchConstraints: {
         namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': ns } },
@@ -29,16 +55,24 @@ const policy = (operations: string[], resources: string[], expression: string): 
       validations: [{ expression }],
     },
   }),
-  apply({ kind: 'ValidatingAdmissionPolicyBinding', metadata: { name: ns }, spec: { policyName: ns, validationActions: ['Deny'] } }),
+  apply({
+    kind: 'ValidatingAdmissionPolicyBinding',
+    metadata: { name: ns },
+    spec: { policyName: ns, validationActions: ['Deny'] },
+  }),
 ];
 
 const autoscaler: Manifest = {
-  kind: 'HorizontalPodAutoscaler', metadata: { name: 'app' },
+  kind: 'HorizontalPodAutoscaler',
+  metadata: { name: 'app' },
   spec: { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'app' }, minReplicas: 2, maxReplicas: 2 },
 };
 
-const service = (port: number, spec: object = {}): Manifest =>
-  ({ kind: 'Service', metadata: { name: 'app' }, spec: { selector: { app: 'app' }, ports: [{ name: 'web', port }], ...spec } });
+const service = (port: number, spec: object = {}): Manifest => ({
+  kind: 'Service',
+  metadata: { name: 'app' },
+  spec: { selector: { app: 'app' }, ports: [{ name: 'web', port }], ...spec },
+});
 
 const cases: Record<string, Step[]> = {
   'Deployment: update, halt, roll back, scale': [
@@ -105,7 +139,13 @@ const cases: Record<string, Step[]> = {
   'DaemonSet: update, halt, deselect': [
     apply(workload('DaemonSet')),
     apply(workload('DaemonSet', {}, version('2'))),
-    apply(workload('DaemonSet', { updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } }, version('broken'))),
+    apply(
+      workload(
+        'DaemonSet',
+        { updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } },
+        version('broken'),
+      ),
+    ),
     apply(workload('DaemonSet')),
     apply(workload('DaemonSet', {}, { ...version('1'), nodeSelector: { no: 'node' } })),
   ],
@@ -114,12 +154,23 @@ const cases: Record<string, Step[]> = {
     patch('Job', 'app', { spec: { ttlSecondsAfterFinished: 0 } }),
   ],
   'Job: failure policy': [
-    apply(job('exit 3', { podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { operator: 'In', values: [3] } }] } })),
+    apply(
+      job('exit 3', {
+        podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { operator: 'In', values: [3] } }] },
+      }),
+    ),
     remove('Job', 'app', 'Orphan'),
   ],
   'CronJob: Replace within a quota of one Job': [
     apply(quota({ 'count/jobs.batch': '1' })),
-    slowly(62, apply({ kind: 'CronJob', metadata: { name: 'app' }, spec: { schedule: '* * * * *', concurrencyPolicy: 'Replace', jobTemplate: { spec: job('').spec } } })),
+    slowly(
+      62,
+      apply({
+        kind: 'CronJob',
+        metadata: { name: 'app' },
+        spec: { schedule: '* * * * *', concurrencyPolicy: 'Replace', jobTemplate: { spec: job('').spec } },
+      }),
+    ),
     remove('CronJob', 'app'),
   ],
   'Job: suspend, resume, deadline': [
@@ -138,8 +189,21 @@ const cases: Record<string, Step[]> = {
     remove('Deployment', 'app'),
   ],
   'quota: finished pods, objects and defaults': [
-    apply({ kind: 'LimitRange', metadata: { name: 'range' }, spec: { limits: [{ type: 'Container', default: { memory: '64Mi' } }] } }),
-    apply(quota({ pods: '1', 'count/pods': '2', 'requests.memory': '1Gi', services: '1', 'services.nodeports': '0', 'requests.storage': '1Gi' })),
+    apply({
+      kind: 'LimitRange',
+      metadata: { name: 'range' },
+      spec: { limits: [{ type: 'Container', default: { memory: '64Mi' } }] },
+    }),
+    apply(
+      quota({
+        pods: '1',
+        'count/pods': '2',
+        'requests.memory': '1Gi',
+        services: '1',
+        'services.nodeports': '0',
+        'requests.storage': '1Gi',
+      }),
+    ),
     apply(pod('done', { restartPolicy: 'Never', containers: [container('true')] })),
     apply(pod('runs', version('1'))),
     apply(pod('third', version('1'))),
@@ -162,7 +226,12 @@ const cases: Record<string, Step[]> = {
   'volumes: an ephemeral claim': [
     apply(volume('a')),
     apply(claim('unrelated', '5Gi')),
-    apply(pod('user', { ...version('1'), volumes: [{ name: 'data', ephemeral: { volumeClaimTemplate: { spec: claimSpec() } } }] })),
+    apply(
+      pod('user', {
+        ...version('1'),
+        volumes: [{ name: 'data', ephemeral: { volumeClaimTemplate: { spec: claimSpec() } } }],
+      }),
+    ),
     remove('Pod', 'user', 'Orphan'),
     remove('PersistentVolumeClaim', 'user-data'),
   ],
@@ -181,22 +250,31 @@ const cases: Record<string, Step[]> = {
     remove('Job', 'app', 'Foreground'),
   ],
   'a namespace that is deleted': [
-    apply(configMap('held', { finalizers })), apply(configMap('precious')), apply(configMap('spare')), apply(pod('bare', version('1'))),
+    apply(configMap('held', { finalizers })),
+    apply(configMap('precious')),
+    apply(configMap('spare')),
+    apply(pod('bare', version('1'))),
     ...policy(['DELETE'], ['configmaps'], "oldObject.metadata.name != 'precious'"),
     slowly(8, remove('Namespace', ns)),
     apply(configMap('late')),
     patch('ConfigMap', 'held', release),
   ],
   'owners and finalizers': [
-    apply(configMap('a')), apply(configMap('b')), apply(configMap('c', { finalizers, labels: { held: 'yes' } })),
-    own('a', 'c'), own('b', 'c'),
+    apply(configMap('a')),
+    apply(configMap('b')),
+    apply(configMap('c', { finalizers, labels: { held: 'yes' } })),
+    own('a', 'c'),
+    own('b', 'c'),
     remove('ConfigMap', 'a'),
     remove('ConfigMap', 'b', 'Foreground'),
     removeAll('ConfigMap', 'held=yes'),
     patch('ConfigMap', 'c', release),
   ],
   'a policy against deletion': [
-    apply(configMap('owner')), apply(configMap('precious')), apply(configMap('spare')), own('owner', 'precious'),
+    apply(configMap('owner')),
+    apply(configMap('precious')),
+    apply(configMap('spare')),
+    own('owner', 'precious'),
     ...policy(['DELETE'], ['configmaps', 'pods'], "!(oldObject.metadata.name in ['precious', 'app-1'])"),
     apply(workload('StatefulSet', { replicas: 2 })),
     remove('ConfigMap', 'owner'),
@@ -225,10 +303,16 @@ const cases: Record<string, Step[]> = {
   ],
   'node: containers that end': [
     apply(pod('fails', { restartPolicy: 'Never', containers: [container('echo why >/dev/termination-log; exit 3')] })),
-    apply(pod('init', { restartPolicy: 'Never', initContainers: [container('exit 1', { name: 'init' })], ...version('1') })),
-    apply(pod('sidecar', {
-      restartPolicy: 'Never', containers: [container('sleep 1')], initContainers: [container(undefined, { name: 'side', restartPolicy: 'Always' })],
-    })),
+    apply(
+      pod('init', { restartPolicy: 'Never', initContainers: [container('exit 1', { name: 'init' })], ...version('1') }),
+    ),
+    apply(
+      pod('sidecar', {
+        restartPolicy: 'Never',
+        containers: [container('sleep 1')],
+        initContainers: [container(undefined, { name: 'side', restartPolicy: 'Always' })],
+      }),
+    ),
     apply(pod('deadline', version('1'))),
     patch('Pod', 'deadline', { spec: { activeDeadlineSeconds: 1 } }),
     apply(pod('held', version('1'), { finalizers })),
@@ -238,7 +322,13 @@ const cases: Record<string, Step[]> = {
   'node: pods that wait': [
     apply(pod('config', version('1', { envFrom: [{ configMapRef: { name: 'late' } }] }))),
     apply(configMap('late')),
-    apply(pod('gated', { ...version('1'), schedulingGates: [{ name: 'gate' }], readinessGates: [{ conditionType: 'example.com/ok' }] })),
+    apply(
+      pod('gated', {
+        ...version('1'),
+        schedulingGates: [{ name: 'gate' }],
+        readinessGates: [{ conditionType: 'example.com/ok' }],
+      }),
+    ),
     patch('Pod', 'gated', { spec: { schedulingGates: null } }),
     patch('Pod', 'gated/status', { status: { conditions: [{ type: 'example.com/ok', status: 'True' }] } }),
     apply(pod('resized', version('1', limits('64Mi')))),

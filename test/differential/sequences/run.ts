@@ -19,7 +19,12 @@ export interface Judge {
 }
 
 /** `clients`: Shoal's, then Kubernetes'. */
-export async function runSequence(clients: readonly Client[], { name, steps }: Sequence, namespace: string, judge: Judge): Promise<void> {
+export async function runSequence(
+  clients: readonly Client[],
+  { name, steps }: Sequence,
+  namespace: string,
+  judge: Judge,
+): Promise<void> {
   const onBoth = <T>(work: (client: Client) => Promise<T>): Promise<T[]> => Promise.all(clients.map(work));
   const reported = new Set<string>();
 
@@ -28,11 +33,13 @@ export async function runSequence(clients: readonly Client[], { name, steps }: S
     for (let last = '', changedMs = startMs; ;) {
       await sleep(pollMs);
       const [shoal, kubernetes] = await onBoth((client) => snapshot(client, namespace, kindsOf(steps)));
-      const text = JSON.stringify([shoal, kubernetes]), found = differences(shoal, kubernetes, 'state');
+      const text = JSON.stringify([shoal, kubernetes]),
+        found = differences(shoal, kubernetes, 'state');
       if (text !== last) [last, changedMs] = [text, Date.now()];
       const agree = found.every((difference) => reported.has(difference) || judge.isKnown(`${label} ${difference}`));
-      const neededSeconds = agree ? step.quietSeconds ?? quietSecondsDefault : patienceSeconds;
-      if (Date.now() - changedMs >= neededSeconds * 1_000 || Date.now() - startMs >= stepSecondsMax * 1_000) return found;
+      const neededSeconds = agree ? (step.quietSeconds ?? quietSecondsDefault) : patienceSeconds;
+      if (Date.now() - changedMs >= neededSeconds * 1_000 || Date.now() - startMs >= stepSecondsMax * 1_000)
+        return found;
     }
   }
 
@@ -43,15 +50,23 @@ export async function runSequence(clients: readonly Client[], { name, steps }: S
   try {
     for (const [at, step] of steps.entries()) {
       const label = `${name} [${at + 1}: ${step.name}]`;
-      const answers = (await onBoth((client) => step.send(client, namespace))).map(({ code, body }) => ({ code, kind: body.kind }));
-      for (const difference of [...differences(...answers), ...await settled(step, label)]) {
+      const answers = (await onBoth((client) => step.send(client, namespace))).map(({ code, body }) => ({
+        code,
+        kind: body.kind,
+      }));
+      for (const difference of [...differences(...answers), ...(await settled(step, label))]) {
         if (!reported.has(difference)) judge.report(`${label} ${difference}`);
         reported.add(difference);
       }
     }
   } finally {
-    const clusterScoped = [['ValidatingAdmissionPolicyBinding', ns], ['ValidatingAdmissionPolicy', ns], ['Namespace', ns],
-      ['PersistentVolume', `${ns}-a`], ['PersistentVolume', `${ns}-b`]] as const;
+    const clusterScoped = [
+      ['ValidatingAdmissionPolicyBinding', ns],
+      ['ValidatingAdmissionPolicy', ns],
+      ['Namespace', ns],
+      ['PersistentVolume', `${ns}-a`],
+      ['PersistentVolume', `${ns}-b`],
+    ] as const;
     for (const [kind, object] of clusterScoped) await onBoth((client) => remove(kind, object).send(client, namespace));
   }
 }

@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { until } from '../cluster.ts';
 
-export const executablePath = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(existsSync);
+export const executablePath = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(
+  existsSync,
+);
 const patienceMs = 180_000;
 export const wide = { width: 1280, height: 720 };
 /** Script errors, dialogs, policy violations and requests to other origins. */
@@ -29,12 +31,15 @@ export async function openPage(url, options = {}) {
 
 export async function startDashboard(kubeconfig) {
   const shoal = join(import.meta.dirname, '../../../runtime/cli/shoal.ts');
-  const child = spawn(process.execPath, [shoal, 'dashboard', '--no-open', '--kubeconfig', kubeconfig],
-    { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [shoal, 'dashboard', '--no-open', '--kubeconfig', kubeconfig], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   children.push(child);
   process.once('exit', () => child.kill());
   let output = '';
-  child.stdout.on('data', (data) => { output += data; });
+  child.stdout.on('data', (data) => {
+    output += data;
+  });
   return { link: (index = 0) => until('a link', () => output.match(/http:\S+(?=\n)/g)?.[index], patienceMs) };
 }
 
@@ -43,12 +48,20 @@ export async function closeAll() {
   await browser?.close();
 }
 
-export const go = (page, route) => page.evaluate((hash) => { location.hash = hash; }, route);
+export const go = (page, route) =>
+  page.evaluate((hash) => {
+    location.hash = hash;
+  }, route);
 
 export async function sees(page, text, pictureName) {
-  await page.getByText(text).filter({ visible: true }).first().waitFor().catch(async () => {
-    throw new Error(`${page.url()} does not show ${text}:\n${await page.innerText('body')}\n${incidents.join('\n')}`);
-  });
+  await page
+    .getByText(text)
+    .filter({ visible: true })
+    .first()
+    .waitFor()
+    .catch(async () => {
+      throw new Error(`${page.url()} does not show ${text}:\n${await page.innerText('body')}\n${incidents.join('\n')}`);
+    });
   const dir = process.env['SHOAL_SCREENSHOTS'];
   if (dir && pictureName) await page.screenshot({ path: join(dir, `${pictureName}.png`), fullPage: true });
 }

@@ -21,7 +21,9 @@ export function application(name, replicas) {
 /** Simulated time passes only while a request is answered, or when the test says so. */
 export async function hundredNodes() {
   const nodes = Array.from({ length: 100 }, (_, index) => ({
-    name: `node-${index + 1}`, voter: index < 5, host: {},
+    name: `node-${index + 1}`,
+    voter: index < 5,
+    host: {},
     config: { labels: { 'topology.kubernetes.io/zone': 'abc'[index % 3] } },
   }));
   const scene = createScene(scalePlan({ seed: 1, peers: nodes.length }), { nodes });
@@ -34,5 +36,8 @@ export async function hundredNodes() {
   scene.pass(5_000);
   scene.call(2, 'POST', deploymentsPath, deployment('web', 150));
   scene.until('pods run', () => scene.pods().filter(isReady).length === 150, 60_000);
-  return { scene, gateway: await startGateway({ port: 0, upstream, rehearsals: createRehearsals(['-v']), printLink() {} }) };
+  return {
+    scene,
+    gateway: await startGateway({ port: 0, upstream, rehearsals: createRehearsals(['-v']), printLink() {} }),
+  };
 }

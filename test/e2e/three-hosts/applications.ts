@@ -7,16 +7,29 @@ import { eventually, expectAnswers, insidePod, service, webSpec, whoAmI, workloa
 
 const agentIP = '10.96.0.30';
 const settings = (colour) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'agent' }, data: { colour } });
-const probe = (path) => ({ httpGet: { path, port: 'http' }, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 1 });
+const probe = (path) => ({
+  httpGet: { path, port: 'http' },
+  periodSeconds: 1,
+  timeoutSeconds: 10,
+  failureThreshold: 1,
+});
 const shell = (cluster, pod, script) => cluster.peer(1).kubectl('exec', pod, '--', 'sh', '-c', script);
 let agents;
 
 function agent(hostPath) {
   const container = {
-    startupProbe: { ...probe('/'), failureThreshold: 100 }, readinessProbe: probe('/ready'), livenessProbe: probe('/'),
-    volumeMounts: [{ name: 'settings', mountPath: '/tmp/settings' }, { name: 'host', mountPath: '/tmp/host' }],
+    startupProbe: { ...probe('/'), failureThreshold: 100 },
+    readinessProbe: probe('/ready'),
+    livenessProbe: probe('/'),
+    volumeMounts: [
+      { name: 'settings', mountPath: '/tmp/settings' },
+      { name: 'host', mountPath: '/tmp/host' },
+    ],
   };
-  const volumes = [{ name: 'settings', configMap: { name: 'agent' } }, { name: 'host', hostPath: { path: hostPath } }];
+  const volumes = [
+    { name: 'settings', configMap: { name: 'agent' } },
+    { name: 'host', hostPath: { path: hostPath } },
+  ];
   return workload('DaemonSet', 'agent', webSpec(container, { volumes, serviceAccountName: 'agent' }));
 }
 
@@ -25,8 +38,11 @@ function database() {
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } };
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
   const container = { readinessProbe: probe('/'), volumeMounts: [{ name: 'data', mountPath: '/tmp/data' }] };
-  return workload('StatefulSet', 'db', webSpec(container, { affinity }),
-    { replicas: 3, serviceName: 'db', volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] });
+  return workload('StatefulSet', 'db', webSpec(container, { affinity }), {
+    replicas: 3,
+    serviceName: 'db',
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
+  });
 }
 
 export function applicationTests(test) {
@@ -34,12 +50,18 @@ export function applicationTests(test) {
     const first = cluster.peer(1);
     writeFileSync(join(cluster.router.dir, 'note'), 'from the host\n');
     await first.apply(
-      { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'agent' } }, settings('red\n'),
-      agent(cluster.router.dir), service('agent', 'agent', { clusterIP: agentIP }),
-      database(), service('db', 'db', { clusterIP: 'None' }),
+      { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'agent' } },
+      settings('red\n'),
+      agent(cluster.router.dir),
+      service('agent', 'agent', { clusterIP: agentIP }),
+      database(),
+      service('db', 'db', { clusterIP: 'None' }),
     );
     const pods = await cluster.readyPods('app=agent', 3);
-    assert.equal(pods.map(({ spec }) => spec.nodeName), ['host-1', 'host-2', 'host-3']);
+    assert.equal(
+      pods.map(({ spec }) => spec.nodeName),
+      ['host-1', 'host-2', 'host-3'],
+    );
     agents = await Promise.all(pods.map((pod) => insidePod(cluster, pod)));
     await expectAnswers(first, `${agentIP}/host/note`, ['from the host']);
     await expectAnswers(first, `${agentIP}/settings/colour`, ['red']);
@@ -55,7 +77,10 @@ export function applicationTests(test) {
     const spec = { type: 'ExternalName', externalName: 'db-1.db.default.svc.cluster.local' };
     await cluster.peer(1).apply({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'primary' }, spec });
     const members = await cluster.readyPods('app=db', 3);
-    assert.equal(members.map((pod) => pod.spec.nodeName), ['host-1', 'host-2', 'host-3']);
+    assert.equal(
+      members.map((pod) => pod.spec.nodeName),
+      ['host-1', 'host-2', 'host-3'],
+    );
     const urls = 'db-0.db:8080 db-2.db.default.svc:8080 primary:8080 agent/settings/colour';
     const script = `for url in ${urls}; do wget -qO- http://$url; done
       for server in 10.96.0.10 kube-dns.kube-system; do nslookup -type=a agent.default.svc.cluster.local $server | grep -c ^Name; done
@@ -79,7 +104,10 @@ export function applicationTests(test) {
     await expectAnswers(agents[2], agentIP, names.slice(0, 2).sort());
     await shell(cluster, names[2], 'rm /tmp/index.html');
     const pods = await cluster.readyPods('app=agent', 3);
-    assert.equal(pods.map(({ status }) => status.containerStatuses[0].restartCount), [0, 0, 1]);
+    assert.equal(
+      pods.map(({ status }) => status.containerStatuses[0].restartCount),
+      [0, 0, 1],
+    );
     await expectAnswers(agents[2], agentIP, names.toSorted());
     await cluster.peer(1).kubectl('delete', 'daemonset/agent', 'statefulset/db');
   });

@@ -43,7 +43,9 @@ export async function insidePod(cluster, pod) {
   const { State } = await host.docker.getContainer(Id).inspect();
   const enter = ['nsenter', `--net=/proc/${State.Pid}/ns/net`];
   return {
-    name: pod.metadata.name, ip: pod.status.podIP, sandbox: Id,
+    name: pod.metadata.name,
+    ip: pod.status.podIP,
+    sandbox: Id,
     ok: (command) => host.ok([...enter, ...command]),
     spawn: (command) => host.spawn([...enter, ...command]),
   };
@@ -64,7 +66,7 @@ export async function answers(client, url, { times = 1, seconds = 5 } = {}) {
 /** Waits until `look` returns `expected`. */
 export async function eventually(what, look, expected) {
   let last;
-  const matches = async () => isDeepStrictEqual(last = await look().catch(String), expected) || sleep(200, false);
+  const matches = async () => isDeepStrictEqual((last = await look().catch(String)), expected) || sleep(200, false);
   await until(what, matches, 60_000).catch(() => assert.equal(last, expected, what));
 }
 
@@ -74,7 +76,9 @@ export function expectAnswers(client, url, expected, times = expected.length > 1
 
 /** A Deployment, StatefulSet or DaemonSet whose pods carry the label app=NAME. */
 export function workload(kind, name, podSpec, spec = {}) {
-  const labels = { app: name }, selector = { matchLabels: labels }, template = { metadata: { labels }, spec: podSpec };
+  const labels = { app: name },
+    selector = { matchLabels: labels },
+    template = { metadata: { labels }, spec: podSpec };
   return { apiVersion: 'apps/v1', kind, metadata: { name }, spec: { selector, template, ...spec } };
 }
 
@@ -84,17 +88,29 @@ export function workload(kind, name, podSpec, spec = {}) {
  */
 export async function whoAmI(host, pod) {
   const exec = (...command) => host.kubectl('exec', pod.name, '--', ...command);
-  const mounted = '/var/run/secrets/kubernetes.io/serviceaccount', name = 'kubernetes.default.svc.cluster.local';
+  const mounted = '/var/run/secrets/kubernetes.io/serviceaccount',
+    name = 'kubernetes.default.svc.cluster.local';
   const [token, ca, lookup] = await Promise.all([
-    exec('cat', `${mounted}/token`), exec('cat', `${mounted}/ca.crt`), exec('busybox', 'nslookup', '-type=a', name),
+    exec('cat', `${mounted}/token`),
+    exec('cat', `${mounted}/ca.crt`),
+    exec('busybox', 'nslookup', '-type=a', name),
   ]);
-  const caFile = join(host.dir, 'pod-ca.crt'), review = join(host.dir, 'review.json');
+  const caFile = join(host.dir, 'pod-ca.crt'),
+    review = join(host.dir, 'review.json');
   writeFileSync(caFile, ca);
   writeFileSync(review, JSON.stringify({ apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' }));
   const answer = await pod.ok([
-    'kubectl', '--kubeconfig=/dev/null', `--server=https://${lookup.split(' ').at(-1)}`, `--tls-server-name=${name}`,
-    `--certificate-authority=${caFile}`, `--token=${token}`,
-    'create', '--raw', '/apis/authentication.k8s.io/v1/selfsubjectreviews', '-f', review,
+    'kubectl',
+    '--kubeconfig=/dev/null',
+    `--server=https://${lookup.split(' ').at(-1)}`,
+    `--tls-server-name=${name}`,
+    `--certificate-authority=${caFile}`,
+    `--token=${token}`,
+    'create',
+    '--raw',
+    '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    '-f',
+    review,
   ]);
   return JSON.parse(answer).status.userInfo.username;
 }
@@ -102,10 +118,15 @@ export async function whoAmI(host, pod) {
 export const node = (script, ...args) => [process.execPath, '-e', script, ...args.map(String)];
 
 /** Prints the first address of each name, or the error's code. */
-export const resolve = (server, ...names) => node(`const [server, ...names] = process.argv.slice(1);
+export const resolve = (server, ...names) =>
+  node(
+    `const [server, ...names] = process.argv.slice(1);
   const resolver = new (require('dns').promises.Resolver)({ timeout: 6000, tries: 1 });
   resolver.setServers([server]);
   Promise.all(names.map((name) => resolver.resolve4(name).then(([ip]) => ip, ({ code }) => code)))
-    .then((all) => console.log(all.join(' ')))`, server, ...names);
+    .then((all) => console.log(all.join(' ')))`,
+    server,
+    ...names,
+  );
 
 export const gatewayOf = ({ ip }) => ip.replace(/\d+$/, '1');

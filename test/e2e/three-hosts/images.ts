@@ -12,7 +12,10 @@ export function imageTests(test) {
     const first = cluster.peer(1);
     const shoal = (...args) => first.ok([...shoalCommand, 'image', ...args, '--kubeconfig', first.kubeconfig]);
     async function pushVersion(text) {
-      const container = await first.docker.createContainer({ Image: busybox, Cmd: ['sh', '-c', `echo ${text} > /version`] });
+      const container = await first.docker.createContainer({
+        Image: busybox,
+        Cmd: ['sh', '-c', `echo ${text} > /version`],
+      });
       await container.start();
       await container.wait();
       await container.commit({ repo: 'pushed' });
@@ -34,7 +37,10 @@ export function imageTests(test) {
     await first.kubectl('delete', 'pod', 'pushed');
     const [, replaced] = /<none> +(\S+)/.exec(await shoal('list'));
     await shoal('remove', 'pushed', `pushed@${replaced}`);
-    await until('the blobs to be deleted', async () =>
-      cluster.peers.every(({ dir }) => readdirSync(join(dir, 'shoal/image-store')).length === 0), patienceMs);
+    await until(
+      'the blobs to be deleted',
+      async () => cluster.peers.every(({ dir }) => readdirSync(join(dir, 'shoal/image-store')).length === 0),
+      patienceMs,
+    );
   });
 }

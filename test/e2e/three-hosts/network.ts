@@ -7,23 +7,33 @@ import { until } from '../cluster.ts';
 import { answers, eventually, expectAnswers, gatewayOf, insidePod, resolve, service, webPod } from './fixtures.ts';
 import { preparePrimary } from './self-fencing.ts';
 
-const shopIP = '10.96.0.20', payrollIP = '10.96.0.21', stickyIP = '10.96.0.22', nearIP = '10.96.0.23';
-const shopNames = ['shop-1', 'shop-2', 'shop-3'], payrollNames = ['payroll-1', 'payroll-3'];
+const shopIP = '10.96.0.20',
+  payrollIP = '10.96.0.21',
+  stickyIP = '10.96.0.22',
+  nearIP = '10.96.0.23';
+const shopNames = ['shop-1', 'shop-2', 'shop-3'],
+  payrollNames = ['payroll-1', 'payroll-3'];
 let shop, payroll;
 
 export function podNetworkTests(test) {
-  test('pods get unique addresses from their node\'s subnet', async (cluster) => {
+  test("pods get unique addresses from their node's subnet", async (cluster) => {
     // As on a host where Docker itself enabled forwarding, under each iptables backend.
     for (const peer of cluster.peers) await peer.ok(['iptables', '-P', 'FORWARD', 'DROP']);
     await cluster.peer(2).run(['iptables-legacy', '-w', '-P', 'FORWARD', 'DROP']);
-    const ports = [{ name: 'http', containerPort: 8080, hostPort: 8001 }, { containerPort: 8080, hostPort: 8002 },
-      { containerPort: 5353, hostPort: 53, protocol: 'UDP' }];
+    const ports = [
+      { name: 'http', containerPort: 8080, hostPort: 8001 },
+      { containerPort: 8080, hostPort: 8002 },
+      { containerPort: 5353, hostPort: 53, protocol: 'UDP' },
+    ];
     const first = cluster.peer(1);
     // Server-side apply can't express two ports with one container port.
-    await first.ok(['kubectl', '--kubeconfig', first.kubeconfig, 'create', '--validate=false', '-f', '-'],
-      JSON.stringify(webPod('payroll', 1, { ports })));
+    await first.ok(
+      ['kubectl', '--kubeconfig', first.kubeconfig, 'create', '--validate=false', '-f', '-'],
+      JSON.stringify(webPod('payroll', 1, { ports })),
+    );
     await first.apply(
-      ...[1, 2, 3].map((n) => webPod('shop', n)), webPod('payroll', 3),
+      ...[1, 2, 3].map((n) => webPod('shop', n)),
+      webPod('payroll', 3),
       service('shop', 'shop', { type: 'NodePort', clusterIP: shopIP }, { nodePort: 30001 }),
       service('payroll', 'payroll', { type: 'NodePort', clusterIP: payrollIP }, { nodePort: 30002 }),
     );
@@ -32,7 +42,10 @@ export function podNetworkTests(test) {
     payroll = await enter(await cluster.readyPods('app=payroll', 2));
     const subnets = (await first.kubectl('get', 'nodes', '-o', 'jsonpath={..podCIDR}')).split(' ');
     assert.equal(subnets.toSorted(), ['10.244.0.0/24', '10.244.1.0/24', '10.244.2.0/24']);
-    assert.equal(shop.map(({ ip }) => ip.replace(/\d+$/, '0/24')), subnets);
+    assert.equal(
+      shop.map(({ ip }) => ip.replace(/\d+$/, '0/24')),
+      subnets,
+    );
     assert.is(new Set([...shop, ...payroll].map(({ ip }) => ip)).size, 5);
   });
 
@@ -47,10 +60,16 @@ export function podNetworkTests(test) {
   });
 
   test('the backend can be switched to VXLAN and back while pods run', async (cluster) => {
-    for (const [backend, device] of [['vxlan', 'shoalv'], ['auto', 'eth0']]) {
+    for (const [backend, device] of [
+      ['vxlan', 'shoalv'],
+      ['auto', 'eth0'],
+    ]) {
       const patch = JSON.stringify({ data: { backend } });
       await cluster.peer(1).kubectl('-n', 'kube-system', 'patch', 'configmap', 'shoal-network', '-p', patch);
-      for (const [n, { ip }] of [[1, shop[1]], [2, shop[0]]]) {
+      for (const [n, { ip }] of [
+        [1, shop[1]],
+        [2, shop[0]],
+      ]) {
         const usesDevice = async () => (await cluster.peer(n).ok(['ip', 'route', 'get', ip])).includes(device);
         await eventually(`a route through ${device}`, usesDevice, true);
       }
@@ -64,10 +83,15 @@ export function podNetworkTests(test) {
     const old = host.docker.getContainer((await sandboxes())[0].Id);
     // Sockets that are still closing hold a namespace just as this descriptor does.
     const namespace = await open(`/proc/${(await old.inspect()).State.Pid}/ns/net`);
-    const linkCount = async () => (await host.ok(['ip', '-oneline', 'link', 'show', 'type', 'veth'])).split('\n').length;
+    const linkCount = async () =>
+      (await host.ok(['ip', '-oneline', 'link', 'show', 'type', 'veth'])).split('\n').length;
     const before = await linkCount();
     await old.kill();
-    await eventually('the restart', () => host.kubectl('get', 'pod', 'payroll-3', '-o', 'jsonpath={..restartCount}'), '1');
+    await eventually(
+      'the restart',
+      () => host.kubectl('get', 'pod', 'payroll-3', '-o', 'jsonpath={..restartCount}'),
+      '1',
+    );
     payroll[1] = await insidePod(cluster, (await cluster.readyPods('app=payroll', 2))[1]);
     assert.is(await linkCount(), before);
     await expectAnswers(shop[0], `${payroll[1].ip}:8080`, ['payroll-3']);
@@ -99,12 +123,17 @@ async function expectOnly(client, url, names) {
 
 export function serviceTests(test) {
   test('two applications on one port each get only their own requests', async (cluster) => {
-    for (const [ip, nodePort, names] of [[shopIP, 30001, shopNames], [payrollIP, 30002, payrollNames]]) {
-      await Promise.all(cluster.peers.map(async (host, index) => {
-        await expectAnswers(host, ip, names);
-        await expectOnly(shop[index], ip, names);
-        await expectOnly(cluster.router, `${host.ip}:${nodePort}`, names);
-      }));
+    for (const [ip, nodePort, names] of [
+      [shopIP, 30001, shopNames],
+      [payrollIP, 30002, payrollNames],
+    ]) {
+      await Promise.all(
+        cluster.peers.map(async (host, index) => {
+          await expectAnswers(host, ip, names);
+          await expectOnly(shop[index], ip, names);
+          await expectOnly(cluster.router, `${host.ip}:${nodePort}`, names);
+        }),
+      );
     }
     await expectAnswers(cluster.peer(2), '127.0.0.1:30002', payrollNames, 4);
     assert.equal(await answers(shop[0], `${payrollIP}/cgi-bin/from`, { times: 20 }), [shop[0].ip]);
@@ -113,20 +142,36 @@ export function serviceTests(test) {
 
   test('floating addresses set on a running cluster serve the API and a load balancer', async (cluster) => {
     if (spawnSync('arping', ['-V']).error) return console.log('SKIP floating addresses need the program arping');
-    const first = cluster.peer(1), { router } = cluster;
-    const configure = (data) => first.kubectl('-n', 'kube-system', 'patch', 'configmap', 'shoal-network', '-p', JSON.stringify({ data }));
+    const first = cluster.peer(1),
+      { router } = cluster;
+    const configure = (data) =>
+      first.kubectl('-n', 'kube-system', 'patch', 'configmap', 'shoal-network', '-p', JSON.stringify({ data }));
     // The router has the first address of the range.
     await configure({ virtualIP: '10.88.0.100', loadBalancerRange: `${router.ip},10.88.0.101` });
     await first.apply(service('floating', 'shop', { type: 'LoadBalancer' }));
-    await eventually('the address', () => first.kubectl('get', 'service/floating', '-o=jsonpath={..ingress[*].ip}'), '10.88.0.101');
+    await eventually(
+      'the address',
+      () => first.kubectl('get', 'service/floating', '-o=jsonpath={..ingress[*].ip}'),
+      '10.88.0.101',
+    );
     await expectAnswers(router, '10.88.0.101', shopNames);
     assert.equal(await answers(router, '10.88.0.101:30001'), ['refused']);
-    const viaVirtualIp = ['kubectl', '--kubeconfig', first.kubeconfig, '--context', 'virtual-ip', 'get', '--raw', '/livez'];
+    const viaVirtualIp = [
+      'kubectl',
+      '--kubeconfig',
+      first.kubeconfig,
+      '--context',
+      'virtual-ip',
+      'get',
+      '--raw',
+      '/livez',
+    ];
     await eventually('the API', () => router.ok(viaVirtualIp), 'ok');
     assert.not.match(await cluster.peer(3).ok(['ip', 'address']), ':shoal');
     await first.kubectl('delete', 'service/floating');
     await configure({ virtualIP: null, loadBalancerRange: null });
-    for (const peer of cluster.peers) await eventually('no address', async () => (await peer.ok(['ip', 'address'])).includes(':shoal'), false);
+    for (const peer of cluster.peers)
+      await eventually('no address', async () => (await peer.ok(['ip', 'address'])).includes(':shoal'), false);
   });
 
   // [sig-network] EndpointSlice should support a Service with multiple endpoint IPs specified in multiple EndpointSlices
@@ -135,19 +180,35 @@ export function serviceTests(test) {
   test('a Service merges its slices, and tells protocols on one port apart', async (cluster) => {
     const clusterIP = '10.96.0.29';
     const slice = ({ name, ip }, port) => ({
-      apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', addressType: 'IPv4',
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      addressType: 'IPv4',
       metadata: { name: `${name}-${port.name}`, labels: { 'kubernetes.io/service-name': 'manual' } },
-      endpoints: [{ addresses: [ip] }], ports: [{ port: 8080, ...port }],
+      endpoints: [{ addresses: [ip] }],
+      ports: [{ port: 8080, ...port }],
     });
-    const ports = [{ name: 'a', port: 80 }, { name: 'b', port: 81 }, { name: 'c', port: 80, protocol: 'UDP' }];
+    const ports = [
+      { name: 'a', port: 80 },
+      { name: 'b', port: 81 },
+      { name: 'c', port: 80, protocol: 'UDP' },
+    ];
     const manual = (offered) => service('manual', '', { clusterIP, selector: undefined, ports: offered });
     const server = shop[2].spawn([process.execPath, '-e', udpServer, 'udp']);
     const client = shop[1].spawn([process.execPath, '-e', udpClient.replace('10.96.0.24', clusterIP)]);
     let heard = '';
-    client.stdout.on('data', (data) => { heard = String(data).slice(0, 3); });
+    client.stdout.on('data', (data) => {
+      heard = String(data).slice(0, 3);
+    });
     try {
-      await cluster.peer(1).apply(manual(ports), slice(shop[0], { name: 'a' }), slice(shop[2], { name: 'a' }),
-        slice(shop[0], { name: 'b' }), slice(shop[2], { ...ports[2], port: 5300 }));
+      await cluster
+        .peer(1)
+        .apply(
+          manual(ports),
+          slice(shop[0], { name: 'a' }),
+          slice(shop[2], { name: 'a' }),
+          slice(shop[0], { name: 'b' }),
+          slice(shop[2], { ...ports[2], port: 5300 }),
+        );
       await expectAnswers(shop[1], clusterIP, ['shop-1', 'shop-3']);
       await expectAnswers(shop[1], `${clusterIP}:81`, ['shop-1']);
       await cluster.peer(1).apply(manual(ports.slice(2)));
@@ -165,20 +226,25 @@ export function serviceTests(test) {
     assert.match(await get('services/payroll:http'), /^payroll-[13]$/);
   });
 
-  test('Local traffic policies keep traffic on the node and preserve the client\'s address', async (cluster) => {
+  test("Local traffic policies keep traffic on the node and preserve the client's address", async (cluster) => {
     const { router } = cluster;
     const policies = { internalTrafficPolicy: 'Local', externalTrafficPolicy: 'Local' };
-    await cluster.peer(1).apply(
-      service('near', 'payroll', { type: 'LoadBalancer', clusterIP: nearIP, ...policies }, { nodePort: 30003 }));
+    await cluster
+      .peer(1)
+      .apply(service('near', 'payroll', { type: 'LoadBalancer', clusterIP: nearIP, ...policies }, { nodePort: 30003 }));
     const fields = 'jsonpath={.spec.healthCheckNodePort} {.status.loadBalancer.ingress[*].ip}';
-    await eventually('the load balancer', () => cluster.peer(1).kubectl('get', 'service', 'near', '-o', fields),
-      '29000 10.88.0.1 10.88.1.3');
+    await eventually(
+      'the load balancer',
+      () => cluster.peer(1).kubectl('get', 'service', 'near', '-o', fields),
+      '29000 10.88.0.1 10.88.1.3',
+    );
     await expectAnswers(shop[2], nearIP, ['payroll-3'], 20);
     await expectAnswers(router, '10.88.0.1', ['payroll-1'], 20);
     await expectAnswers(router, '10.88.0.1:30003/cgi-bin/from', [router.ip]);
     await expectAnswers(shop[1], '10.88.0.2:30003', payrollNames);
     await Promise.all([
-      expectAnswers(router, '10.88.0.2:30003', ['no answer']), expectAnswers(shop[1], nearIP, ['no answer']),
+      expectAnswers(router, '10.88.0.2:30003', ['no answer']),
+      expectAnswers(shop[1], nearIP, ['no answer']),
     ]);
     const health = async (ip) =>
       /HTTP\/1.1 (\d+)/.exec((await router.run(['busybox', 'wget', '-SO-', `http://${ip}:29000/healthz`])).stderr)?.[1];
@@ -197,9 +263,14 @@ export function serviceTests(test) {
   });
 
   test('a NetworkPolicy blocks packets on a host and between hosts', async (cluster) => {
-    const first = cluster.peer(1), labelled = (app) => ({ matchLabels: { app } });
-    const policy = (name, spec) =>
-      ({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { name }, spec });
+    const first = cluster.peer(1),
+      labelled = (app) => ({ matchLabels: { app } });
+    const policy = (name, spec) => ({
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'NetworkPolicy',
+      metadata: { name },
+      spec,
+    });
     const expectAll = (clients, to, answer) =>
       Promise.all(clients.map((client) => expectAnswers(client, `${to.ip}:8080`, [answer])));
     await first.apply(policy('deny', { podSelector: labelled('payroll') }));
@@ -229,16 +300,19 @@ const udpClient = `const socket = require('dgram').createSocket('udp4').on('mess
 export function networkFaultTests(test) {
   test('Services and sessions outlive the peer, and a steady UDP client follows its endpoints', async (cluster) => {
     const [first, second] = cluster.peers;
-    const udpService = (app) =>
-      service('udp', app, { clusterIP: '10.96.0.24' }, { protocol: 'UDP', targetPort: 5300 });
+    const udpService = (app) => service('udp', app, { clusterIP: '10.96.0.24' }, { protocol: 'UDP', targetPort: 5300 });
     const servers = [...shop, ...payroll].map((pod) => pod.spawn([process.execPath, '-e', udpServer, pod.name]));
     const client = shop[1].spawn([process.execPath, '-e', udpClient]);
     let heard = '';
-    client.stdout.on('data', (data) => { heard = String(data).split('-')[0]; });
+    client.stdout.on('data', (data) => {
+      heard = String(data).split('-')[0];
+    });
     const sessions = () => Promise.all([shop[1], second].map((from) => answers(from, stickyIP, { times: 20 })));
     try {
       await first.apply(
-        service('sticky', 'shop', { clusterIP: stickyIP, sessionAffinity: 'ClientIP' }), udpService('shop'));
+        service('sticky', 'shop', { clusterIP: stickyIP, sessionAffinity: 'ClientIP' }),
+        udpService('shop'),
+      );
       await eventually('a UDP answer', async () => heard, 'shop');
       const before = await sessions();
       for (const seen of before) assert.match(seen.join(), /^shop-\d$/);
@@ -261,7 +335,8 @@ export function networkFaultTests(test) {
   });
 
   test('a datagram shows whose rules are loaded', async (cluster) => {
-    const first = cluster.peer(1), [bridge] = (await first.ok(['ip', 'link'])).match(/shoalb\w+/);
+    const first = cluster.peer(1),
+      [bridge] = (await first.ok(['ip', 'link'])).match(/shoalb\w+/);
     const script = `const { isCanaryDropped } = await import('${import.meta.resolve('../../../runtime/network/nftables/canary.ts')}');
       console.log(await isCanaryDropped('${bridge}'), await isCanaryDropped('shoalb00000000'));`;
     assert.is((await first.ok([process.execPath, '--input-type=module', '-e', script])).trim(), 'true false');
@@ -279,7 +354,8 @@ export function networkFaultTests(test) {
 
   // The host stays cut off for the next test.
   test('a primary that fences itself by the API stops when its host is cut off, and stays down', async (cluster) => {
-    const third = cluster.peer(3), primary = await preparePrimary(third, shop[2]);
+    const third = cluster.peer(3),
+      primary = await preparePrimary(third, shop[2]);
     try {
       primary.start();
       await primary.reaches('serving');
@@ -297,12 +373,16 @@ export function networkFaultTests(test) {
   test('a host without a quorum serves from its own pod, which keeps its address in a new sandbox', async (cluster) => {
     const third = cluster.peer(3);
     await Promise.all([
-      expectAnswers(third, shopIP, ['shop-3'], 30), expectAnswers(shop[0], shopIP, ['shop-1', 'shop-2']),
+      expectAnswers(third, shopIP, ['shop-3'], 30),
+      expectAnswers(shop[0], shopIP, ['shop-1', 'shop-2']),
     ]);
     await third.docker.getContainer(shop[2].sandbox).kill();
     const filters = { label: ['dev.shoal.pod.name=shop-3', 'dev.shoal.kind=sandbox'] };
-    await until('a new sandbox', async () =>
-      (await third.docker.listContainers({ filters })).some(({ Id }) => Id !== shop[2].sandbox), 60_000);
+    await until(
+      'a new sandbox',
+      async () => (await third.docker.listContainers({ filters })).some(({ Id }) => Id !== shop[2].sandbox),
+      60_000,
+    );
     await expectAnswers(third, shopIP, ['shop-3'], 30);
     third.heal();
     await expectAnswers(shop[0], shopIP, shopNames);

@@ -9,7 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 type Access = Record<'server' | 'ca' | 'token', string>;
 
-export const primaryCommand = (access: Access): string[] => [process.execPath, import.meta.filename, JSON.stringify(access)];
+export const primaryCommand = (access: Access): string[] => [
+  process.execPath,
+  import.meta.filename,
+  JSON.stringify(access),
+];
 
 const path = '/apis/coordination.k8s.io/v1/namespaces/default/leases/primary';
 let session: ClientHttp2Session | null = null;
@@ -18,7 +22,10 @@ async function verdict({ server, ca, token }: Access): Promise<string> {
   if (session === null || session.closed || session.destroyed) {
     session = connect(server, { ca, servername: 'kubernetes.default.svc' }).on('error', () => undefined);
   }
-  const stream = session.request({ ':path': path, 'authorization': `Bearer ${token}` }, { signal: AbortSignal.timeout(2_000) });
+  const stream = session.request(
+    { ':path': path, authorization: `Bearer ${token}` },
+    { signal: AbortSignal.timeout(2_000) },
+  );
   const [{ ':status': status }] = await once(stream, 'response');
   const lease = JSON.parse(await text(stream));
   return status === 200 && lease.spec.holderIdentity === 'me' ? 'serving' : `fenced by ${status}`;

@@ -5,15 +5,30 @@ import { until } from '../cluster.ts';
 import { primaryCommand } from './primary.ts';
 
 export async function preparePrimary(host, pod) {
-  const metadata = { name: 'primary' }, apiVersion = 'rbac.authorization.k8s.io/v1';
+  const metadata = { name: 'primary' },
+    apiVersion = 'rbac.authorization.k8s.io/v1';
   await host.apply(
     { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec: { holderIdentity: 'me' } },
-    { apiVersion, kind: 'Role', metadata, rules: [{ apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['get'] }] },
-    { apiVersion, kind: 'RoleBinding', metadata, roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'primary' },
-      subjects: [{ kind: 'ServiceAccount', namespace: 'default', name: 'default' }] });
-  const mounted = (file) => host.kubectl('exec', pod.name, '--', 'cat', `/var/run/secrets/kubernetes.io/serviceaccount/${file}`);
+    {
+      apiVersion,
+      kind: 'Role',
+      metadata,
+      rules: [{ apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['get'] }],
+    },
+    {
+      apiVersion,
+      kind: 'RoleBinding',
+      metadata,
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'primary' },
+      subjects: [{ kind: 'ServiceAccount', namespace: 'default', name: 'default' }],
+    },
+  );
+  const mounted = (file) =>
+    host.kubectl('exec', pod.name, '--', 'cat', `/var/run/secrets/kubernetes.io/serviceaccount/${file}`);
   const [token, ca, ip] = await Promise.all([
-    mounted('token'), mounted('ca.crt'), host.kubectl('get', 'service', 'kubernetes', '-o', 'jsonpath={.spec.clusterIP}'),
+    mounted('token'),
+    mounted('ca.crt'),
+    host.kubectl('get', 'service', 'kubernetes', '-o', 'jsonpath={.spec.clusterIP}'),
   ]);
   const verdicts = [];
   let child;

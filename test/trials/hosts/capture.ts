@@ -16,7 +16,8 @@ export interface Capture {
 export async function capturing(router: Namespace, work: () => Promise<unknown>): Promise<Capture> {
   const file = join(router.dir, `capture-${performance.now()}`);
   const tcpdump = router.spawn(['tcpdump', '-i', 'any', '-Z', 'root', '-B', '32768', '--immediate-mode', '-w', file]);
-  const exited = once(tcpdump, 'exit'), listening = Promise.withResolvers<boolean>();
+  const exited = once(tcpdump, 'exit'),
+    listening = Promise.withResolvers<boolean>();
   tcpdump.stderr?.on('data', (line) => String(line).includes('listening on') && listening.resolve(true));
   assert(await Promise.race([listening.promise, exited.then(() => false)]), 'tcpdump did not start');
   try {

@@ -5,11 +5,13 @@ import { mkdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: nothing more reaches the device, not even the journal. */
-const shutDown = 'import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack("I", 2))';
+const shutDown =
+  'import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack("I", 2))';
 
 /** Call it before the peer first starts. Closing the hosts unmounts the disk, which must be thawed by then. */
 export function mountDisk(peer, size = '1G') {
-  const image = join(peer.dir, 'disk.img'), dir = dirname(peer.kubeconfig);
+  const image = join(peer.dir, 'disk.img'),
+    dir = dirname(peer.kubeconfig);
   const mount = () => execFileSync('mount', ['-o', 'loop', image, dir]);
   mkdirSync(dir, { recursive: true });
   execFileSync('mkfs.ext4', ['-q', image, size], { stdio: 'ignore' });

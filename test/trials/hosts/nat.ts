@@ -13,16 +13,20 @@ export async function addNat(router: Namespace): Promise<void> {
   // Otherwise a connection would be tracked, without NAT, as soon as it crosses the bridge of a slow link.
   await router.run(['tee', '/proc/sys/net/bridge/bridge-nf-call-iptables'], '0');
   for (const address of publicAddresses) await router.ok(['ip', 'address', 'add', `${address}/24`, 'dev', 'lan0']);
-  await router.ok(['nft', '-f', '-'], `table ip nat {
+  await router.ok(
+    ['nft', '-f', '-'],
+    `table ip nat {
     chain out { type nat hook postrouting priority 100;
       ${publicAddresses.map((address, at) => `ip saddr 10.88.${at + 1}.0/24 oifname lan0 snat to ${address} fully-random;`).join(' ')} }
     chain in { type filter hook forward priority 0; oifname { lan1, lan2 } ct state != { established, related } drop; }
-    chain local { type filter hook input priority 0; ip daddr { ${publicAddresses.join(', ')} } drop; }; }`);
+    chain local { type filter hook input priority 0; ip daddr { ${publicAddresses.join(', ')} } drop; }; }`,
+  );
 }
 
 export function startBehindNat(roundTripMs: number): Promise<HostCluster> {
   return startHostCluster({
-    lans: [0, 1, 2], inMemory: true,
+    lans: [0, 1, 2],
+    inMemory: true,
     async found(first, others, router) {
       await addNat(router);
       await slowLinks({ router, peers: [first, ...others] }, roundTripMs, 0);

@@ -5,13 +5,26 @@ import { until } from '../../e2e/cluster.ts';
 import type { HostCluster } from '../../e2e/host-cluster.ts';
 
 /** Figures are for the path between two hosts, which crosses two links. The loss is in each direction. */
-export async function slowLinks({ router, peers }: Pick<HostCluster, 'router' | 'peers'>, roundTripMs: number, lossPercent: number): Promise<void> {
-  const ip = (...commands: readonly string[]): Promise<string> => router.ok(['ip', '-batch', '-'], `${commands.join('\n')}\n`);
+export async function slowLinks(
+  { router, peers }: Pick<HostCluster, 'router' | 'peers'>,
+  roundTripMs: number,
+  lossPercent: number,
+): Promise<void> {
+  const ip = (...commands: readonly string[]): Promise<string> =>
+    router.ok(['ip', '-batch', '-'], `${commands.join('\n')}\n`);
   for (const { name, ip: address } of peers) {
-    const [near, far, bridge] = [`a-${name}`, `b-${name}`, `br-${name}`], socket = join(router.dir, name), log = `${socket}.log`;
-    await ip(`tuntap add ${near} mode tap`, `tuntap add ${far} mode tap`, `link add ${bridge} up type bridge`,
-      `link set ${near} master ${bridge} up`, `link set ${far} master lan${address.split('.')[2]} up`);
-    const hasCarrier = async (tap: string): Promise<boolean> => (await router.ok(['ip', 'link', 'show', tap])).includes('LOWER_UP');
+    const [near, far, bridge] = [`a-${name}`, `b-${name}`, `br-${name}`],
+      socket = join(router.dir, name),
+      log = `${socket}.log`;
+    await ip(
+      `tuntap add ${near} mode tap`,
+      `tuntap add ${far} mode tap`,
+      `link add ${bridge} up type bridge`,
+      `link set ${near} master ${bridge} up`,
+      `link set ${far} master lan${address.split('.')[2]} up`,
+    );
+    const hasCarrier = async (tap: string): Promise<boolean> =>
+      (await router.ok(['ip', 'link', 'show', tap])).includes('LOWER_UP');
     router.spawn(['vde_switch', '--daemon', '--hub', '--tap', near, '--sock', socket], log);
     await until('vde_switch (Debian: vde-switch)', () => hasCarrier(near), 20_000);
     const filter = 'sleep infinity | wirefilter -v "$0" -d "$1" -l "$2"';

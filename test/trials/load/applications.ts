@@ -11,7 +11,8 @@ import { answerTimeoutMs, startLoad } from './traffic-load.ts';
 import type { Sample } from './traffic-load.ts';
 
 const apps = [
-  { app: 'shop', clusterIP: '10.96.0.20', nodePort: 30001 }, { app: 'payroll', clusterIP: '10.96.0.21', nodePort: 30002 },
+  { app: 'shop', clusterIP: '10.96.0.20', nodePort: 30001 },
+  { app: 'payroll', clusterIP: '10.96.0.21', nodePort: 30002 },
 ];
 export const web = { name: 'web', image: 'shoal.dev/hello:1' };
 
@@ -19,17 +20,30 @@ type Phases = Readonly<Record<string, () => Promise<unknown>>>;
 
 /** Closes the cluster. Throws if an answer came from the wrong application, or a request failed in a `lossless` phase. */
 export async function measure(
-  title: string, cluster: HostCluster, podSpec: object, phases: Phases, lossless: readonly string[] = [],
+  title: string,
+  cluster: HostCluster,
+  podSpec: object,
+  phases: Phases,
+  lossless: readonly string[] = [],
 ): Promise<void> {
-  const samples: Sample[] = [], stops: (() => void)[] = [];
+  const samples: Sample[] = [],
+    stops: (() => void)[] = [];
   const spans: { name: string; fromMs: number; untilMs: number }[] = [];
   try {
     await cluster.peer(1).apply(...manifests(podSpec));
     await settled(cluster);
     const entry = cluster.peer(2);
     stops.push(
-      startLoad(cluster.router, apps.map(({ app, nodePort }) => ({ app, host: entry.ip, port: nodePort })), samples),
-      startLoad(entry, apps.map(({ app, clusterIP }) => ({ app, host: clusterIP, port: 80 })), samples),
+      startLoad(
+        cluster.router,
+        apps.map(({ app, nodePort }) => ({ app, host: entry.ip, port: nodePort })),
+        samples,
+      ),
+      startLoad(
+        entry,
+        apps.map(({ app, clusterIP }) => ({ app, host: clusterIP, port: 80 })),
+        samples,
+      ),
     );
     await until('the load to start', () => samples.length > 400, patienceMs);
     for (const [name, act] of Object.entries(phases)) {
@@ -43,15 +57,22 @@ export async function measure(
     throw error;
   } finally {
     for (const stop of stops) stop();
-    const rows = spans.map(({ name, fromMs, untilMs }) =>
-      [name, ...summary(samples.filter(({ startMs }) => startMs >= fromMs && startMs < untilMs))]);
+    const rows = spans.map(({ name, fromMs, untilMs }) => [
+      name,
+      ...summary(samples.filter(({ startMs }) => startMs >= fromMs && startMs < untilMs)),
+    ]);
     printTable(title, ['event', 'requests', 'wrong', 'failed', 'failing for (s)', 'errors'], rows);
     await cluster.close();
   }
-  assert(samples.every(({ outcome }) => outcome !== 'wrong'), 'an answer came from the wrong application');
+  assert(
+    samples.every(({ outcome }) => outcome !== 'wrong'),
+    'an answer came from the wrong application',
+  );
   for (const { name, fromMs, untilMs } of spans.filter((span) => lossless.includes(span.name))) {
-    assert(samples.every(({ startMs, outcome }) => startMs < fromMs || startMs >= untilMs || outcome === 'ok'),
-      `requests failed during: ${name}`);
+    assert(
+      samples.every(({ startMs, outcome }) => startMs < fromMs || startMs >= untilMs || outcome === 'ok'),
+      `requests failed during: ${name}`,
+    );
   }
 }
 
@@ -66,7 +87,9 @@ function summary(samples: readonly Sample[]): readonly string[] {
 
 function manifests(podSpec: object): readonly object[] {
   return apps.flatMap(({ app, clusterIP, nodePort }) => {
-    const metadata = { name: app }, labels = { app }, selector = { matchLabels: labels };
+    const metadata = { name: app },
+      labels = { app },
+      selector = { matchLabels: labels };
     const template = { metadata: { labels }, spec: podSpec };
     const ports = [{ port: 80, targetPort: 8080, nodePort }];
     return [

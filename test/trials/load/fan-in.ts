@@ -16,11 +16,15 @@ export interface FanIn {
   readonly connectMs: number;
 }
 
-const patienceMs = 90_000, betweenRoundsMs = 1_000;
+const patienceMs = 90_000,
+  betweenRoundsMs = 1_000;
 
 /** Each sender sends one message a round until all are connected, and for `rounds` more. */
 export async function fanIn(size: number, rounds: number): Promise<FanIn> {
-  let received = 0, disconnects = 0, connectMs = 0, sent = 0;
+  let received = 0,
+    disconnects = 0,
+    connectMs = 0,
+    sent = 0;
   const heard = new Set<string>();
   const receiver = await open((event) => {
     if (event.type === 'disconnected') disconnects += 1;

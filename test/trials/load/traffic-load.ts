@@ -5,10 +5,17 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Namespace } from '../../e2e/hosts.ts';
 
-export interface Target { readonly app: string; readonly host: string; readonly port: number }
+export interface Target {
+  readonly app: string;
+  readonly host: string;
+  readonly port: number;
+}
 
 /** `outcome` is `ok`, `wrong` for an answer from another application, or an error. */
-export interface Sample { readonly startMs: number; readonly outcome: string }
+export interface Sample {
+  readonly startMs: number;
+  readonly outcome: string;
+}
 
 /** Just under the first retransmission of a SYN, so that a single lost packet counts as a failure. */
 const connectTimeoutMs = 900;
@@ -43,14 +50,20 @@ export function trafficClient(): void {
 }
 
 function request({ app, host, port }: Target): void {
-  const startMs = Date.now(), socket = connect({ host, port });
-  let answer = '', failure = 'empty answer';
+  const startMs = Date.now(),
+    socket = connect({ host, port });
+  let answer = '',
+    failure = 'empty answer';
   const giveUp = (): void => void (socket.connecting && socket.destroy(new Error('connect timeout')));
   // After a stall of this process, timers run before the events of connections that were made in time.
   setTimeout(() => setImmediate(giveUp), connectTimeoutMs);
   socket.setTimeout(answerTimeoutMs, () => socket.destroy(new Error('answer timeout')));
-  socket.on('data', (data) => { answer += String(data); });
-  socket.on('error', (error: NodeJS.ErrnoException) => { failure = error.code ?? error.message; });
+  socket.on('data', (data) => {
+    answer += String(data);
+  });
+  socket.on('error', (error: NodeJS.ErrnoException) => {
+    failure = error.code ?? error.message;
+  });
   socket.on('close', () => {
     const answeredBy = /Hello from ([a-z]+)-/.exec(answer)?.[1];
     const verdict = answeredBy === app ? 'ok' : 'wrong';

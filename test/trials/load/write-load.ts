@@ -5,13 +5,21 @@ import { connectClient } from '../../e2e/client.ts';
 import type { HostCluster, HostPeer } from '../../e2e/host-cluster.ts';
 import { startRole } from './traffic-load.ts';
 
-export interface Ack { readonly name: string; readonly atMs: number }
+export interface Ack {
+  readonly name: string;
+  readonly atMs: number;
+}
 
 const restMs = 150;
 
 /** Appends each acknowledged write to `acks`. Returns a function that stops the clients. */
 export function startWrites({ router, peers }: HostCluster, acks: Ack[]): () => void {
-  return startRole(router, 'writer', peers.map(({ kubeconfig }) => kubeconfig), acks);
+  return startRole(
+    router,
+    'writer',
+    peers.map(({ kubeconfig }) => kubeconfig),
+    acks,
+  );
 }
 
 export function writer(): void {
@@ -24,7 +32,11 @@ async function writeThrough(kubeconfig: string, prefix: string): Promise<never> 
   for (let n = 0; ; n += 1) {
     const name = `${prefix}-${n}`;
     try {
-      await client.json('POST', '/api/v1/namespaces/default/configmaps', { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } });
+      await client.json('POST', '/api/v1/namespaces/default/configmaps', {
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name },
+      });
       console.log(JSON.stringify({ name, atMs: Date.now() }));
     } catch {
       // Not acknowledged, so it may or may not be stored.
@@ -40,5 +52,7 @@ export async function lostWrites(peer: HostPeer, acks: readonly Ack[]): Promise<
 
 /** The longest wait for any of the acknowledgements from position `from` on. */
 export function longestPauseMs(acks: readonly Ack[], from: number): number {
-  return acks.slice(from).reduce((longest, { atMs }, n) => Math.max(longest, atMs - (acks[from + n - 1]?.atMs ?? atMs)), 0);
+  return acks
+    .slice(from)
+    .reduce((longest, { atMs }, n) => Math.max(longest, atMs - (acks[from + n - 1]?.atMs ?? atMs)), 0);
 }

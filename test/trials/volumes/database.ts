@@ -36,9 +36,15 @@ export interface Load {
   stop(): Promise<void>;
 }
 
-interface Options { readonly name: string; readonly storageClassName: string; readonly storage: string; readonly port: number }
+interface Options {
+  readonly name: string;
+  readonly storageClassName: string;
+  readonly storage: string;
+  readonly port: number;
+}
 
-const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '', patienceMs = 300_000;
+const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '',
+  patienceMs = 300_000;
 
 /** `prepare` gets each peer before its first start. `founding` is the command of the first. */
 export async function startDatabaseCluster(
@@ -49,7 +55,11 @@ export async function startDatabaseCluster(
   if (problem !== null) throw new Error(problem);
   const flags = ['--runtime', 'process'];
   const cluster = await startHostCluster({
-    lans: Array.from({ length: 3 + workers }, () => lan), workers, docker: false, flags, shoal,
+    lans: Array.from({ length: 3 + workers }, () => lan),
+    workers,
+    docker: false,
+    flags,
+    shoal,
     found(first, others) {
       for (const peer of [first, ...others]) prepare?.(peer);
       return first.start([...shoal, ...founding, ...flags]);
@@ -67,8 +77,10 @@ export async function startDatabaseCluster(
   const volumes = async (): Promise<VolumeHealth[]> => (await get('/shoal/v1/volumes')).volumes;
   let port = 5431;
   return {
-    ...cluster, volumes,
-    addDatabase: (name, storageClassName, storage) => addDatabase({ ...cluster, volumes }, { name, storageClassName, storage, port: port += 1 }),
+    ...cluster,
+    volumes,
+    addDatabase: (name, storageClassName, storage) =>
+      addDatabase({ ...cluster, volumes }, { name, storageClassName, storage, port: (port += 1) }),
     async close() {
       for (const peer of peers) await killProcessesOf(peer);
       for (const { kubeconfig } of peers) await removePods(dirname(kubeconfig), console.log).catch(console.log);
@@ -78,16 +90,29 @@ export async function startDatabaseCluster(
 }
 
 async function addDatabase(cluster: Omit<DatabaseCluster, 'addDatabase'>, options: Options): Promise<Database> {
-  const { name, port } = options, { peers, router } = cluster;
-  const command = (program: string, args: string[]): string[] => ['env', 'PGCONNECT_TIMEOUT=2', 'PGUSER=postgres', `PGPORT=${port}`,
-    `PGHOST=${peers.map(({ ip }) => ip).join()}`, join(postgresBin, program), ...args];
+  const { name, port } = options,
+    { peers, router } = cluster;
+  const command = (program: string, args: string[]): string[] => [
+    'env',
+    'PGCONNECT_TIMEOUT=2',
+    'PGUSER=postgres',
+    `PGPORT=${port}`,
+    `PGHOST=${peers.map(({ ip }) => ip).join()}`,
+    join(postgresBin, program),
+    ...args,
+  ];
   const client = (program: string, ...args: string[]): Promise<string> => router.ok(command(program, args));
-  const psql = ['-XAtq', '--set=ON_ERROR_STOP=1', '--dbname=keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=4000'];
+  const psql = [
+    '-XAtq',
+    '--set=ON_ERROR_STOP=1',
+    '--dbname=keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=4000',
+  ];
   const sql = (text: string): Promise<string> => client('psql', ...psql, '--command', text);
   await cluster.peer(1).apply(statefulSet(options));
   await until(`database ${name}`, () => sql('select 1'), patienceMs);
   return {
-    client, sql,
+    client,
+    sql,
     volume: async () => (await cluster.volumes()).find(({ claim }) => claim === `default/data-${name}-0`),
     commitRows: () => commitRows(() => router.spawn(command('psql', psql))),
     stop: () => cluster.peer(1).kubectl('delete', 'statefulset', name, '--cascade=foreground'),
@@ -96,12 +121,17 @@ async function addDatabase(cluster: Omit<DatabaseCluster, 'addDatabase'>, option
 
 /** Commits numbered rows, one at a time, on whichever host answers. */
 function commitRows(connect: () => ChildProcess): Load {
-  const acknowledged: number[] = [], pauseMs = 20;
-  let id = 0, isStopped = false;
+  const acknowledged: number[] = [],
+    pauseMs = 20;
+  let id = 0,
+    isStopped = false;
   async function session(): Promise<void> {
-    const child = connect(), closed = once(child, 'close');
-    const next = (): unknown => isStopped ? child.stdin?.end()
-      : child.stdin?.write(`insert into rows values (${id += 1}, repeat(md5(random()::text), 30)) returning id;\n`);
+    const child = connect(),
+      closed = once(child, 'close');
+    const next = (): unknown =>
+      isStopped
+        ? child.stdin?.end()
+        : child.stdin?.write(`insert into rows values (${(id += 1)}, repeat(md5(random()::text), 30)) returning id;\n`);
     child.stdin?.on('error', () => undefined);
     child.stderr?.resume();
     createInterface({ input: child.stdout as Readable }).on('line', (line) => {
@@ -137,15 +167,24 @@ function statefulSet({ name, storageClassName, storage, port }: Options): object
       -c shared_memory_type=mmap -c dynamic_shared_memory_type=mmap`;
   const asNobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
   const container = {
-    name: 'postgres', image: 'shoal.dev/host', command: [...asNobody, 'sh', '-ec', script], env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
+    name: 'postgres',
+    image: 'shoal.dev/host',
+    command: [...asNobody, 'sh', '-ec', script],
+    env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
   return {
-    apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name },
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: { name },
     spec: {
-      selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [container] } },
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [container] } },
       volumeClaimTemplates: [
-        { metadata: { name: 'data' }, spec: { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } } },
+        {
+          metadata: { name: 'data' },
+          spec: { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
+        },
       ],
     },
   };

@@ -14,12 +14,18 @@ import { killProcessesOf, processesOf } from './power.ts';
 /** Every kind occurs before any is repeated, in an order and on hosts that the seed decides. */
 export function createFaults({ cluster: { peers }, database, load, disks, patienceMs }, seed, count) {
   let draws = 0;
-  const random = () => createHash('sha256').update(`${seed} ${draws += 1}`).digest().readUInt32BE() / 2 ** 32;
+  const random = () =>
+    createHash('sha256')
+      .update(`${seed} ${(draws += 1)}`)
+      .digest()
+      .readUInt32BE() /
+    2 ** 32;
   const pick = (list) => list[Math.floor(random() * list.length)];
   const homeOf = (peer) => dirname(peer.kubeconfig);
   const records = (peer, daemon) => globSync(join(runDirectory(homeOf(peer)), '*', `${daemon}.json`));
   function signal(peer, daemon, name) {
-    for (const path of records(peer, daemon)) if (existsSync(path)) send(JSON.parse(readFileSync(path, 'utf8')).pid, name);
+    for (const path of records(peer, daemon))
+      if (existsSync(path)) send(JSON.parse(readFileSync(path, 'utf8')).pid, name);
   }
   /** Skips the commits that were under way. */
   const goesOn = () => sleep(500).then(() => load.more(patienceMs));
@@ -63,14 +69,21 @@ export function createFaults({ cluster: { peers }, database, load, disks, patien
     await sleep(3_000);
     execFileSync('rm', [filler]);
   }
-  const churn = () => database.sql('drop table if exists churn; create table churn as select repeat(md5(n::text), 30) from generate_series(1, 15000) n');
+  const churn = () =>
+    database.sql(
+      'drop table if exists churn; create table churn as select repeat(md5(n::text), 30) from generate_series(1, 15000) n',
+    );
   /** Makes the replica miss some writes, and strikes again as soon as they are being copied to it. */
   async function duringResync(replica, strike) {
     signal(replica, 'store', 'SIGSTOP');
     await goesOn();
     await until('a write', () => churn(), patienceMs);
     signal(replica, 'store', 'SIGKILL');
-    for (const endMs = performance.now() + patienceMs; !peers.some((peer) => records(peer, 'copier-*').length > 0); await sleep(5)) {
+    for (
+      const endMs = performance.now() + patienceMs;
+      !peers.some((peer) => records(peer, 'copier-*').length > 0);
+      await sleep(5)
+    ) {
       if (performance.now() > endMs) throw new Error('no resync has started');
     }
     await strike();
@@ -79,22 +92,30 @@ export function createFaults({ cluster: { peers }, database, load, disks, patien
   const kinds = {
     'the writer is killed': async ({ user }) => signal(user, 'writer-*', 'SIGKILL'),
     'the front is killed': async ({ user }) => signal(user, 'front', 'SIGKILL'),
-    'a replica\'s store is killed': async ({ replica }) => signal(replica, 'store', 'SIGKILL'),
-    'the primary\'s store is killed': async ({ primary }) => signal(primary, 'store', 'SIGKILL'),
-    'the database\'s peer is killed and restarted': ({ user }) => user.stop('SIGKILL').then(() => user.start()),
+    "a replica's store is killed": async ({ replica }) => signal(replica, 'store', 'SIGKILL'),
+    "the primary's store is killed": async ({ primary }) => signal(primary, 'store', 'SIGKILL'),
+    "the database's peer is killed and restarted": ({ user }) => user.stop('SIGKILL').then(() => user.start()),
     'a replica is cut off': ({ replica }) => cut(replica),
-    'the database\'s host is cut off': ({ user }) => cut(user),
-    'a replica\'s host is paused': ({ replica }) => pause(replica),
-    'the database\'s host is paused': ({ user }) => pause(user),
+    "the database's host is cut off": ({ user }) => cut(user),
+    "a replica's host is paused": ({ replica }) => pause(replica),
+    "the database's host is paused": ({ user }) => pause(user),
     'a disk is full': ({ user, replica }) => fillDisk(pick([user, replica])),
     'a replica loses power': ({ replica }) => whileOff([replica], goesOn),
-    'the database\'s host loses power': ({ user }) => whileOff([user], goesOn),
+    "the database's host loses power": ({ user }) => whileOff([user], goesOn),
     'all hosts lose power': () => whileOff(peers, () => undefined),
-    'the source of a resync loses power': ({ primary, replica }) => duringResync(replica, () => whileOff([primary], () => undefined)),
-    'the target of a resync loses power': ({ replica }) => duringResync(replica, () => whileOff([replica], () => undefined)),
+    'the source of a resync loses power': ({ primary, replica }) =>
+      duringResync(replica, () => whileOff([primary], () => undefined)),
+    'the target of a resync loses power': ({ replica }) =>
+      duringResync(replica, () => whileOff([replica], () => undefined)),
   };
-  const shuffled = () => Object.keys(kinds).map((kind) => [random(), kind]).sort(([a], [b]) => a - b).map(([, kind]) => kind);
-  const order = Array.from({ length: Math.ceil(count / Object.keys(kinds).length) }, shuffled).flat().slice(0, count);
+  const shuffled = () =>
+    Object.keys(kinds)
+      .map((kind) => [random(), kind])
+      .sort(([a], [b]) => a - b)
+      .map(([, kind]) => kind);
+  const order = Array.from({ length: Math.ceil(count / Object.keys(kinds).length) }, shuffled)
+    .flat()
+    .slice(0, count);
   return order.map((kind) => async () => {
     const { attachedTo, primary: primaryName } = await until('the volume', () => database.volume(), patienceMs);
     const [user, primary] = [attachedTo, primaryName].map((node) => peers.find(({ name }) => name === node));

@@ -14,6 +14,10 @@ export function processesOf({ dir, name }: HostPeer): number[] {
 /** Stops them all first, so that none sees another die. */
 export async function killProcessesOf(peer: HostPeer): Promise<void> {
   for (const pid of processesOf(peer)) send(pid, 'SIGSTOP');
-  await until(`the processes of ${peer.name} to end`, () => processesOf(peer).filter((pid) => send(pid, 'SIGKILL')).length === 0, 60_000);
+  await until(
+    `the processes of ${peer.name} to end`,
+    () => processesOf(peer).filter((pid) => send(pid, 'SIGKILL')).length === 0,
+    60_000,
+  );
   await peer.stop('SIGKILL');
 }

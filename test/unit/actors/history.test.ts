@@ -19,18 +19,28 @@ import { createIdleDetector } from '../../../runtime/host/idle-memory.ts';
 const reviewsKept = memoryLimits.changesKeptMs / memoryLimits.reviewMs;
 
 test('after a burst, the log is compacted once, and changes expire after 75 s except for the newest', () => {
-  const state = createState(), snapshots: number[] = [];
+  const state = createState(),
+    snapshots: number[] = [];
   let review = (): void => {};
   const core = {
-    state, config: {}, once: alone, arm: (_key: string, _ms: number, work: () => void) => { review = work; },
+    state,
+    config: {},
+    once: alone,
+    arm: (_key: string, _ms: number, work: () => void) => {
+      review = work;
+    },
     ports: { disk: { saveSnapshot: (meta: { index: number }) => snapshots.push(meta.index) } },
   } as unknown as Core;
   const compaction = createCompaction(core, 0, () => ({ index: index(state.revision), term: term(1), members: [] }));
   expireHistory(core, compaction.quiet);
   const key = objectKey(resources.namespaces, '', 'n');
-  const object = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'n', uid: 'u', resourceVersion: '', creationTimestamp: '' } };
+  const object = {
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name: 'n', uid: 'u', resourceVersion: '', creationTimestamp: '' },
+  };
   for (let at = 1; at <= 6_000; at++) {
-    const ops = [at % 2 === 1 ? { op: 'create', key, object } as const : { op: 'delete', key } as const];
+    const ops = [at % 2 === 1 ? ({ op: 'create', key, object } as const) : ({ op: 'delete', key } as const)];
     const data = encodeCommand({ id: { origin: peerId('p'), incarnation: 1, sequence: at }, ops });
     const entry = { index: index(at), term: term(1), kind: 'command', data } as const;
     applyEntry(state, entry, alone);
@@ -60,13 +70,19 @@ test('cached JSON is dropped when nobody asks for it, and made again', () => {
 });
 
 test('an idle peer collects once after it has grown, and never with a large heap or on an overloaded host', () => {
-  const megabyte = 2 ** 20, grown = { residentBytes: 400 * megabyte, heapBytes: 100 * megabyte, utilization: 0.01, loadPerCore: 0.1 };
+  const megabyte = 2 ** 20,
+    grown = { residentBytes: 400 * megabyte, heapBytes: 100 * megabyte, utilization: 0.01, loadPerCore: 0.1 };
   function collections(changed: Partial<typeof grown>): number[] {
     const isDue = createIdleDetector(180 * megabyte);
     return Array.from({ length: 20 }, (_, n) => n).filter(() => isDue({ ...grown, ...changed }));
   }
   assert.equal(collections({}), [reviewsKept]);
-  for (const changed of [{ residentBytes: 200 * megabyte }, { heapBytes: 900 * megabyte }, { utilization: 0.5 }, { loadPerCore: 8 }]) {
+  for (const changed of [
+    { residentBytes: 200 * megabyte },
+    { heapBytes: 900 * megabyte },
+    { utilization: 0.5 },
+    { loadPerCore: 8 },
+  ]) {
     assert.equal(collections(changed), []);
   }
 });

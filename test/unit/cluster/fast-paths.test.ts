@@ -18,7 +18,9 @@ const random = createRandom(30);
 const times = (length, make) => Array.from({ length }, (_, n) => make(n));
 const pick = (items) => items[random.below(items.length)];
 const someText = () => times(random.below(6), () => pick(['\\', '"', ':', '{', 'a', 'é', '😀'])).join('');
-const objectOf = (n, resourceVersion) => ({ metadata: { namespace: 'n', name: `o${100_000 + n}`, uid: 'u', resourceVersion } });
+const objectOf = (n, resourceVersion) => ({
+  metadata: { namespace: 'n', name: `o${100_000 + n}`, uid: 'u', resourceVersion },
+});
 
 test('the value that a quorum has reached is the one that sorting finds', () => {
   for (const values of times(500, () => times(random.below(7), () => pick([-Infinity, -1, 0, 1, 2, 3])))) {
@@ -45,7 +47,8 @@ test('a UUID keeps its random bits around the version and the variant', () => {
 
 test('a decoded frame is unaffected when its buffer is reused', () => {
   for (const value of [['x'.repeat(300)], ...[3, 300, 70_000].map((size) => [[new Uint8Array(size).fill(7)]])]) {
-    const frame = packOwn(value), decoded = unpack(frame, frame.length);
+    const frame = packOwn(value),
+      decoded = unpack(frame, frame.length);
     frame.fill(0);
     assert.equal(decoded, { value });
   }
@@ -56,11 +59,20 @@ test('a page shows the list as it was, whatever has been added, changed or delet
     const before = times(total, (n) => pick([null, objectOf(n, '1')]));
     const now = before.map((old, n) => pick([old, null, objectOf(n, '2')]));
     const then = new Map(before.flatMap((old, n) => (old === now[n] ? [] : [[placeOf(objectOf(n)), old]])));
-    const after = pick(['', placeOf(objectOf(random.below(5)))]), size = 1 + random.below(total);
+    const after = pick(['', placeOf(objectOf(random.below(5)))]),
+      size = 1 + random.below(total);
     const { body, rest = [] } = listResponse({
+      objects: now.filter(Boolean),
       // oxlint-disable-next-line unicorn/no-thenable -- Listing has a field of that name
-      objects: now.filter(Boolean), then, after, size, filter: null, resource: configMap, form: plainJson,
-      meta: (_, left) => ({ left }), nowWallMs: 0, lasts: false,
+      then,
+      after,
+      size,
+      filter: null,
+      resource: configMap,
+      form: plainJson,
+      meta: (_, left) => ({ left }),
+      nowWallMs: 0,
+      lasts: false,
     });
     const { items, metadata } = JSON.parse([body, ...rest].join(''));
     const expected = before.filter((old) => old !== null && placeOf(old) > after);
@@ -69,7 +81,8 @@ test('a page shows the list as it was, whatever has been added, changed or delet
 });
 
 test('one scan deletes up to 1,024 objects, 64 to a command', () => {
-  const sizes = (total) => deletionSteps('core/events', times(total, (n) => objectOf(n, '1')).values()).map(({ ops }) => ops.length);
+  const sizes = (total) =>
+    deletionSteps('core/events', times(total, (n) => objectOf(n, '1')).values()).map(({ ops }) => ops.length);
   assert.equal([sizes(0), sizes(130), sizes(5_000)], [[], [64, 64, 2], times(16, () => 64)]);
 });
 

@@ -2,25 +2,41 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { localTimeAfter, localTimestamp, localTimeUpTo } from '../../../actors/leader/controllers/cronjob/local-times.ts';
+import {
+  localTimeAfter,
+  localTimestamp,
+  localTimeUpTo,
+} from '../../../actors/leader/controllers/cronjob/local-times.ts';
 import { parseSchedule } from '../../../cluster/api/resources/cron.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import data from '../../../cluster/timezones/data.json' with { type: 'json' };
 import { timeZoneNamed } from '../../../cluster/timezones/zones.ts';
 
 const names = [
-  'Europe/Berlin', 'Europe/Dublin', 'US/Eastern', 'America/Santiago', 'America/Nuuk', 'America/St_Johns',
-  'Africa/Casablanca', 'Asia/Jerusalem', 'Australia/Lord_Howe', 'Pacific/Apia', 'Pacific/Chatham',
+  'Europe/Berlin',
+  'Europe/Dublin',
+  'US/Eastern',
+  'America/Santiago',
+  'America/Nuuk',
+  'America/St_Johns',
+  'Africa/Casablanca',
+  'Asia/Jerusalem',
+  'Australia/Lord_Howe',
+  'Pacific/Apia',
+  'Pacific/Chatham',
 ];
-const minuteMs = 60_000, dayMs = 86_400_000;
+const minuteMs = 60_000,
+  dayMs = 86_400_000;
 const drawInstant = (random) => Date.UTC(1990, 0, 1 + random.below(35 * 365));
 
 test('past offsets agree with ICU on both sides of each change', () => {
   const random = createRandom(1);
   for (const timeZone of names) {
-    const zone = timeZoneNamed(timeZone), icu = new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
+    const zone = timeZoneNamed(timeZone),
+      icu = new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
     for (let n = 0; n < 40; n++) {
-      const ms = drawInstant(random), changeMs = Math.max(zone(ms).fromMs, Date.UTC(1990));
+      const ms = drawInstant(random),
+        changeMs = Math.max(zone(ms).fromMs, Date.UTC(1990));
       for (const at of [ms, changeMs, changeMs - 1000]) {
         assert.is(localTimestamp(zone, at).slice(0, 19).replace('T', ' '), icu.format(at), `${timeZone} at ${at}`);
       }
@@ -39,10 +55,20 @@ test('every zone covers the years 1 to 9999, and other names are unknown', () =>
 });
 
 for (const [what, name, schedule, from, expected] of [
-  ['a skipped time does not run', 'Europe/Berlin', '30 2 * * *', '2026-03-28',
-    ['2026-03-28T02:30:00+01:00', '2026-03-30T02:30:00+02:00']],
-  ['a repeated time runs twice', 'America/New_York', '30 1 * * *', '2026-11-01',
-    ['2026-11-01T01:30:00-04:00', '2026-11-01T01:30:00-05:00', '2026-11-02T01:30:00-05:00']],
+  [
+    'a skipped time does not run',
+    'Europe/Berlin',
+    '30 2 * * *',
+    '2026-03-28',
+    ['2026-03-28T02:30:00+01:00', '2026-03-30T02:30:00+02:00'],
+  ],
+  [
+    'a repeated time runs twice',
+    'America/New_York',
+    '30 1 * * *',
+    '2026-11-01',
+    ['2026-11-01T01:30:00-04:00', '2026-11-01T01:30:00-05:00', '2026-11-02T01:30:00-05:00'],
+  ],
   ['weekdays are local', 'Asia/Kathmandu', '0 0 * * mon', '2026-01-01', ['2026-01-05T00:00:00+05:45']],
   ['a leap day is found', 'Europe/London', '0 0 29 2 *', '2096-03-01', ['2104-02-29T00:00:00Z']],
   ['@every counts elapsed time', 'Europe/Berlin', '@every 24h', '2026-03-29', ['2026-03-30T02:00:00+02:00']],
@@ -50,14 +76,19 @@ for (const [what, name, schedule, from, expected] of [
   test(what, () => {
     const zone = timeZoneNamed(name);
     let ms = Date.parse(from);
-    assert.equal(expected.map(() => localTimestamp(zone, ms = localTimeAfter(parseSchedule(schedule), zone, ms))), expected);
+    assert.equal(
+      expected.map(() => localTimestamp(zone, (ms = localTimeAfter(parseSchedule(schedule), zone, ms)))),
+      expected,
+    );
   });
 }
 
 test('around a clock change, both searches agree with checking every quarter of an hour', () => {
   const random = createRandom(2);
   for (let n = 0; n < 100; n++) {
-    const zone = timeZoneNamed(names[n % names.length]), hour = random.below(4), minute = 15 * random.below(4);
+    const zone = timeZoneNamed(names[n % names.length]),
+      hour = random.below(4),
+      minute = 15 * random.below(4);
     const schedule = parseSchedule(`${minute} ${hour} * * *`);
     const startMs = (Math.floor(Math.max(0, zone(drawInstant(random)).fromMs) / dayMs) - 2) * dayMs;
     const due = Array.from({ length: 5 * 96 }, (_, step) => startMs + step * 15 * minuteMs).filter((ms) => {

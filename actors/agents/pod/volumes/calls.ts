@@ -11,15 +11,19 @@ export const writesEtcFiles = ({ host }: PeerServices): boolean =>
 
 export function callVolumes({ host }: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
   if (host?.ports.volumes === undefined) return done({ ok: false, message: 'this peer has no volumes port' });
-  const op = host.expect('volumes', volumeLimits.callTimeoutMs,
-    (reply) => done(reply ?? { ok: false, message: "timed out waiting for the node's file system" }));
+  const op = host.expect('volumes', volumeLimits.callTimeoutMs, (reply) =>
+    done(reply ?? { ok: false, message: "timed out waiting for the node's file system" }),
+  );
   host.ports.volumes.call(op, call);
 }
 
 /** Makes each request's call, and passes each reply to `each`. With no requests, `done` is called at once. */
 export function callEach<Request extends { readonly call: VolumeCall }>(
-  services: PeerServices, requests: readonly Request[], each: (request: Request, reply: VolumeReply) => void,
-  done: () => void, send = callVolumes,
+  services: PeerServices,
+  requests: readonly Request[],
+  each: (request: Request, reply: VolumeReply) => void,
+  done: () => void,
+  send = callVolumes,
 ): void {
   let pending = requests.length;
   if (pending === 0) done();

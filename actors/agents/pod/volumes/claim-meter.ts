@@ -23,7 +23,11 @@ interface Rounds {
 }
 
 const meterMachine = setup({
-  types: { input: {} as Rounds, context: {} as Rounds, events: {} as { readonly type: 'found' | 'measured' | 'empty' } },
+  types: {
+    input: {} as Rounds,
+    context: {} as Rounds,
+    events: {} as { readonly type: 'found' | 'measured' | 'empty' },
+  },
   actions: { measure: ({ context }) => context.measure() },
   delays: { pause: ({ context }) => context.pauseMs() },
 }).createMachine({
@@ -43,13 +47,16 @@ const driftShareMax = 0.1;
 export function createClaimMeter(services: PeerServices): Agent | null {
   if (!hasVolumesPort(services)) return null;
   const recorder = createRecorder(services, 'local-provisioner', services.self.name);
-  let tookMs = 0, stopped = false;
-  const pauseMs = (): number => Math.max(volumeLimits.claimCheckIntervalMs, tookMs / volumeLimits.claimCheckTimeShareMax);
+  let tookMs = 0,
+    stopped = false;
+  const pauseMs = (): number =>
+    Math.max(volumeLimits.claimCheckIntervalMs, tookMs / volumeLimits.claimCheckTimeShareMax);
   const actor = startRoot(meterMachine, { id: 'claim-meter', clock: services.clock, input: { measure, pauseMs } });
   const find = (name: string): PersistentVolume | null => get<PersistentVolume>(services.state(), volumeKey(name));
 
   function measure(): void {
-    const volumes = localVolumesOn(services), startMs = services.nowMs();
+    const volumes = localVolumesOn(services),
+      startMs = services.nowMs();
     function next(): void {
       if (stopped) return;
       const volume = volumes.shift();
@@ -59,7 +66,8 @@ export function createClaimMeter(services: PeerServices): Agent | null {
       }
       const handle = localVolumeOf(volume)?.handle ?? '';
       callVolumes(services, { call: 'measure-local', handle }, (reply) => {
-        const bytes = reply.ok ? reply.bytes?.[handle] : undefined, latest = find(volume.metadata.name);
+        const bytes = reply.ok ? reply.bytes?.[handle] : undefined,
+          latest = find(volume.metadata.name);
         if (bytes !== undefined && latest?.metadata.uid === volume.metadata.uid && !stopped) report(latest, bytes);
         next();
       });
@@ -76,8 +84,12 @@ export function createClaimMeter(services: PeerServices): Agent | null {
     recordData(services, volume, isOver ? bytes : undefined, () => {});
     if (!isOver) return;
     const { namespace, name = '' } = volume.spec.claimRef ?? {};
-    recorder.event(get(services.state(), claimKey(namespace, name)) ?? volume, 'Warning', 'VolumeOverCapacity',
-      `The volume holds ${mebibytes(bytes)} on node ${services.self.name}, more than its size of ${volumeSize(volume)}`);
+    recorder.event(
+      get(services.state(), claimKey(namespace, name)) ?? volume,
+      'Warning',
+      'VolumeOverCapacity',
+      `The volume holds ${mebibytes(bytes)} on node ${services.self.name}, more than its size of ${volumeSize(volume)}`,
+    );
   }
 
   return {
@@ -85,7 +97,8 @@ export function createClaimMeter(services: PeerServices): Agent | null {
       if (localVolumesOn(services).length > 0) actor.send({ type: 'found' });
     },
     changes({ volumes = [] }) {
-      const isHere = (volume: PersistentVolume | null): boolean => volume !== null && localVolumeOf(volume)?.node === services.self.name;
+      const isHere = (volume: PersistentVolume | null): boolean =>
+        volume !== null && localVolumeOf(volume)?.node === services.self.name;
       if ([...volumes].map(find).some(isHere)) actor.send({ type: 'found' });
     },
     stop() {

@@ -24,26 +24,46 @@ export interface MountPlan {
 
 /** The mount points that a container needs inside its volumes of files. `isFiles` knows those by their target. */
 export function planMountPoints(
-  pod: string, { terminationMessagePath }: ContainerSpec, mounts: readonly ContainerMount[], isFiles: (target: string) => boolean,
+  pod: string,
+  { terminationMessagePath }: ContainerSpec,
+  mounts: readonly ContainerMount[],
+  isFiles: (target: string) => boolean,
 ): MountPointCall[] {
-  const inner = [...mounts, ...terminationMessagePath ? [{ target: mountTarget(terminationMessagePath), source: undefined }] : []];
+  const inner = [
+    ...mounts,
+    ...(terminationMessagePath ? [{ target: mountTarget(terminationMessagePath), source: undefined }] : []),
+  ];
   return inner.flatMap(({ target, source }) => {
-    const [parent] = mounts.filter((each) => target.startsWith(`${each.target}/`)).sort((a, b) => b.target.length - a.target.length);
+    const [parent] = mounts
+      .filter((each) => target.startsWith(`${each.target}/`))
+      .sort((a, b) => b.target.length - a.target.length);
     if (parent === undefined || !isFiles(parent.target)) return [];
     const path = target.slice(parent.target.length + 1);
-    return { call: 'mount-point', pod, volumePath: parent.source, path, ...source !== undefined && { source } };
+    return { call: 'mount-point', pod, volumePath: parent.source, path, ...(source !== undefined && { source }) };
   });
 }
 
-interface SubPathMount { readonly volume: string; readonly call: SubPathCall; readonly mount: ContainerMount }
+interface SubPathMount {
+  readonly volume: string;
+  readonly call: SubPathCall;
+  readonly mount: ContainerMount;
+}
 
-export const asksToRecurse = ({ recursiveReadOnly = 'Disabled' }: VolumeMount): boolean => recursiveReadOnly !== 'Disabled';
+export const asksToRecurse = ({ recursiveReadOnly = 'Disabled' }: VolumeMount): boolean =>
+  recursiveReadOnly !== 'Disabled';
 
 /** `recurses`: the engine can make mounts recursively read-only. */
-export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus, recurses: boolean = false): MountPlan | Unavailable {
-  const { volumeMounts: declared = [], volumeDevices = [] } = containersOf(pod).find(({ name }) => name === spec.name) ?? {};
-  const missing = (name: string): Unavailable =>
-    ({ error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"` });
+export function planMounts(
+  pod: Pod,
+  spec: ContainerSpec,
+  status: VolumeStatus,
+  recurses: boolean = false,
+): MountPlan | Unavailable {
+  const { volumeMounts: declared = [], volumeDevices = [] } =
+    containersOf(pod).find(({ name }) => name === spec.name) ?? {};
+  const missing = (name: string): Unavailable => ({
+    error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"`,
+  });
   const mounts: ContainerMount[] = [];
   const subPaths: SubPathMount[] = [];
   const fileTargets: string[] = [];
@@ -51,13 +71,16 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus, 
     const { name, mountPath, readOnly = false, mountPropagation = 'None' } = volumeMount;
     const volume = status.prepared.get(name);
     if (volume === undefined) return missing(name);
-    if (volumeMount.recursiveReadOnly === 'Enabled' && !recurses) return { error: `this node can't mount "${name}" recursively read-only` };
+    if (volumeMount.recursiveReadOnly === 'Enabled' && !recurses)
+      return { error: `this node can't mount "${name}" recursively read-only` };
     const mount: ContainerMount = {
-      source: volume.path, target: mountTarget(mountPath), readOnly: readOnly || volume.readOnly,
-      ...mountPropagation === 'None' ? {} : { propagation: mountPropagation },
-      ...recurses && asksToRecurse(volumeMount) ? { recursiveReadOnly: true } : {},
-      ...volume.optional ? { optional: true } : {},
-      ...isMadeByShoal(volume.call) ? { relabel: true } : {},
+      source: volume.path,
+      target: mountTarget(mountPath),
+      readOnly: readOnly || volume.readOnly,
+      ...(mountPropagation === 'None' ? {} : { propagation: mountPropagation }),
+      ...(recurses && asksToRecurse(volumeMount) ? { recursiveReadOnly: true } : {}),
+      ...(volume.optional ? { optional: true } : {}),
+      ...(isMadeByShoal(volume.call) ? { relabel: true } : {}),
     };
     if (volume.call.call === 'set-up' && volume.call.source.kind === 'files') fileTargets.push(mount.target);
     const subPath = subPathOf(volumeMount, spec);
@@ -80,7 +103,10 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus, 
 
 /** Relabelling a host path or an NFS share would lock out the programs that own it. */
 function isMadeByShoal(call: VolumeCall): boolean {
-  return call.call === 'write-file' || (call.call === 'set-up' && ['empty', 'files', 'image', 'local', 'replicated'].includes(call.source.kind));
+  return (
+    call.call === 'write-file' ||
+    (call.call === 'set-up' && ['empty', 'files', 'image', 'local', 'replicated'].includes(call.source.kind))
+  );
 }
 
 /** A container that mounts its own /etc/hosts or /etc/resolv.conf keeps it. */

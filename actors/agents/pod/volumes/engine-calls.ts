@@ -4,14 +4,33 @@ import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.
 import type { StorageCall, StorageReply } from '../../../../cluster/ports/replicated-storage.ts';
 import type { PeerServices } from '../../../services.ts';
 
-const longCalls: readonly StorageCall['call'][] = ['publish', 'resync', 'compare', 'start-front', 'format', 'mount', 'flush', 'detach'];
+const longCalls: readonly StorageCall['call'][] = [
+  'publish',
+  'resync',
+  'compare',
+  'start-front',
+  'format',
+  'mount',
+  'flush',
+  'detach',
+];
 
 export function callEngine(
-  { host }: PeerServices, call: StorageCall, done: (reply: StorageReply) => void,
-  timeoutMs: number = longCalls.includes(call.call) ? replicatedLimits.longCallTimeoutMs : replicatedLimits.callTimeoutMs,
+  { host }: PeerServices,
+  call: StorageCall,
+  done: (reply: StorageReply) => void,
+  timeoutMs: number = longCalls.includes(call.call)
+    ? replicatedLimits.longCallTimeoutMs
+    : replicatedLimits.callTimeoutMs,
 ): void {
-  if (host?.ports.replicatedStorage === undefined) return done({ ok: false, message: 'this peer has no engine for replicated volumes' });
+  if (host?.ports.replicatedStorage === undefined)
+    return done({ ok: false, message: 'this peer has no engine for replicated volumes' });
   const op = host.expect('replicatedStorage', timeoutMs, (reply) =>
-    done(reply !== null && 'ok' in reply ? reply : { ok: false, message: `the storage engine did not answer "${call.call}" in time` }));
+    done(
+      reply !== null && 'ok' in reply
+        ? reply
+        : { ok: false, message: `the storage engine did not answer "${call.call}" in time` },
+    ),
+  );
   host.ports.replicatedStorage.call(op, call);
 }

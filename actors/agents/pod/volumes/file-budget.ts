@@ -8,18 +8,27 @@ import { mebibytes, spaceFor } from '../../../../cluster/objects/volume-files.ts
 import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 
 /** The function takes each of the pod's volumes in turn, and says why one doesn't fit. A `bytesMax` of 0 allows anything. */
-export function createFileBudget(pod: Pod, bytesMax: number = volumeLimits.podFilesBytesMax): (call: VolumeCall) => string | null {
-  let total = 0, inMemory = 0;
+export function createFileBudget(
+  pod: Pod,
+  bytesMax: number = volumeLimits.podFilesBytesMax,
+): (call: VolumeCall) => string | null {
+  let total = 0,
+    inMemory = 0;
   return (call) => {
     if (bytesMax === 0 || call.call !== 'set-up' || call.source.kind !== 'files') return null;
-    const bytes = spaceFor(call.source.files), memoryBytes = call.source.memory ? bytes : 0;
+    const bytes = spaceFor(call.source.files),
+      memoryBytes = call.source.memory ? bytes : 0;
     if (total + bytes > bytesMax) {
-      return `the pod's ConfigMap, Secret, downward API and projected volumes would take ${mebibytes(total + bytes)}, and this `
-        + `node allows ${mebibytes(bytesMax)}; an administrator can raise that with --pod-volume-files-max`;
+      return (
+        `the pod's ConfigMap, Secret, downward API and projected volumes would take ${mebibytes(total + bytes)}, and this ` +
+        `node allows ${mebibytes(bytesMax)}; an administrator can raise that with --pod-volume-files-max`
+      );
     }
     if (inMemory + memoryBytes > Math.max(memoryLimit(pod), volumeLimits.sharedMemoryBytesMax)) {
-      return `the pod's Secret, downward API and projected volumes would take ${mebibytes(inMemory + memoryBytes)} of memory, `
-        + `more than its memory limit of ${mebibytes(memoryLimit(pod))}; raise the limit or mount fewer files`;
+      return (
+        `the pod's Secret, downward API and projected volumes would take ${mebibytes(inMemory + memoryBytes)} of memory, ` +
+        `more than its memory limit of ${mebibytes(memoryLimit(pod))}; raise the limit or mount fewer files`
+      );
     }
     total += bytes;
     inMemory += memoryBytes;

@@ -21,12 +21,19 @@ export const filesInMemoryBytes = (prepared: readonly Prepared[]): number => fil
 
 /** Counting inodes walks the emptyDirs, and image volumes can be huge, so both are measured only if `isThorough`. */
 export function measureFootprint(
-  services: PeerServices, pod: string, prepared: readonly Prepared[], isThorough: boolean, done: (footprint: Footprint) => void,
+  services: PeerServices,
+  pod: string,
+  prepared: readonly Prepared[],
+  isThorough: boolean,
+  done: (footprint: Footprint) => void,
 ): void {
   const namesOf = (kind: string): string[] =>
-    prepared.filter(({ call }) => isThorough && call.call === 'set-up' && call.source.kind === kind).map(({ name }) => name);
+    prepared
+      .filter(({ call }) => isThorough && call.call === 'set-up' && call.source.kind === kind)
+      .map(({ name }) => name);
   const etc = prepared.some(({ call }) => call.call === 'write-file') ? [etcVolumeName] : [];
-  const names = [...etc, ...namesOf('image'), ...namesOf('empty')], configBytes = filesBytes(prepared, false);
+  const names = [...etc, ...namesOf('image'), ...namesOf('empty')],
+    configBytes = filesBytes(prepared, false);
   if (names.length === 0) return done({ ...noFootprint, fileBytes: configBytes });
   callVolumes(services, { call: 'measure', pod, names }, (reply) => {
     const { bytes = {}, inodes = {} } = reply.ok ? reply : {};
@@ -40,5 +47,11 @@ export function measureFootprint(
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
-const filesBytes = (prepared: readonly Prepared[], memory: boolean): number => sum(prepared.map(({ call }) =>
-  call.call === 'set-up' && call.source.kind === 'files' && call.source.memory === memory ? spaceFor(call.source.files) : 0));
+const filesBytes = (prepared: readonly Prepared[], memory: boolean): number =>
+  sum(
+    prepared.map(({ call }) =>
+      call.call === 'set-up' && call.source.kind === 'files' && call.source.memory === memory
+        ? spaceFor(call.source.files)
+        : 0,
+    ),
+  );

@@ -14,7 +14,9 @@ export interface ImageVolumeRequest {
 }
 
 export function setUpImageVolume(
-  services: PeerServices, { call, source, pull, isWanted }: ImageVolumeRequest, done: (reply: VolumeReply) => void,
+  services: PeerServices,
+  { call, source, pull, isWanted }: ImageVolumeRequest,
+  done: (reply: VolumeReply) => void,
 ): void {
   const { reference: image, pullPolicy } = source;
   const fail = (message: string): void => done({ ok: false, message });

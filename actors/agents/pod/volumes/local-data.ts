@@ -14,24 +14,47 @@ export const localVolumesOn = ({ state, self }: PeerServices): PersistentVolume[
   list<PersistentVolume>(state(), storage.volumes).filter((volume) => localVolumeOf(volume)?.node === self.name);
 
 /** A new volume is ready only once the cluster knows that it exists, so that it is never created a second time. */
-export function setUpLocalVolume(services: PeerServices, call: SetUpCall, source: LocalSource, done: (reply: VolumeReply) => void): void {
-  const unrecorded = (): PersistentVolume | undefined => localVolumesOn(services).find((volume) =>
-    localVolumeOf(volume)?.handle === source.handle && volume.metadata.annotations?.[dataAnnotation] !== 'created');
+export function setUpLocalVolume(
+  services: PeerServices,
+  call: SetUpCall,
+  source: LocalSource,
+  done: (reply: VolumeReply) => void,
+): void {
+  const unrecorded = (): PersistentVolume | undefined =>
+    localVolumesOn(services).find(
+      (volume) =>
+        localVolumeOf(volume)?.handle === source.handle && volume.metadata.annotations?.[dataAnnotation] !== 'created',
+    );
   callVolumes(services, call, (reply) => {
     const volume = reply.ok && source.mustExist !== true ? unrecorded() : undefined;
     if (volume === undefined) return done(reply);
     // Another pod of the claim may get there first.
-    recordData(services, volume, undefined, (ok) => done(ok || unrecorded() === undefined ? reply
-      : { ok: false, message: 'the new volume could not be recorded in the cluster; it is retried once writes succeed' }));
+    recordData(services, volume, undefined, (ok) =>
+      done(
+        ok || unrecorded() === undefined
+          ? reply
+          : {
+              ok: false,
+              message: 'the new volume could not be recorded in the cluster; it is retried once writes succeed',
+            },
+      ),
+    );
   });
 }
 
 /** Records that the volume's directory exists, and its size if that is over the capacity. */
 export function recordData(
-  services: PeerServices, volume: PersistentVolume, usedBytes: number | undefined, done: (ok: boolean) => void,
+  services: PeerServices,
+  volume: PersistentVolume,
+  usedBytes: number | undefined,
+  done: (ok: boolean) => void,
 ): void {
   const { [usedBytesAnnotation]: _, ...others } = volume.metadata.annotations ?? {};
-  const annotations = { ...others, [dataAnnotation]: 'created', ...usedBytes !== undefined && { [usedBytesAnnotation]: String(usedBytes) } };
+  const annotations = {
+    ...others,
+    [dataAnnotation]: 'created',
+    ...(usedBytes !== undefined && { [usedBytesAnnotation]: String(usedBytes) }),
+  };
   if (sameContent(annotations, volume.metadata.annotations)) return done(true);
   const changed = { ...volume, metadata: { ...volume.metadata, annotations } };
   services.submit([updateOp(storage.volumes, volume, changed)], null, ({ ok }) => done(ok));

@@ -6,7 +6,10 @@ import type { PeerServices } from '../../../services.ts';
 import { callVolumes } from './calls.ts';
 
 export function measureEmptyDirs(
-  services: PeerServices, recorder: Recorder, pod: Pod, done: (bytes: Readonly<Record<string, number>>) => void,
+  services: PeerServices,
+  recorder: Recorder,
+  pod: Pod,
+  done: (bytes: Readonly<Record<string, number>>) => void,
 ): void {
   const volumes = (pod.spec.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined);
   const bytes: Record<string, number> = {};
@@ -16,8 +19,12 @@ export function measureEmptyDirs(
     callVolumes(services, { call: 'measure', pod: pod.metadata.uid, names: [name] }, (reply) => {
       if (reply.ok) Object.assign(bytes, reply.bytes);
       else {
-        recorder.event(pod, 'Warning', 'FailedDiskUsage',
-          `Unable to measure volume "${name}", so it doesn't count against storage limits: ${reply.message}`);
+        recorder.event(
+          pod,
+          'Warning',
+          'FailedDiskUsage',
+          `Unable to measure volume "${name}", so it doesn't count against storage limits: ${reply.message}`,
+        );
       }
       open -= 1;
       if (open === 0) done(bytes);

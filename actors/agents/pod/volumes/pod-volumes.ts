@@ -39,7 +39,9 @@ export interface PodVolumes {
   stop(synced?: () => void): void;
 }
 
-export interface Prepared extends Wanted { readonly path: string }
+export interface Prepared extends Wanted {
+  readonly path: string;
+}
 
 /** Both maps are keyed by `Wanted.name`. */
 export interface VolumeStatus {
@@ -50,10 +52,14 @@ export interface VolumeStatus {
 export type PullImage = (image: string, done: (result: RuntimeResult) => void, pod: Pod) => void;
 
 const isPersistent = ({ call }: Wanted): boolean =>
-  call.call === 'set-up' && (['local', 'replicated', 'csi'].includes(call.source.kind) || (call.source.kind === 'host' && call.source.persistent === true));
+  call.call === 'set-up' &&
+  (['local', 'replicated', 'csi'].includes(call.source.kind) ||
+    (call.source.kind === 'host' && call.source.persistent === true));
 
 export function createPodVolumes(
-  services: PeerServices, recorder: Recorder, initial: Pod,
+  services: PeerServices,
+  recorder: Recorder,
+  initial: Pod,
   pull: PullImage = (image, done) => services.runtime({ call: 'pull', image }, done),
   csiVolumes: CsiVolumes = createCsiVolumes(services, recorder),
 ): PodVolumes {
@@ -79,21 +85,31 @@ export function createPodVolumes(
     const waiters = awaitingSync.splice(0);
     errors.clear();
     const due = wanted().filter(({ name, call }) => stale.has(name) || !sameContent(call, prepared.get(name)?.call));
-    callEach(services, due, record, () => {
-      for (const done of waiters) done({ prepared, errors });
-      actor.send({ type: errors.size === 0 ? 'synced' : 'failed' });
-      notifyIfReady();
-    }, send);
+    callEach(
+      services,
+      due,
+      record,
+      () => {
+        for (const done of waiters) done({ prepared, errors });
+        actor.send({ type: errors.size === 0 ? 'synced' : 'failed' });
+        notifyIfReady();
+      },
+      send,
+    );
   }
 
   function send(_: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
-    if (call.call === 'set-up' && call.source.kind === 'local') return setUpLocalVolume(services, call, call.source, done);
-    if (call.call === 'set-up' && call.source.kind === 'replicated') return replicated.setUp(call, call.source.volume, done);
+    if (call.call === 'set-up' && call.source.kind === 'local')
+      return setUpLocalVolume(services, call, call.source, done);
+    if (call.call === 'set-up' && call.source.kind === 'replicated')
+      return replicated.setUp(call, call.source.volume, done);
     if (call.call === 'set-up' && call.source.kind === 'csi') return csi.setUp(pod, call, call.source, done);
     if (call.call !== 'set-up' || call.source.kind !== 'image') return callVolumes(services, call, done);
-    setUpImageVolume(services, {
-      call, source: call.source, pull: (image, pulled) => pull(image, pulled, pod), isWanted: () => !stopped,
-    }, done);
+    setUpImageVolume(
+      services,
+      { call, source: call.source, pull: (image, pulled) => pull(image, pulled, pod), isWanted: () => !stopped },
+      done,
+    );
   }
 
   function wanted(): readonly Wanted[] {
@@ -101,7 +117,11 @@ export function createPodVolumes(
     const volumes = mountedVolumes(pod).flatMap((volume) => {
       const state = services.state();
       const result = wantedVolume({
-        pod, volume, state, node: services.self, hasTokenKeys: signingKeyIdOf(state) !== undefined,
+        pod,
+        volume,
+        state,
+        node: services.self,
+        hasTokenKeys: signingKeyIdOf(state) !== undefined,
         token: (projection) => tokens(pod, volume, projection),
       });
       const error = 'error' in result ? result.error : overBudget(result.call);

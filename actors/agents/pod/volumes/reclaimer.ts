@@ -2,7 +2,12 @@
 
 import { updateOp } from '../../../../cluster/objects/objects.ts';
 import {
-  awaitsDataDeletion, claimKey, localDataFinalizer, localVolumeOf, storage, volumeKey,
+  awaitsDataDeletion,
+  claimKey,
+  localDataFinalizer,
+  localVolumeOf,
+  storage,
+  volumeKey,
 } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
 import { rfc3339 } from '../../../../cluster/objects/time.ts';
@@ -59,7 +64,11 @@ export function createReclaimer(services: PeerServices): Agent | null {
   function removeFinalizer({ metadata }: PersistentVolume, done: (ok: boolean) => void): void {
     const latest = due(metadata.name)?.volume;
     if (latest?.metadata.uid !== metadata.uid) return done(true);
-    update(latest, { finalizers: (latest.metadata.finalizers ?? []).filter((one) => one !== localDataFinalizer) }, done);
+    update(
+      latest,
+      { finalizers: (latest.metadata.finalizers ?? []).filter((one) => one !== localDataFinalizer) },
+      done,
+    );
   }
 
   function review(name: string): void {

@@ -29,14 +29,18 @@ interface Request {
 }
 
 export function createReplicatedMounts(services: PeerServices): ReplicatedMounts {
-  const { clock, self: { name: node } } = services;
+  const {
+    clock,
+    self: { name: node },
+  } = services;
   /** At most one for each of the pod's volumes. */
   const waiting = new Set<Request>();
   const mounted = new Set<string>();
   /** By volume. */
   const abandoned = new Map<string, Request>();
 
-  const obstacleTo = ({ call, volume }: Request): string | null => obstacle(recordOf(services.state(), volume), node, call.pod);
+  const obstacleTo = ({ call, volume }: Request): string | null =>
+    obstacle(recordOf(services.state(), volume), node, call.pod);
 
   function finish(request: Request): boolean {
     clock.clearTimeout(request.timer);
@@ -46,12 +50,19 @@ export function createReplicatedMounts(services: PeerServices): ReplicatedMounts
   /** The record may be ahead of the engine or behind it, so both must name the same attachment. */
   function attempt(request: Request): void {
     if (request.isAsking || obstacleTo(request) !== null) return;
-    const { call, volume, done } = request, before = recordOf(services.state(), volume);
+    const { call, volume, done } = request,
+      before = recordOf(services.state(), volume);
     request.isAsking = true;
     callEngine(services, { call: 'status', volume }, (reply) => {
       request.isAsking = false;
-      const front = reply.ok ? reply.status?.front : null, record = recordOf(services.state(), volume);
-      if (!front?.path || front.failure !== null || front.attachment !== record?.attachment?.id || obstacleTo(request) !== null) {
+      const front = reply.ok ? reply.status?.front : null,
+        record = recordOf(services.state(), volume);
+      if (
+        !front?.path ||
+        front.failure !== null ||
+        front.attachment !== record?.attachment?.id ||
+        obstacleTo(request) !== null
+      ) {
         if (record !== before && waiting.has(request)) attempt(request);
       } else if (finish(request)) {
         mounted.add(volume);
@@ -67,7 +78,13 @@ export function createReplicatedMounts(services: PeerServices): ReplicatedMounts
         abandoned.set(volume, request);
         done({ ok: false, message: obstacleTo(request) ?? 'the volume is being mounted again' });
       };
-      const request: Request = { call, volume, done, isAsking: false, timer: clock.setTimeout(giveUp, replicatedLimits.mountPatienceMs) };
+      const request: Request = {
+        call,
+        volume,
+        done,
+        isAsking: false,
+        timer: clock.setTimeout(giveUp, replicatedLimits.mountPatienceMs),
+      };
       waiting.add(request);
       abandoned.delete(volume);
       attempt(request);
@@ -82,10 +99,15 @@ export function createReplicatedMounts(services: PeerServices): ReplicatedMounts
       let pending = mounted.size;
       if (pending === 0) done();
       for (const volume of mounted) {
-        callEngine(services, { call: 'sync', volume }, () => {
-          pending -= 1;
-          if (pending === 0) done();
-        }, replicatedLimits.syncTimeoutMs);
+        callEngine(
+          services,
+          { call: 'sync', volume },
+          () => {
+            pending -= 1;
+            if (pending === 0) done();
+          },
+          replicatedLimits.syncTimeoutMs,
+        );
       }
     },
   };
@@ -93,13 +115,21 @@ export function createReplicatedMounts(services: PeerServices): ReplicatedMounts
 
 /** Why the pod can't have the volume yet, or null. */
 function obstacle(record: VolumeRecord | null, node: string, pod: string): string | null {
-  if (record === null || record.phase === 'deleted') return "the cluster has no record of the volume's copies; restore it from a backup, or delete the claim";
-  const { attachment, requiredCopies } = record, isOurs = attachment?.node === node && attachment.pods.includes(pod);
+  if (record === null || record.phase === 'deleted')
+    return "the cluster has no record of the volume's copies; restore it from a backup, or delete the claim";
+  const { attachment, requiredCopies } = record,
+    isOurs = attachment?.node === node && attachment.pods.includes(pod);
   if (isOurs && attachment.report?.state === 'mounted') return null;
-  if (attachment !== null && attachment.node !== node) return `Multi-Attach error: the volume is still mounted on node ${attachment.node}`;
+  if (attachment !== null && attachment.node !== node)
+    return `Multi-Attach error: the volume is still mounted on node ${attachment.node}`;
   if (!isOpen(record)) {
-    if (record.primary !== null) return `the volume waits for ${requiredCopies} copies to be in sync; see \`shoal volume list\``;
-    return `the volume waits for a copy that has its latest writes, on ${inSyncSet(record).map((copy) => copy.node).join(' or ') || 'a node with room for it'}`;
+    if (record.primary !== null)
+      return `the volume waits for ${requiredCopies} copies to be in sync; see \`shoal volume list\``;
+    return `the volume waits for a copy that has its latest writes, on ${
+      inSyncSet(record)
+        .map((copy) => copy.node)
+        .join(' or ') || 'a node with room for it'
+    }`;
   }
   return attachment?.report?.message || 'the volume is not mounted yet';
 }

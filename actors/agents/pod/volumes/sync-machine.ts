@@ -3,7 +3,9 @@
 import { assign, setup } from 'xstate';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
 
-export interface SyncEvent { readonly type: 'changed' | 'synced' | 'failed' }
+export interface SyncEvent {
+  readonly type: 'changed' | 'synced' | 'failed';
+}
 
 interface SyncInput {
   /** Starts a sync, which ends with a `synced` or `failed` event. */

@@ -26,7 +26,10 @@ interface Issued {
   readonly keyId: string;
 }
 
-export function createTokenSource(services: PeerServices, warn: (reason: string, message: string) => void): TokenSource {
+export function createTokenSource(
+  services: PeerServices,
+  warn: (reason: string, message: string) => void,
+): TokenSource {
   const issued = new Map<string, Issued>();
 
   return (pod, volume, { audience = '', expirationSeconds = defaultTokenSeconds }) => {
@@ -49,18 +52,28 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
     if (isApiAccessVolume(volume) && optedOutAfterAdmission(pod, account)) return null;
 
     const id = `${expirationSeconds} ${audience}`;
-    const last = issued.get(id), key = keyRingOf(state)?.signing;
+    const last = issued.get(id),
+      key = keyRingOf(state)?.signing;
     const wallMs = services.wallMs();
     const accountUid = account.metadata.uid;
     if (key === undefined) {
-      const request = { pod: keyOf(resources.pods, pod), podUid: pod.metadata.uid, audience, expirationSeconds, askedWallMs: wallMs };
+      const request = {
+        pod: keyOf(resources.pods, pod),
+        podUid: pod.metadata.uid,
+        audience,
+        expirationSeconds,
+        askedWallMs: wallMs,
+      };
       return fromMember(services, request, accountUid, keyId);
     }
     if (last?.accountUid === accountUid && last.keyId === key.kid && isFresh(wallMs - last.wallMs, expirationSeconds)) {
       return last.token;
     }
-    const token = signPodToken(state, { pod, account, audience, expirationSeconds, key },
-      { nowWallMs: wallMs, uid: () => services.newUid() });
+    const token = signPodToken(
+      state,
+      { pod, account, audience, expirationSeconds, key },
+      { nowWallMs: wallMs, uid: () => services.newUid() },
+    );
     issued.set(id, { token, wallMs, accountUid, keyId: key.kid });
     return token;
   };
@@ -70,12 +83,21 @@ export const signingKeyIdOf = (state: State): string | undefined =>
   keyRingOf(state)?.signing.kid ?? get<PublicTokenKeys>(state, tokenKeysKey)?.signingKeyId;
 
 /** A token that is due for renewal stays in use until the next one has come. */
-function fromMember({ signedTokens }: PeerServices, request: TokenRequest, accountUid: string, keyId: string): string | Unavailable {
-  const held = signedTokens?.held(request), isUsable = held?.accountUid === accountUid;
-  if (isUsable && held.keyId === keyId && isFresh(request.askedWallMs - held.askedWallMs, request.expirationSeconds)) return held.token;
+function fromMember(
+  { signedTokens }: PeerServices,
+  request: TokenRequest,
+  accountUid: string,
+  keyId: string,
+): string | Unavailable {
+  const held = signedTokens?.held(request),
+    isUsable = held?.accountUid === accountUid;
+  if (isUsable && held.keyId === keyId && isFresh(request.askedWallMs - held.askedWallMs, request.expirationSeconds))
+    return held.token;
   const problem = signedTokens?.request(request) ?? null;
   if (isUsable) return held.token;
-  return problem === null ? { error: 'waiting for a member to sign the token', isPending: true } : { error: `failed to fetch token: ${problem}` };
+  return problem === null
+    ? { error: 'waiting for a member to sign the token', isPending: true }
+    : { error: `failed to fetch token: ${problem}` };
 }
 
 /** Admission can't honour automountServiceAccountToken of an account that is created after its pod. */

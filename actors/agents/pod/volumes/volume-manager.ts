@@ -47,7 +47,8 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   /** Pods that have ended but may still have leftovers. Those go even though the pod's object stays. */
   const ended = new Set<string>();
   const csi = createCsiVolumes(services, recorder);
-  let listed = !hasVolumesPort(services), knowsLeftovers = listed;
+  let listed = !hasVolumesPort(services),
+    knowsLeftovers = listed;
 
   /** Without the port, a pod runs without its automatic token rather than not at all. */
   const needsVolumes = (pod: Pod): boolean =>
@@ -115,27 +116,35 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
         return services.runtime({ call: 'create-container', container: spec }, done);
       }
       const volumes = volumesOf(pod);
-      volumes.prepare(pod, podIP, (status) => {
-        if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
-        const plan = planMounts(pod, spec, status, hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'));
-        if ('error' in plan) return done(configError(plan.error));
-        createWithMounts(services, pod.metadata.uid, spec, plan, (result) => {
-          if (!result.ok) volumes.invalidate();
-          done(result);
-        });
-      }, spec.sandbox);
+      volumes.prepare(
+        pod,
+        podIP,
+        (status) => {
+          if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
+          const plan = planMounts(pod, spec, status, hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'));
+          if ('error' in plan) return done(configError(plan.error));
+          createWithMounts(services, pod.metadata.uid, spec, plan, (result) => {
+            if (!result.ok) volumes.invalidate();
+            done(result);
+          });
+        },
+        spec.sandbox,
+      );
     },
     measure(uid, done) {
       const pod = active.get(uid)?.pod();
       if (pod === undefined) done({});
       else measureEmptyDirs(services, recorder, pod, done);
     },
-    footprint: (uid, isThorough, done) => measureFootprint(services, uid, active.get(uid)?.prepared() ?? [], isThorough, done),
+    footprint: (uid, isThorough, done) =>
+      measureFootprint(services, uid, active.get(uid)?.prepared() ?? [], isThorough, done),
     memoryBytes: (uid) => filesInMemoryBytes(active.get(uid)?.prepared() ?? []),
     changes(concerns) {
       const { pods, references, tokenKeys, csiDrivers, volumes: changed = [] } = concerns;
       csi.changes(concerns);
-      if (csiDrivers) for (const volumes of active.values()) if (volumes.pod().spec.volumes?.some((each) => each.csi)) volumes.changed();
+      if (csiDrivers)
+        for (const volumes of active.values())
+          if (volumes.pod().spec.volumes?.some((each) => each.csi)) volumes.changed();
       if (changed.length > 0) for (const volumes of active.values()) volumes.recordChanged();
       for (const { object } of pods.get(services.self.name) ?? []) {
         const pod = object as Pod;
@@ -157,25 +166,49 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
 }
 
 function createWithMounts(
-  services: PeerServices, uid: string, spec: ContainerSpec, plan: MountPlan, done: (result: RuntimeResult) => void,
+  services: PeerServices,
+  uid: string,
+  spec: ContainerSpec,
+  plan: MountPlan,
+  done: (result: RuntimeResult) => void,
 ): void {
-  const mounts = [...plan.mounts], devices = [...spec.devices ?? [], ...plan.devices];
+  const mounts = [...plan.mounts],
+    devices = [...(spec.devices ?? []), ...plan.devices];
   let error: string | null = null;
-  callEach(services, plan.subPaths, ({ volume, mount }, reply) => {
-    if (reply.ok) mounts.push({ ...mount, source: reply.path ?? '' });
-    else error ??= `failed to prepare subPath for volumeMount "${volume}" of container "${spec.name}": ${reply.message}`;
-  }, () => {
-    const calls = error === null ? planMountPoints(uid, spec, mounts, (target) => plan.fileTargets.includes(target)) : [];
-    callEach(services, calls.map((call) => ({ call })), ({ call }, reply) => {
-      if (!reply.ok) error ??= `failed to create the mount point "${call.path}" of container "${spec.name}": ${reply.message}`;
-    }, () => {
-      // These come from device plugins. A volume at the same place wins.
-      mounts.push(...(spec.mounts ?? []).filter(({ target }) => !mounts.some((mount) => mount.target === target)));
-      if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts, ...devices.length > 0 && { devices } } }, done);
-      else done(configError(error));
-    });
-  });
+  callEach(
+    services,
+    plan.subPaths,
+    ({ volume, mount }, reply) => {
+      if (reply.ok) mounts.push({ ...mount, source: reply.path ?? '' });
+      else
+        error ??= `failed to prepare subPath for volumeMount "${volume}" of container "${spec.name}": ${reply.message}`;
+    },
+    () => {
+      const calls =
+        error === null ? planMountPoints(uid, spec, mounts, (target) => plan.fileTargets.includes(target)) : [];
+      callEach(
+        services,
+        calls.map((call) => ({ call })),
+        ({ call }, reply) => {
+          if (!reply.ok)
+            error ??= `failed to create the mount point "${call.path}" of container "${spec.name}": ${reply.message}`;
+        },
+        () => {
+          // These come from device plugins. A volume at the same place wins.
+          mounts.push(...(spec.mounts ?? []).filter(({ target }) => !mounts.some((mount) => mount.target === target)));
+          if (error === null)
+            services.runtime(
+              { call: 'create-container', container: { ...spec, mounts, ...(devices.length > 0 && { devices }) } },
+              done,
+            );
+          else done(configError(error));
+        },
+      );
+    },
+  );
 }
 
-const configError = (message: string): RuntimeResult =>
-  ({ ok: false, failure: { reason: 'CreateContainerConfigError', message, retry: true } });
+const configError = (message: string): RuntimeResult => ({
+  ok: false,
+  failure: { reason: 'CreateContainerConfigError', message, retry: true },
+});

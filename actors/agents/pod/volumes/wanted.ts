@@ -24,8 +24,11 @@ export const etcPaths = ['/etc/hosts', '/etc/resolv.conf'] as const;
 
 export function mountedVolumes(pod: Pod): readonly Volume[] {
   if (pod.spec.volumes === undefined) return [];
-  const names = new Set(containersOf(pod).flatMap(({ volumeMounts = [], volumeDevices = [] }) =>
-    [...volumeMounts, ...volumeDevices].map(({ name }) => name)));
+  const names = new Set(
+    containersOf(pod).flatMap(({ volumeMounts = [], volumeDevices = [] }) =>
+      [...volumeMounts, ...volumeDevices].map(({ name }) => name),
+    ),
+  );
   return pod.spec.volumes.filter(({ name }) => names.has(name));
 }
 
@@ -34,8 +37,10 @@ export function wantedVolume(context: VolumeContext): Wanted | Unavailable {
   if ('error' in plan) return plan;
   const { pod, volume } = context;
   const { fsGroup: id, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
-  const ownership = id !== undefined && plan.appliesFsGroup
-    ? { fsGroup: { id, onRootMismatch: fsGroupChangePolicy === 'OnRootMismatch' } } : {};
+  const ownership =
+    id !== undefined && plan.appliesFsGroup
+      ? { fsGroup: { id, onRootMismatch: fsGroupChangePolicy === 'OnRootMismatch' } }
+      : {};
   const alias = plan.alias === undefined ? {} : { alias: plan.alias };
   return {
     name: volume.name,
@@ -46,11 +51,19 @@ export function wantedVolume(context: VolumeContext): Wanted | Unavailable {
 }
 
 export function wantedEtcFiles(
-  pod: Pod, podIP: string, node: NodeDns, warn: (reason: string, message: string) => void, sandbox?: string,
+  pod: Pod,
+  podIP: string,
+  node: NodeDns,
+  warn: (reason: string, message: string) => void,
+  sandbox?: string,
 ): readonly Wanted[] {
-  const ids = { pod: pod.metadata.uid, ...sandbox !== undefined && { sandbox } };
-  const file = (name: string, text: string, optional: boolean): Wanted =>
-    ({ name: `/etc/${name}`, call: { call: 'write-file', ...ids, name, text }, readOnly: false, optional });
+  const ids = { pod: pod.metadata.uid, ...(sandbox !== undefined && { sandbox }) };
+  const file = (name: string, text: string, optional: boolean): Wanted => ({
+    name: `/etc/${name}`,
+    call: { call: 'write-file', ...ids, name, text },
+    readOnly: false,
+    optional,
+  });
   const { hostAliases = [], dnsConfig = {} }: PodDnsSpec = pod.spec;
   const hosts = file('hosts', podHostsFile(pod, podIP, node), hostAliases.length === 0);
   const { text, warnings } = podResolvConf(pod, node);

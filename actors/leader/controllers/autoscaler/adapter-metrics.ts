@@ -16,7 +16,11 @@ import type { Recommendation, Workload } from './replicas.ts';
 
 /** Returns the reason if the metric can't be read, or the call that has to be made first. */
 export function recommendFromAdapter(
-  state: State, workload: Workload, type: MetricType, source: MetricSource, answers: Answers | undefined,
+  state: State,
+  workload: Workload,
+  type: MetricType,
+  source: MetricSource,
+  answers: Answers | undefined,
 ): Recommendation | Wanted | string {
   const group = type === 'External' ? 'external.metrics.k8s.io' : 'custom.metrics.k8s.io';
   const adapter = [...aggregatedIn(state).values()].findLast((one) => one.spec.group === group && isAvailable(one));
@@ -35,8 +39,15 @@ export function recommendFromAdapter(
   if (values.length === 0) return `no valid metrics returned from ${group}`;
   if (type !== 'Pods') return recommendFromTotal(workload, source.target, sum(values.map(([, value]) => value)));
   const byPod = new Map(values);
-  return recommendFromPods(workload, source.target, workload.pods.map(({ metadata, status }) =>
-    ({ value: byPod.get(metadata.name) ?? null, starting: status?.phase === 'Pending', request: 0 })));
+  return recommendFromPods(
+    workload,
+    source.target,
+    workload.pods.map(({ metadata, status }) => ({
+      value: byPod.get(metadata.name) ?? null,
+      starting: status?.phase === 'Pending',
+      request: 0,
+    })),
+  );
 }
 
 const encode = (text = ''): string => encodeURIComponent(text.toWellFormed());
@@ -60,8 +71,9 @@ function metricPath(state: State, workload: Workload, type: MetricType, source: 
 /** Pairs of object name and value. Empty if any part is malformed, since a partial sum would scale down. */
 function parseValues(body: Uint8Array): (readonly [string, number])[] {
   try {
-    const values = listAt(JSON.parse(new TextDecoder().decode(body)), 'items')
-      .map((item) => [textAt(item, 'describedObject.name'), quantityMilli(String(at(item, 'value'))) ?? NaN] as const);
+    const values = listAt(JSON.parse(new TextDecoder().decode(body)), 'items').map(
+      (item) => [textAt(item, 'describedObject.name'), quantityMilli(String(at(item, 'value'))) ?? NaN] as const,
+    );
     return Number.isFinite(sum(values.map(([, value]) => Math.abs(value)))) ? values : [];
   } catch {
     return [];

@@ -4,7 +4,10 @@ import { autoscalerLimits } from '../../../../cluster/limits/autoscaler.ts';
 import { defaultScaleDown, defaultScaleUp } from '../../../../cluster/objects/autoscaler.ts';
 import type { Autoscaler, ScalingRules } from '../../../../cluster/objects/autoscaler.ts';
 
-export interface Timed { readonly atMs: number; readonly replicas: number }
+export interface Timed {
+  readonly atMs: number;
+  readonly replicas: number;
+}
 
 export interface ScalingHistory {
   readonly recommendations: Timed[];
@@ -21,7 +24,11 @@ const within = (entries: readonly Timed[], seconds: number, nowMs: number): numb
 
 /** Moves from `current` only as far as every recommendation in the window agrees. */
 export function stabilize(
-  { spec: { behavior } }: Autoscaler, current: number, recommended: number, history: ScalingHistory, nowMs: number,
+  { spec: { behavior } }: Autoscaler,
+  current: number,
+  recommended: number,
+  history: ScalingHistory,
+  nowMs: number,
 ): number {
   const upSeconds = behavior?.scaleUp?.stabilizationWindowSeconds ?? 0;
   const downSeconds = behavior?.scaleDown?.stabilizationWindowSeconds ?? autoscalerLimits.scaleDownWindowSeconds;
@@ -39,7 +46,11 @@ export const limitMessages = {
 } as const;
 
 export function limitReplicas(
-  { spec }: Autoscaler, current: number, wanted: number, history: ScalingHistory, nowMs: number,
+  { spec }: Autoscaler,
+  current: number,
+  wanted: number,
+  history: ScalingHistory,
+  nowMs: number,
 ): { readonly replicas: number; readonly reason: keyof typeof limitMessages } {
   const { minReplicas = 1, maxReplicas, behavior } = spec;
   const most = current + allowedStep(behavior?.scaleUp ?? defaultScaleUp, 1, current, history, nowMs);
@@ -53,13 +64,17 @@ export function limitReplicas(
 
 /** How many replicas the policies still allow in this direction. Each counts from the start of its own period. */
 function allowedStep(
-  rules: ScalingRules, direction: 1 | -1, current: number, history: ScalingHistory, nowMs: number,
+  rules: ScalingRules,
+  direction: 1 | -1,
+  current: number,
+  history: ScalingHistory,
+  nowMs: number,
 ): number {
   if (rules.selectPolicy === 'Disabled') return 0;
   const steps = rules.policies.map(({ type, value, periodSeconds }) => {
     const changed = within(history.changes, periodSeconds, nowMs).reduce((sum, one) => sum + one, 0);
-    const allowed = type === 'Pods' ? value : Math.ceil((current - changed) * value / 100);
+    const allowed = type === 'Pods' ? value : Math.ceil(((current - changed) * value) / 100);
     return Math.max(0, allowed - direction * changed);
   });
-  return steps.reduce((a, b) => rules.selectPolicy === 'Min' ? Math.min(a, b) : Math.max(a, b));
+  return steps.reduce((a, b) => (rules.selectPolicy === 'Min' ? Math.min(a, b) : Math.max(a, b)));
 }

@@ -44,14 +44,20 @@ export function createAutoscalerController(services: PeerServices): ControllerDe
   return {
     name: 'horizontalpodautoscaler',
     component: 'horizontal-pod-autoscaler',
-    keysOf: (_, { key }) => splitKey(key).resource === autoscalers ? [key] : [],
+    keysOf: (_, { key }) => (splitKey(key).resource === autoscalers ? [key] : []),
     allKeys: (state) => keysOfAll(state, autoscalers),
     reconcile(state, key, context) {
       const autoscaler = get<Autoscaler>(state, key as ObjectKey);
       if (memories.get(key)?.uid !== autoscaler?.metadata.uid) memories.delete(key);
       if (autoscaler === null) return nothing;
       const memory = memories.get(key) ?? {
-        uid: autoscaler.metadata.uid, spec: null, dueMs: 0, usage: null, submitted: null, recommendations: [], changes: [],
+        uid: autoscaler.metadata.uid,
+        spec: null,
+        dueMs: 0,
+        usage: null,
+        submitted: null,
+        recommendations: [],
+        changes: [],
       };
       memories.set(key, memory);
       confirmChange(autoscaler, memory);
@@ -71,18 +77,25 @@ function confirmChange(autoscaler: Autoscaler, memory: Memory): void {
 }
 
 function evaluate(
-  services: PeerServices, autoscaler: Autoscaler, memory: Memory, context: ReconcileContext,
+  services: PeerServices,
+  autoscaler: Autoscaler,
+  memory: Memory,
+  context: ReconcileContext,
 ): Reconciliation {
-  const target = targetOf(services.state(), autoscaler), nowMs = services.nowMs();
+  const target = targetOf(services.state(), autoscaler),
+    nowMs = services.nowMs();
   const readings = 'pods' in target && target.replicas > 0 ? readMetrics(services, target, memory, context) : [];
   if (!Array.isArray(readings)) return readings;
   Object.assign(memory, { spec: autoscaler.spec, dueMs: nowMs + autoscalerLimits.syncPeriodMs, usage: null });
   if (!('pods' in target)) return writeStatus(autoscaler, {}, [target], context);
 
   if (memory.recommendations.length === 0) remember(memory.recommendations, { atMs: nowMs, replicas: target.replicas });
-  const decision = decide(target, readings, memory, nowMs), { replicas, conditions } = decision;
+  const decision = decide(target, readings, memory, nowMs),
+    { replicas, conditions } = decision;
   const counts = {
-    currentReplicas: target.replicas, desiredReplicas: replicas, currentMetrics: readings.map(metricStatus),
+    currentReplicas: target.replicas,
+    desiredReplicas: replicas,
+    currentMetrics: readings.map(metricStatus),
   };
   if (replicas === target.replicas) {
     return writeStatus(autoscaler, counts, [decision.ableToScale, ...conditions], context);
@@ -95,7 +108,10 @@ function evaluate(
   }
   const lastScaleTime = rfc3339(context.nowWallMs);
   memory.submitted = { change: { atMs: nowMs, replicas: replicas - target.replicas }, time: lastScaleTime };
-  const scaled = ableToScale('SucceededRescale', `the HPA controller was able to update the target scale to ${replicas}`);
+  const scaled = ableToScale(
+    'SucceededRescale',
+    `the HPA controller was able to update the target scale to ${replicas}`,
+  );
   const { steps } = writeStatus(autoscaler, { ...counts, lastScaleTime }, [scaled, ...conditions], context);
   const note = noteOf(autoscaler, 'SuccessfulRescale', `New size: ${replicas}; reason: ${decision.why}`);
   const refused = warningOf(autoscaler, 'FailedRescale', `New size: ${replicas}; reason: ${decision.why}; error: `);
@@ -104,14 +120,19 @@ function evaluate(
 
 /** The readings, or what to wait for first. */
 function readMetrics(
-  services: PeerServices, target: Target, memory: Memory, context: ReconcileContext,
+  services: PeerServices,
+  target: Target,
+  memory: Memory,
+  context: ReconcileContext,
 ): Reading[] | Reconciliation {
-  const readings: Reading[] = [], calls: Callout[] = [];
+  const readings: Reading[] = [],
+    calls: Callout[] = [];
   for (const metric of target.autoscaler.spec.metrics ?? []) {
-    const { type } = metric, source = metric[sourceFields[type]];
+    const { type } = metric,
+      source = metric[sourceFields[type]];
     if (source === undefined) continue;
     if (type === 'Resource' || type === 'ContainerResource') {
-      const usage = memory.usage ??= measure(services, target, memory, context);
+      const usage = (memory.usage ??= measure(services, target, memory, context));
       if (usage === 'measuring') return nothing;
       readings.push({ type, source, result: recommendFromResource(target, source, usage, context.nowWallMs) });
       continue;
@@ -124,10 +145,13 @@ function readMetrics(
 }
 
 function measure(
-  services: PeerServices, target: Target, memory: Memory, context: ReconcileContext,
+  services: PeerServices,
+  target: Target,
+  memory: Memory,
+  context: ReconcileContext,
 ): UsageFound | 'measuring' {
   if (services.usage === undefined) return new Map();
-  const nodes = [...new Set(target.pods.flatMap(({ spec }) => spec.nodeName ? nodeName(spec.nodeName) : []))];
+  const nodes = [...new Set(target.pods.flatMap(({ spec }) => (spec.nodeName ? nodeName(spec.nodeName) : [])))];
   services.usage({ nodes, pods: true }, (found) => {
     if (memory.usage === 'measuring') memory.usage = found;
     context.wake?.();
@@ -137,12 +161,16 @@ function measure(
 
 /** A failure is also reported as an event, once, when its condition changes. */
 function writeStatus(
-  autoscaler: Autoscaler, fields: Autoscaler['status'], updates: readonly Condition[], { nowWallMs }: ReconcileContext,
+  autoscaler: Autoscaler,
+  fields: Autoscaler['status'],
+  updates: readonly Condition[],
+  { nowWallMs }: ReconcileContext,
 ): Reconciliation {
   let conditions = autoscaler.status?.conditions ?? [];
   const notes: Note[] = [];
   for (const update of updates) {
-    const before = conditions, { reason = '', message = '' } = update;
+    const before = conditions,
+      { reason = '', message = '' } = update;
     conditions = withCondition(before, update, rfc3339(nowWallMs));
     if (conditions !== before && reason.startsWith('Failed')) notes.push(warningOf(autoscaler, reason, message));
   }

@@ -24,16 +24,26 @@ export interface Decision {
   readonly ableToScale: Condition;
 }
 
-export const ableToScale = (reason: string, message: string): Condition =>
-  ({ type: 'AbleToScale', status: 'True', reason, message });
+export const ableToScale = (reason: string, message: string): Condition => ({
+  type: 'AbleToScale',
+  status: 'True',
+  reason,
+  message,
+});
 
 /** Also adds the recommendation to the history. */
 export function decide(
-  workload: Workload, readings: readonly Reading[], history: ScalingHistory, nowMs: number,
+  workload: Workload,
+  readings: readonly Reading[],
+  history: ScalingHistory,
+  nowMs: number,
 ): Decision {
-  const { autoscaler, replicas: current } = workload, { minReplicas = 1, maxReplicas } = autoscaler.spec;
+  const { autoscaler, replicas: current } = workload,
+    { minReplicas = 1, maxReplicas } = autoscaler.spec;
   const hold = (...conditions: Condition[]): Decision => ({
-    replicas: current, why: '', conditions,
+    replicas: current,
+    why: '',
+    conditions,
     ableToScale: ableToScale('SucceededGetScale', "the HPA controller was able to get the target's current scale"),
   });
   if (current === 0) {
@@ -46,7 +56,7 @@ export function decide(
     return { ...hold(), replicas: minReplicas, why: 'Current number of replicas below Spec.MinReplicas' };
   }
 
-  const wanted = ({ result }: Reading): number => typeof result === 'string' ? -1 : Math.max(0, result.replicas);
+  const wanted = ({ result }: Reading): number => (typeof result === 'string' ? -1 : Math.max(0, result.replicas));
   const [highest] = readings.toSorted((a, b) => wanted(b) - wanted(a));
   if (highest === undefined) return hold();
   const recommended = wanted(highest);
@@ -67,7 +77,12 @@ export function decide(
     ableToScale: stabilityCondition(stable, recommended),
     conditions: [
       { type: 'ScalingActive', status: 'True', reason: 'ValidMetricFound', message },
-      { type: 'ScalingLimited', status: replicas === stable ? 'False' : 'True', reason, message: limitMessages[reason] },
+      {
+        type: 'ScalingLimited',
+        status: replicas === stable ? 'False' : 'True',
+        reason,
+        message: limitMessages[reason],
+      },
     ],
   };
 }

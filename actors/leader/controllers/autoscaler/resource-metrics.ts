@@ -12,7 +12,10 @@ import type { PodSample, Recommendation, Workload } from './replicas.ts';
 import { sidecarsOf } from '../../../../cluster/objects/pod-containers.ts';
 
 export function recommendFromResource(
-  workload: Workload, source: MetricSource, found: UsageFound, nowWallMs: number,
+  workload: Workload,
+  source: MetricSource,
+  found: UsageFound,
+  nowWallMs: number,
 ): Recommendation | string {
   const { name, container, target } = source;
   if (name !== 'cpu' && name !== 'memory') return `${name} is not measured; use cpu or memory`;
@@ -30,7 +33,7 @@ export function recommendFromResource(
     const usage = found.get(pod.spec.nodeName ?? '');
     const values = (usage?.pods.find(({ uid }) => uid === pod.metadata.uid)?.containers ?? [])
       .filter(isCounted)
-      .map(({ cpuNano, memoryBytes }) => name === 'cpu' ? Math.ceil(cpuNano / 1e6) : memoryBytes * 1000);
+      .map(({ cpuNano, memoryBytes }) => (name === 'cpu' ? Math.ceil(cpuNano / 1e6) : memoryBytes * 1000));
     const warmingUp = name === 'cpu' && usage !== undefined && values.length > 0 && isWarmingUp(pod, usage, nowWallMs);
     const starting = pod.status?.phase === 'Pending' || warmingUp;
     samples.push({ request, starting, value: values.length === 0 ? null : sum(values) });

@@ -24,26 +24,33 @@ export interface Target extends Workload {
 export function targetOf(state: State, autoscaler: Autoscaler): Target | Condition {
   const { apiVersion = 'v1', kind, name } = autoscaler.spec.scaleTargetRef;
   const { namespace = '' } = autoscaler.metadata;
-  const registry = registryOf(state), named = registry.byKind(apiVersion, kind);
+  const registry = registryOf(state),
+    named = registry.byKind(apiVersion, kind);
   if (named === null) return unreadable(`no matches for kind "${kind}" in version "${apiVersion}"`);
   const object = get(state, objectKey(nameOfResource(named), namespace, name));
   if (object === null) return unreadable(`${named.resource} "${name}" not found`);
   // A custom object may be stored in another version, with other paths.
-  const resource = registry.byKind(object.apiVersion, kind) ?? named, { scale } = resource;
+  const resource = registry.byKind(object.apiVersion, kind) ?? named,
+    { scale } = resource;
   if (scale === undefined) return unreadable(`${named.resource} has no scale subresource`);
 
-  const selector = scale.selector(object), parsed = parseLabelSelector(selector);
+  const selector = scale.selector(object),
+    parsed = parseLabelSelector(selector);
   if (selector === '' || !parsed.ok) return inactive('InvalidSelector', "the HPA target's scale is missing a selector");
-  const rival = list<Autoscaler>(state, autoscalers, namespace).find(({ metadata, spec: { scaleTargetRef } }) =>
-    metadata.uid !== autoscaler.metadata.uid && scaleTargetRef.kind === kind && scaleTargetRef.name === name);
+  const rival = list<Autoscaler>(state, autoscalers, namespace).find(
+    ({ metadata, spec: { scaleTargetRef } }) =>
+      metadata.uid !== autoscaler.metadata.uid && scaleTargetRef.kind === kind && scaleTargetRef.name === name,
+  );
   if (rival !== undefined) {
     return inactive('AmbiguousSelector', `the HPA ${rival.metadata.name} has the same target; delete one of the two`);
   }
   return {
-    autoscaler, selector,
+    autoscaler,
+    selector,
     replicas: scale.specReplicas(object),
-    pods: list<Pod>(state, resources.pods, namespace)
-      .filter((pod) => isActive(pod) && matchesRequirements(parsed.value, pod.metadata.labels)),
+    pods: list<Pod>(state, resources.pods, namespace).filter(
+      (pod) => isActive(pod) && matchesRequirements(parsed.value, pod.metadata.labels),
+    ),
     scaleTo(replicas) {
       const { generation = 0 } = object.metadata;
       const next = withAt(scale.withReplicas(object, replicas), 'metadata.generation', generation + 1);
@@ -53,9 +60,15 @@ export function targetOf(state: State, autoscaler: Autoscaler): Target | Conditi
 }
 
 const unreadable = (why: string): Condition => ({
-  type: 'AbleToScale', status: 'False', reason: 'FailedGetScale',
+  type: 'AbleToScale',
+  status: 'False',
+  reason: 'FailedGetScale',
   message: `the HPA controller was unable to get the target's current scale: ${why}`,
 });
 
-export const inactive = (reason: string, message: string): Condition =>
-  ({ type: 'ScalingActive', status: 'False', reason, message });
+export const inactive = (reason: string, message: string): Condition => ({
+  type: 'ScalingActive',
+  status: 'False',
+  reason,
+  message,
+});

@@ -62,7 +62,7 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   const inUse = new Set(own.map(revisionOfPod));
   const steps = [
     ...statusSteps(daemonSets, set, countNodes(set, slots, hash, context.nowWallMs)),
-    ...isDeleting(set) ? [] : podSteps(state, set, slots, hash, context),
+    ...(isDeleting(set) ? [] : podSteps(state, set, slots, hash, context)),
     ...pruneHistory(set, history, (one) => inUse.has(hashOf(one)), context),
   ];
   return { steps, ...requeueFor(set, own, context.nowWallMs) };
@@ -71,14 +71,20 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
 const hashOf = ({ metadata }: ControllerRevision): string => metadata.labels?.[revisionLabel] ?? metadata.uid;
 
 function podSteps(
-  state: State, set: DaemonSet, slots: readonly Slot[], hash: string, context: ReconcileContext,
+  state: State,
+  set: DaemonSet,
+  slots: readonly Slot[],
+  hash: string,
+  context: ReconcileContext,
 ): readonly Step[] {
   // A node that returns after a restore first gets the pods that it had.
   const present = slots.filter(({ node }) => awaitedNode(state, node) === null);
   const { create, remove } = planDaemons(set, present, hash, context.nowWallMs);
   const { podsPerRoundMax } = workloadLimits;
   const creation: Creation = {
-    owner: set, template: set.spec.template, user,
+    owner: set,
+    template: set.spec.template,
+    user,
     newPod: (position) => newDaemonPod(set, create[position] ?? '', hash, context),
   };
   return [

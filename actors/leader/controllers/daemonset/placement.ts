@@ -30,7 +30,7 @@ export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly P
   const podsByNode = new Map<string, Pod[]>();
   const age = ({ metadata }: Pod): string[] => [metadata.creationTimestamp, metadata.name];
   for (const pod of pods.toSorted((a, b) => compareRanks(age(a), age(b)))) {
-    podsByNode.set(targetNode(pod), [...podsByNode.get(targetNode(pod)) ?? [], pod]);
+    podsByNode.set(targetNode(pod), [...(podsByNode.get(targetNode(pod)) ?? []), pod]);
   }
   const slots = nodes.map((node): Slot => {
     const { name } = node.metadata;
@@ -41,8 +41,9 @@ export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly P
     const allowed = fits && !effects.includes('NoExecute');
     const here = podsByNode.get(name) ?? [];
     podsByNode.delete(name);
-    const canRun = runtimeMismatch(runtimeOf(node.status?.nodeInfo), { spec }, undefined) === null
-      && featureMismatch(featuresOfNode(node), { spec }) === null;
+    const canRun =
+      runtimeMismatch(runtimeOf(node.status?.nodeInfo), { spec }, undefined) === null &&
+      featureMismatch(featuresOfNode(node), { spec }) === null;
     const ready = conditionOf(node.status?.conditions, 'Ready')?.status ?? 'True';
     // Whatever the pods tolerate, an unreachable node can neither start nor stop one.
     const wanted = allowed && canRun && !effects.includes('NoSchedule') && ready !== 'Unknown';
@@ -66,8 +67,9 @@ function daemonTolerations(spec: PodSpec): readonly Toleration[] {
     ...tolerate('NoSchedule', ['disk-pressure', 'memory-pressure', 'pid-pressure', 'unschedulable']),
     ...tolerate('NoSchedule', spec.hostNetwork === true ? ['network-unavailable'] : []),
   ];
-  const own = (spec.tolerations ?? []).filter(({ key, effect }) =>
-    !added.some((one) => one.key === key && one.effect === effect));
+  const own = (spec.tolerations ?? []).filter(
+    ({ key, effect }) => !added.some((one) => one.key === key && one.effect === effect),
+  );
   return [...own, ...added];
 }
 
@@ -80,8 +82,12 @@ export function newDaemonPod(set: DaemonSet, node: string, hash: string, context
       nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] }],
     },
   };
-  return podFromTemplate(set, {
-    metadata: { ...metadata, labels: { ...metadata?.labels, [revisionLabel]: hash } },
-    spec: { ...spec, tolerations: daemonTolerations(spec), affinity: { ...spec.affinity, nodeAffinity } },
-  }, context);
+  return podFromTemplate(
+    set,
+    {
+      metadata: { ...metadata, labels: { ...metadata?.labels, [revisionLabel]: hash } },
+      spec: { ...spec, tolerations: daemonTolerations(spec), affinity: { ...spec.affinity, nodeAffinity } },
+    },
+    context,
+  );
 }

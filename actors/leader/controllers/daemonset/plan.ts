@@ -10,10 +10,17 @@ import { isAvailable, revisionOfPod } from '../workload-status.ts';
 import type { Slot } from './placement.ts';
 import { resolve } from '../deployment/rolling.ts';
 
-export interface Plan { readonly create: string[]; readonly remove: Pod[] }
+export interface Plan {
+  readonly create: string[];
+  readonly remove: Pod[];
+}
 
 /** The active pods that a node keeps: one of an old revision, one of the latest, or both during a surge. */
-interface Pair { readonly slot: Slot; readonly old: Pod | undefined; readonly fresh: Pod | undefined }
+interface Pair {
+  readonly slot: Slot;
+  readonly old: Pod | undefined;
+  readonly fresh: Pod | undefined;
+}
 
 type Availability = (pod: Pod | undefined) => boolean;
 
@@ -24,7 +31,13 @@ export function planDaemons(set: DaemonSet, slots: readonly Slot[], hash: string
   const maxUnavailable = Math.max(1, resolve(rollingUpdate?.maxUnavailable ?? 1, desired, Math.ceil));
   const available: Availability = (pod) => pod !== undefined && isAvailable(set, pod, nowWallMs);
 
-  const updates = type !== 'OnDelete' && !wasHalted(slots.flatMap(({ pods }) => pods), hash, available);
+  const updates =
+    type !== 'OnDelete' &&
+    !wasHalted(
+      slots.flatMap(({ pods }) => pods),
+      hash,
+      available,
+    );
 
   const plan: Plan = { create: [], remove: [] };
   const pairs: Pair[] = [];
@@ -58,8 +71,8 @@ export function planDaemons(set: DaemonSet, slots: readonly Slot[], hash: string
 
 /** An update that had halted when a backup was taken stays halted until a pod of its revision is available. */
 const wasHalted = (pods: readonly Pod[], hash: string, available: Availability): boolean =>
-  pods.some(({ metadata }) => metadata.annotations?.[haltedRevisionAnnotation] === hash)
-  && !pods.some((pod) => revisionOfPod(pod) === hash && available(pod));
+  pods.some(({ metadata }) => metadata.annotations?.[haltedRevisionAnnotation] === hash) &&
+  !pods.some((pod) => revisionOfPod(pod) === hash && available(pod));
 
 /** Deletes old pods first. Their nodes get new ones once they are empty. */
 function rollInPlace(plan: Plan, pairs: readonly Pair[], maxUnavailable: number, available: Availability): void {

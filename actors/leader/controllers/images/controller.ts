@@ -12,7 +12,14 @@ import { imageKey, storedImages } from '../../../../cluster/objects/stored-image
 import type { StoredImage } from '../../../../cluster/objects/stored-images.ts';
 import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
-import { imagesIn, isReachable, storeNodes, tagsIn, usesByPods, usesByWorkloads } from '../../../../cluster/state/images.ts';
+import {
+  imagesIn,
+  isReachable,
+  storeNodes,
+  tagsIn,
+  usesByPods,
+  usesByWorkloads,
+} from '../../../../cluster/state/images.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
@@ -32,10 +39,13 @@ export const imageController: ControllerDefinition = {
   keysOf(state, change) {
     const { resource } = splitKey(change.key);
     if (resource === storedImages) return change.type === 'ADDED' ? [change.key, untaggedKey] : [change.key];
-    return resource === resources.nodes && imagesIn(state).length > 0 && affectsPlacement(change) ? imageKeys(state) : [];
+    return resource === resources.nodes && imagesIn(state).length > 0 && affectsPlacement(change)
+      ? imageKeys(state)
+      : [];
   },
   allKeys: (state) => (imagesIn(state).length === 0 ? [] : [...imageKeys(state), untaggedKey]),
-  reconcile: (state, key, context) => (key === untaggedKey ? removeUnused(state, context) : assign(state, key as ObjectKey, context)),
+  reconcile: (state, key, context) =>
+    key === untaggedKey ? removeUnused(state, context) : assign(state, key as ObjectKey, context),
 };
 
 const imageKeys = (state: State): string[] => imagesIn(state).map(({ digest }) => imageKey(digest));
@@ -46,9 +56,17 @@ const affectsPlacement = ({ type, object, previous }: Change): boolean =>
 function assign(state: State, key: ObjectKey, { nowWallMs }: ReconcileContext): Reconciliation {
   const image = get<StoredImage>(state, key);
   if (image === null) return nothing;
-  const nodes = storeNodes(state), next = { ...image, ...place(image, nodes.map((node) => candidateOf(node, nowWallMs))) };
+  const nodes = storeNodes(state),
+    next = {
+      ...image,
+      ...place(
+        image,
+        nodes.map((node) => candidateOf(node, nowWallMs)),
+      ),
+    };
   if (!sameContent(next, image)) return { steps: [{ ops: [updateOp(storedImages, image, next)] }] };
-  const waits = nodes.filter((node) => image.assigned.includes(node.metadata.name) && !isReachable(node))
+  const waits = nodes
+    .filter((node) => image.assigned.includes(node.metadata.name) && !isReachable(node))
     .map((node) => patienceLeftMs(node, nowWallMs));
   return waits.length === 0 ? nothing : { steps: [], requeueAfterMs: Math.min(...waits) };
 }
@@ -72,9 +90,15 @@ function patienceLeftMs(node: Node, nowWallMs: number): number {
 function removeUnused(state: State, { nowWallMs }: ReconcileContext): Reconciliation {
   if (imagesIn(state).length === 0) return nothing;
   const tagged = new Set(tagsIn(state).map(({ digest }) => digest));
-  const expired = imagesIn(state).filter(({ digest, touchedAt }) =>
-    !tagged.has(digest) && nowWallMs >= (parseTime(touchedAt) ?? 0) + untaggedKeptMs);
-  const pinned = new Set(expired.length === 0 ? [] : [...usesByPods(state), ...usesByWorkloads(state)].map(({ name }) => name.digest));
+  const expired = imagesIn(state).filter(
+    ({ digest, touchedAt }) => !tagged.has(digest) && nowWallMs >= (parseTime(touchedAt) ?? 0) + untaggedKeptMs,
+  );
+  const pinned = new Set(
+    expired.length === 0 ? [] : [...usesByPods(state), ...usesByWorkloads(state)].map(({ name }) => name.digest),
+  );
   const ops = expired.filter(({ digest }) => !pinned.has(digest)).map((image) => deleteOp(storedImages, image));
-  return { steps: ops.length === 0 ? [] : [{ ops: ops.slice(0, limits.collectedPerCommand) }], requeueAfterMs: untaggedCheckMs };
+  return {
+    steps: ops.length === 0 ? [] : [{ ops: ops.slice(0, limits.collectedPerCommand) }],
+    requeueAfterMs: untaggedCheckMs,
+  };
 }

@@ -21,15 +21,20 @@ export interface Candidate {
 export type Placement = Pick<StoredImage, 'assigned' | 'copies' | 'failures' | 'uploadedTo'>;
 
 export function place(image: Placement & Pick<StoredImage, 'repository'>, nodes: readonly Candidate[]): Placement {
-  const byName = new Map(nodes.map((node) => [node.name, node])), wanted = copiesWanted(nodes.length);
+  const byName = new Map(nodes.map((node) => [node.name, node])),
+    wanted = copiesWanted(nodes.length);
   const copies = image.copies.filter((name) => byName.has(name));
   const failures = image.failures.filter(({ node }) => byName.has(node));
   const hasCopy = ({ name }: Candidate): boolean => copies.includes(name);
   const hasFailed = ({ name }: Candidate): boolean => failures.some(({ node }) => node === name);
   const mayReplace = failures.length < imageStoreLimits.failuresMax;
 
-  const chosen = image.assigned.flatMap((name) => byName.get(name) ?? []).filter((node) =>
-    (hasCopy(node) ? node.status !== 'lost' : node.status === 'up' && !(mayReplace && hasFailed(node)))).slice(0, wanted);
+  const chosen = image.assigned
+    .flatMap((name) => byName.get(name) ?? [])
+    .filter((node) =>
+      hasCopy(node) ? node.status !== 'lost' : node.status === 'up' && !(mayReplace && hasFailed(node)),
+    )
+    .slice(0, wanted);
   const rank = (node: Candidate): number[] => [
     Number(hasFailed(node)),
     // Among failed nodes, the same ones keep trying.
@@ -41,15 +46,18 @@ export function place(image: Placement & Pick<StoredImage, 'repository'>, nodes:
     hash32(hashText(image.repository), hashText(node.name)),
   ];
   while (chosen.length < wanted) {
-    const [best] = nodes.filter((node) => node.status === 'up' && !chosen.includes(node))
-      .map((node) => ({ node, rank: [...rank(node), node.name] })).sort((a, b) => compareRanks(a.rank, b.rank));
+    const [best] = nodes
+      .filter((node) => node.status === 'up' && !chosen.includes(node))
+      .map((node) => ({ node, rank: [...rank(node), node.name] }))
+      .sort((a, b) => compareRanks(a.rank, b.rank));
     if (best === undefined) break;
     chosen.push(best.node);
   }
 
   const assigned = chosen.map(({ name }) => name).sort();
   const isComplete = chosen.length === wanted && chosen.every((node) => node.status === 'up' && hasCopy(node));
-  return isComplete ? { assigned, copies: assigned, failures: [], uploadedTo: [] }
+  return isComplete
+    ? { assigned, copies: assigned, failures: [], uploadedTo: [] }
     : { assigned, copies, failures, uploadedTo: image.uploadedTo };
 }
 

@@ -17,7 +17,9 @@ export function balancedServices(state: State): readonly Service[] {
   const rank = (service: Service): string =>
     `${ownStatus(service) === 'True' ? 0 : 1} ${service.metadata.creationTimestamp} ${service.metadata.uid}`;
   return list<Service>(state, resources.services)
-    .filter((service) => isLoadBalancer(service) && service.spec.loadBalancerClass === undefined && !hasOtherWriter(service))
+    .filter(
+      (service) => isLoadBalancer(service) && service.spec.loadBalancerClass === undefined && !hasOtherWriter(service),
+    )
     .sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
 }
 
@@ -37,9 +39,13 @@ export function hasOtherWriter(service: Service): boolean {
     readonly manager?: string;
     readonly fieldsV1?: { readonly 'f:status'?: { readonly 'f:loadBalancer'?: { readonly 'f:ingress'?: object } } };
   }[];
-  return ownStatus(service) !== 'True'
-    || managers.some(({ manager, fieldsV1 }) =>
-      manager !== controllerManager && fieldsV1?.['f:status']?.['f:loadBalancer']?.['f:ingress'] !== undefined);
+  return (
+    ownStatus(service) !== 'True' ||
+    managers.some(
+      ({ manager, fieldsV1 }) =>
+        manager !== controllerManager && fieldsV1?.['f:status']?.['f:loadBalancer']?.['f:ingress'] !== undefined,
+    )
+  );
 }
 
 /** The Service whose EndpointSlice has changed. */

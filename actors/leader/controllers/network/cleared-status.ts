@@ -13,18 +13,26 @@ export interface ClearedStatuses {
   waits(services: readonly Service[], nowMs: number): ReadonlyMap<string, Wait>;
 }
 
-export interface Wait { readonly leftMs: number; readonly isNew: boolean }
+export interface Wait {
+  readonly leftMs: number;
+  readonly isNew: boolean;
+}
 
-interface Contest { readonly count: number; readonly untilMs: number }
+interface Contest {
+  readonly count: number;
+  readonly untilMs: number;
+}
 
 export function trackClearedStatuses(): ClearedStatuses {
   const cleared = new Set<string>();
   let contests: ReadonlyMap<string, Contest> = new Map();
 
   function contestOf(uid: string, nowMs: number): Contest | undefined {
-    const { backoffMsMin, backoffMsMax, forgetMs } = clearedStatusLimits, known = contests.get(uid);
+    const { backoffMsMin, backoffMsMax, forgetMs } = clearedStatusLimits,
+      known = contests.get(uid);
     // The upper bound covers a clock that was set back.
-    const current = known && nowMs < known.untilMs + forgetMs && known.untilMs <= nowMs + backoffMsMax ? known : undefined;
+    const current =
+      known && nowMs < known.untilMs + forgetMs && known.untilMs <= nowMs + backoffMsMax ? known : undefined;
     if (!cleared.has(uid)) return current;
     const count = (current?.count ?? 0) + 1;
     // Once may be an accident, such as a manifest that was applied with its status.
@@ -33,19 +41,25 @@ export function trackClearedStatuses(): ClearedStatuses {
 
   return {
     observe({ type, object, previous }) {
-      const now = object as Service, before = previous as Service | null;
+      const now = object as Service,
+        before = previous as Service | null;
       if (type === 'DELETED' || before === null || !isLoadBalancer(now)) return;
       const lostAddresses = ownStatus(before) === 'True' && ingressOf(before).length > 0 && ownStatus(now) !== 'False';
       const lostCondition = ownStatus(before) === 'False' && ownStatus(now) === null;
       if (ingressOf(now).length === 0 && (lostAddresses || lostCondition)) cleared.add(now.metadata.uid);
     },
     waits(services, nowMs) {
-      contests = new Map(services.flatMap(({ metadata: { uid } }) => {
-        const contest = contestOf(uid, nowMs);
-        return contest === undefined ? [] : [[uid, contest] as const];
-      }));
-      const waits = new Map([...contests].filter(([, { untilMs }]) => untilMs > nowMs)
-        .map(([uid, { untilMs }]) => [uid, { leftMs: untilMs - nowMs, isNew: cleared.has(uid) }]));
+      contests = new Map(
+        services.flatMap(({ metadata: { uid } }) => {
+          const contest = contestOf(uid, nowMs);
+          return contest === undefined ? [] : [[uid, contest] as const];
+        }),
+      );
+      const waits = new Map(
+        [...contests]
+          .filter(([, { untilMs }]) => untilMs > nowMs)
+          .map(([uid, { untilMs }]) => [uid, { leftMs: untilMs - nowMs, isNew: cleared.has(uid) }]),
+      );
       cleared.clear();
       return waits;
     },

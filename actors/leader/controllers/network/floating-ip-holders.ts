@@ -24,30 +24,45 @@ export interface HolderRequest {
  * `load` counts the addresses that each node comes first for.
  */
 export function orderHolders(
-  state: State, nodes: readonly Node[], request: HolderRequest, load: ReadonlyMap<string, number>,
+  state: State,
+  nodes: readonly Node[],
+  request: HolderRequest,
+  load: ReadonlyMap<string, number>,
 ): readonly string[] {
   const { ip, service, isActive, previous } = request;
   const able = nodes.filter((node) => holdingObstacle(node, ip, service === null ? 'api' : 'service') === null);
   const endpoints = service?.spec.externalTrafficPolicy === 'Local' ? endpointNodes(state, service) : null;
-  const candidates = service === null ? withCommonApiPort(able)
-    : able.filter(({ metadata }) => !isActive || (endpoints?.has(metadata.name) ?? true));
+  const candidates =
+    service === null
+      ? withCommonApiPort(able)
+      : able.filter(({ metadata }) => !isActive || (endpoints?.has(metadata.name) ?? true));
   const ranked = candidates.map((node) => {
-    const { name } = node.metadata, at = previous.indexOf(name);
+    const { name } = node.metadata,
+      at = previous.indexOf(name);
     const rank = [
-      Number(!isReadyNode(node) || isRestarting(node)), Number(endpoints !== null && endpoints.get(name) !== 'ready'),
-      Number(node.spec?.unschedulable === true), at < 0 ? previous.length : at, load.get(name) ?? 0, hashText(`${ip} ${name}`),
+      Number(!isReadyNode(node) || isRestarting(node)),
+      Number(endpoints !== null && endpoints.get(name) !== 'ready'),
+      Number(node.spec?.unschedulable === true),
+      at < 0 ? previous.length : at,
+      load.get(name) ?? 0,
+      hashText(`${ip} ${name}`),
     ];
     return { name, rank };
   });
-  ranked.sort((a, b) => a.rank.map((value, at) => value - (b.rank[at] ?? 0)).find((difference) => difference !== 0) ?? 0);
+  ranked.sort(
+    (a, b) => a.rank.map((value, at) => value - (b.rank[at] ?? 0)).find((difference) => difference !== 0) ?? 0,
+  );
   return ranked.slice(0, floatingIpLimits.holdersMax).map(({ name }) => name);
 }
 
 function endpointNodes(state: State, service: Service): ReadonlyMap<string, 'ready' | 'terminating'> {
   const nodes = new Map<string, 'ready' | 'terminating'>();
-  for (const { nodeName = '', conditions } of slicesOfService(state, service).flatMap(({ endpoints = [] }) => endpoints)) {
+  for (const { nodeName = '', conditions } of slicesOfService(state, service).flatMap(
+    ({ endpoints = [] }) => endpoints,
+  )) {
     if (conditions?.ready !== false) nodes.set(nodeName, 'ready');
-    else if (conditions.terminating === true && conditions.serving !== false && !nodes.has(nodeName)) nodes.set(nodeName, 'terminating');
+    else if (conditions.terminating === true && conditions.serving !== false && !nodes.has(nodeName))
+      nodes.set(nodeName, 'terminating');
   }
   return nodes;
 }

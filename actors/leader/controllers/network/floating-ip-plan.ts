@@ -10,7 +10,13 @@ import { networkConfigKey } from '../../../../cluster/objects/network-config.ts'
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Service } from '../../../../cluster/objects/types.ts';
 import {
-  describeObstacles, floatingIpSettingsOf, floatingIpsOf, holdingObstacle, isUnreported, nodeAddresses, peerNodes,
+  describeObstacles,
+  floatingIpSettingsOf,
+  floatingIpsOf,
+  holdingObstacle,
+  isUnreported,
+  nodeAddresses,
+  peerNodes,
 } from '../../../../cluster/state/floating-ips.ts';
 import { networkSettingsName } from '../../../../cluster/state/network-settings.ts';
 import { list } from '../../../../cluster/state/query.ts';
@@ -28,11 +34,15 @@ export interface Allotment {
   readonly refusal: Refusal | null;
 }
 
-export interface Refusal { readonly reason: string; readonly message: string }
+export interface Refusal {
+  readonly reason: string;
+  readonly message: string;
+}
 
 /** By the owner's key. A Service that asks for an address outside the range is not listed. */
 export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment> {
-  const { virtualIP, ranges } = floatingIpSettingsOf(state), plan = new Map<ObjectKey, Allotment>();
+  const { virtualIP, ranges } = floatingIpSettingsOf(state),
+    plan = new Map<ObjectKey, Allotment>();
   if (virtualIP === null && ranges.length === 0) return plan;
   const nodes = peerNodes(state);
   if (virtualIP !== null) {
@@ -40,12 +50,15 @@ export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment>
     plan.set(networkConfigKey, { owner: networkConfigKey, ownerUid: '', service: null, ip, refusal: null });
   }
   if (ranges.length === 0) return plan;
-  const services = balancedServices(state).filter(({ spec }) => !spec.loadBalancerIP || inRanges(ranges, spec.loadBalancerIP));
+  const services = balancedServices(state).filter(
+    ({ spec }) => !spec.loadBalancerIP || inRanges(ranges, spec.loadBalancerIP),
+  );
   const pool = createPool(state, nodes, ranges, services);
   // Nobody takes an address from a Service that has it. The status remembers it after a restore.
   for (const choose of [pool.recorded, pool.published, pool.requested, pool.next]) {
     for (const service of services) {
-      const owner = keyOf(resources.services, service), choice = plan.has(owner) ? undefined : choose(service);
+      const owner = keyOf(resources.services, service),
+        choice = plan.has(owner) ? undefined : choose(service);
       if (choice === undefined) continue;
       if (choice.ip !== null) pool.take(choice.ip, service);
       plan.set(owner, { owner, ownerUid: service.metadata.uid, service, ...choice });
@@ -65,11 +78,16 @@ const granted = (ip: string | undefined): Choice | undefined => (ip === undefine
 const refused = (reason: string, message: string): Choice => ({ ip: null, refusal: { reason, message } });
 const nameOf = ({ metadata }: Service): string => `Service ${metadata.namespace}/${metadata.name}`;
 
-function createPool(state: State, nodes: readonly Node[], ranges: readonly AddressRange[], services: readonly Service[]): Pool {
+function createPool(
+  state: State,
+  nodes: readonly Node[],
+  ranges: readonly AddressRange[],
+  services: readonly Service[],
+): Pool {
   const records = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
   const byOwner = Map.groupBy(records.values(), ({ ownerUid }) => ownerUid);
   const users = new Map([...nodeAddresses(nodes)].map(([ip, name]) => [ip, `node ${name}`]));
-  users.set(floatingIpSettingsOf(state).virtualIP ?? '', 'the cluster\'s API');
+  users.set(floatingIpSettingsOf(state).virtualIP ?? '', "the cluster's API");
   const spokenFor = addressesNamed(state, new Set(services));
   const canHold = (ip: string): boolean => nodes.some((node) => holdingObstacle(node, ip, 'service') === null);
   const mayKeep = ({ spec }: Service, ip: string): boolean =>
@@ -84,36 +102,53 @@ function createPool(state: State, nodes: readonly Node[], ranges: readonly Addre
 
   return {
     take: (ip, service) => void users.set(ip, nameOf(service)),
-    recorded: (service) => granted(byOwner.get(service.metadata.uid)?.map(({ metadata }) => metadata.name)
-      .find((ip) => mayKeep(service, ip) && !isTaken(ip))),
+    recorded: (service) =>
+      granted(
+        byOwner
+          .get(service.metadata.uid)
+          ?.map(({ metadata }) => metadata.name)
+          .find((ip) => mayKeep(service, ip) && !isTaken(ip)),
+      ),
     published: (service) => granted(ingressOf(service).find((ip) => mayKeep(service, ip) && !isTaken(ip))),
     requested({ spec: { loadBalancerIP: ip } }) {
       if (!ip) return undefined;
-      if (users.has(ip)) return refused('AddressInUse', `${ip} belongs to ${users.get(ip)}; choose another spec.loadBalancerIP`);
+      if (users.has(ip))
+        return refused('AddressInUse', `${ip} belongs to ${users.get(ip)}; choose another spec.loadBalancerIP`);
       if (!canHold(ip)) return unheld(ip, ip);
       const record = records.get(ip);
       if (record?.phase !== 'refused') return granted(ip);
-      return { ip, refusal: { reason: 'AddressInUse', message: `${inUseMessage(record)}; choose another spec.loadBalancerIP` } };
+      return {
+        ip,
+        refusal: { reason: 'AddressInUse', message: `${inUseMessage(record)}; choose another spec.loadBalancerIP` },
+      };
     },
     next() {
       holdable ??= addressesIn(ranges).filter(canHold);
       if (holdable.length === 0) return unheld(`an address of ${formatRanges(ranges)}`, addressesIn(ranges)[0] ?? '');
-      return granted(holdable.find((ip) => !users.has(ip) && !spokenFor.has(ip) && !isTaken(ip)))
-        ?? refused('RangeFull', fullMessage(ranges, [...records.values()]));
+      return (
+        granted(holdable.find((ip) => !users.has(ip) && !spokenFor.has(ip) && !isTaken(ip))) ??
+        refused('RangeFull', fullMessage(ranges, [...records.values()]))
+      );
     },
   };
 }
 
 /** Addresses that Services ask for or got from elsewhere. They are given out only on request. */
 function addressesNamed(state: State, own: ReadonlySet<Service>): ReadonlySet<string> {
-  return new Set(list<Service>(state, resources.services).flatMap((service) => [
-    ...service.spec.externalIPs ?? [],
-    ...service.spec.type === 'LoadBalancer' ? [service.spec.loadBalancerIP ?? '', ...own.has(service) ? [] : ingressOf(service)] : [],
-  ]));
+  return new Set(
+    list<Service>(state, resources.services).flatMap((service) => [
+      ...(service.spec.externalIPs ?? []),
+      ...(service.spec.type === 'LoadBalancer'
+        ? [service.spec.loadBalancerIP ?? '', ...(own.has(service) ? [] : ingressOf(service))]
+        : []),
+    ]),
+  );
 }
 
 function fullMessage(ranges: readonly AddressRange[], records: readonly FloatingIp[]): string {
   const hasForeign = records.some(({ phase, metadata }) => phase === 'refused' && inRanges(ranges, metadata.name));
-  return `every address of ${formatRanges(ranges)} is taken${hasForeign ? ', some by other hosts on the LAN' : ''}; `
-    + `delete a load balancer, or extend loadBalancerRange in ${networkSettingsName}`;
+  return (
+    `every address of ${formatRanges(ranges)} is taken${hasForeign ? ', some by other hosts on the LAN' : ''}; ` +
+    `delete a load balancer, or extend loadBalancerRange in ${networkSettingsName}`
+  );
 }

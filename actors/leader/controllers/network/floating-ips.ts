@@ -24,11 +24,18 @@ export function createFloatingIpController(): ControllerDefinition {
   let refusedAtMs: ReadonlyMap<string, number> = new Map();
 
   function reconcile(state: State, _: string, context: ReconcileContext): Reconciliation {
-    const { nowWallMs } = context, { recheckMs } = floatingIpLimits;
-    refusedAtMs = new Map(floatingIpsOf(state).filter(({ phase }) => phase === 'refused')
-      .map(({ metadata: { name } }) => [name, Math.min(nowWallMs, refusedAtMs.get(name) ?? nowWallMs)]));
-    const waiting = new Map([...refusedAtMs].map(([ip, atMs]) => [ip, atMs + recheckMs - nowWallMs] as const)
-      .filter(([, leftMs]) => leftMs > 0));
+    const { nowWallMs } = context,
+      { recheckMs } = floatingIpLimits;
+    refusedAtMs = new Map(
+      floatingIpsOf(state)
+        .filter(({ phase }) => phase === 'refused')
+        .map(({ metadata: { name } }) => [name, Math.min(nowWallMs, refusedAtMs.get(name) ?? nowWallMs)]),
+    );
+    const waiting = new Map(
+      [...refusedAtMs]
+        .map(([ip, atMs]) => [ip, atMs + recheckMs - nowWallMs] as const)
+        .filter(([, leftMs]) => leftMs > 0),
+    );
     const steps = recordOps(state, new Set(waiting.keys()), context).map((op) => ({ ops: [op] }));
     return waiting.size === 0 ? { steps } : { steps, requeueAfterMs: Math.min(...waiting.values()) };
   }
@@ -47,28 +54,42 @@ const isNeeded = (state: State): boolean => usesFloatingIps(state) || floatingIp
 function matters(state: State, change: Change): boolean {
   const { key, object, previous } = change;
   switch (splitKey(key).resource) {
-    case floatingIps: return true;
-    case resources.nodes: return usesFloatingIps(state);
-    case resources.services: return usesFloatingIps(state) && [object, previous].some((service) => namesAddress(service as Service | null));
-    case resources.endpointSlices: return usesFloatingIps(state) && serviceOfSlice(state, change)?.spec.externalTrafficPolicy === 'Local';
-    default: return key === networkConfigKey && isNeeded(state);
+    case floatingIps:
+      return true;
+    case resources.nodes:
+      return usesFloatingIps(state);
+    case resources.services:
+      return usesFloatingIps(state) && [object, previous].some((service) => namesAddress(service as Service | null));
+    case resources.endpointSlices:
+      return usesFloatingIps(state) && serviceOfSlice(state, change)?.spec.externalTrafficPolicy === 'Local';
+    default:
+      return key === networkConfigKey && isNeeded(state);
   }
 }
 
-const namesAddress = (service: Service | null): boolean => isLoadBalancer(service) || service?.spec.externalIPs !== undefined;
+const namesAddress = (service: Service | null): boolean =>
+  isLoadBalancer(service) || service?.spec.externalIPs !== undefined;
 
 /** `resting` are the refused addresses that are not due for another check. Their records stay as they are. */
 function recordOps(state: State, resting: ReadonlySet<string>, { newUid, nowWallMs }: ReconcileContext): readonly Op[] {
   const stored = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
-  const wanted = new Map([...planFloatingIps(state).values()].flatMap((each) => (each.ip === null ? [] : [[each.ip, each] as const])));
-  const nodes = peerNodes(state), load = new Map<string, number>();
+  const wanted = new Map(
+    [...planFloatingIps(state).values()].flatMap((each) => (each.ip === null ? [] : [[each.ip, each] as const])),
+  );
+  const nodes = peerNodes(state),
+    load = new Map<string, number>();
   const count = ([first]: readonly string[]): void => void load.set(first ?? '', (load.get(first ?? '') ?? 0) + 1);
   for (const { holders } of stored.values()) count(holders);
 
   function opFor(ip: string, { owner, ownerUid, service }: Allotment): Op | null {
     const record = stored.get(ip);
     const phase = record?.phase === 'active' ? 'active' : resting.has(ip) ? 'refused' : 'checking';
-    const holders = orderHolders(state, nodes, { ip, service, isActive: phase === 'active', previous: record?.holders ?? [] }, load);
+    const holders = orderHolders(
+      state,
+      nodes,
+      { ip, service, isActive: phase === 'active', previous: record?.holders ?? [] },
+      load,
+    );
     const fields = { owner, ownerUid, phase, holders } as const;
     if (record !== undefined) {
       const next: FloatingIp = { ...record, ...fields };
@@ -80,7 +101,9 @@ function recordOps(state: State, resting: ReadonlySet<string>, { newUid, nowWall
   }
 
   return [
-    ...[...stored].filter(([ip]) => !wanted.has(ip) && !resting.has(ip)).map(([, record]) => deleteOp(floatingIps, record)),
+    ...[...stored]
+      .filter(([ip]) => !wanted.has(ip) && !resting.has(ip))
+      .map(([, record]) => deleteOp(floatingIps, record)),
     ...[...wanted].flatMap(([ip, allotment]) => opFor(ip, allotment) ?? []),
   ];
 }

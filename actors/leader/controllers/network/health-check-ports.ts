@@ -27,7 +27,8 @@ function hasHealthCheck({ spec }: Service): boolean {
 /** Serves the Service that has waited longest. Its update triggers the next round. */
 function assignNextPort(state: State): Reconciliation {
   const services = list<Service>(state, resources.services).filter(hasHealthCheck);
-  const [service] = services.filter(({ spec }) => !spec.healthCheckNodePort)
+  const [service] = services
+    .filter(({ spec }) => !spec.healthCheckNodePort)
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
   if (service === undefined) return nothing;
   const taken = new Set(services.map(({ spec }) => spec.healthCheckNodePort));

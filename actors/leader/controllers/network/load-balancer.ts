@@ -15,8 +15,13 @@ import { portName, portsOfNode, reservedPorts } from '../../../../cluster/object
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import {
-  excludeFromBalancersLabel, externalIpClaims, hostPortClaims, internalAddressError, loadBalancerCondition as conditionType,
-  nameOfPort, nodePortClaims,
+  excludeFromBalancersLabel,
+  externalIpClaims,
+  hostPortClaims,
+  internalAddressError,
+  loadBalancerCondition as conditionType,
+  nameOfPort,
+  nodePortClaims,
 } from '../../../../cluster/objects/service-claims.ts';
 import { rfc3339 } from '../../../../cluster/objects/time.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
@@ -29,7 +34,14 @@ import { slicesOfService } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { ControllerDefinition, Reconciliation, Step } from '../controller.ts';
-import { balancedServices, hasOtherWriter, ingressOf, isLoadBalancer, ownStatus, serviceOfSlice } from './balanced-services.ts';
+import {
+  balancedServices,
+  hasOtherWriter,
+  ingressOf,
+  isLoadBalancer,
+  ownStatus,
+  serviceOfSlice,
+} from './balanced-services.ts';
 import { trackClearedStatuses } from './cleared-status.ts';
 import type { ClearedStatuses } from './cleared-status.ts';
 import { planFloatingIps } from './floating-ip-plan.ts';
@@ -54,9 +66,11 @@ export function createLoadBalancerController(): ControllerDefinition {
 }
 
 function matters(state: State, change: Change): boolean {
-  const { type, key, object, previous } = change, { resource } = splitKey(key);
+  const { type, key, object, previous } = change,
+    { resource } = splitKey(key);
   const hasPorts = (service: Service | null): boolean =>
-    service !== null && (isLoadBalancer(service) || nodePortClaims(service).length + externalIpClaims(service).length > 0);
+    service !== null &&
+    (isLoadBalancer(service) || nodePortClaims(service).length + externalIpClaims(service).length > 0);
   if (resource === resources.services) return hasPorts(object as Service) || hasPorts(previous as Service | null);
   if (resource === resources.pods) {
     const isFreed = type === 'DELETED' || isEnded(object as Pod);
@@ -66,71 +80,110 @@ function matters(state: State, change: Change): boolean {
   return resource === resources.nodes || resource === floatingIps || key === networkConfigKey;
 }
 
-interface Assignment { readonly addresses: readonly string[]; readonly reason: string; readonly message: string }
+interface Assignment {
+  readonly addresses: readonly string[];
+  readonly reason: string;
+  readonly message: string;
+}
 
 const pending = (reason: string, message: string): Assignment => ({ addresses: [], reason, message });
 const ensured = { reason: 'EnsuredLoadBalancer', message: 'Ensured load balancer' };
-const contested = pending('StatusCleared', 'another controller keeps clearing this Service\'s status, so Shoal is backing off; '
-  + `to leave load balancers to that controller, set \`loadBalancer: none\` in ${networkSettingsName}`);
+const contested = pending(
+  'StatusCleared',
+  "another controller keeps clearing this Service's status, so Shoal is backing off; " +
+    `to leave load balancers to that controller, set \`loadBalancer: none\` in ${networkSettingsName}`,
+);
 
 function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number): Reconciliation {
-  const ours = balancedServices(state), isOurs = new Set(ours), waits = cleared.waits(ours, nowWallMs);
+  const ours = balancedServices(state),
+    isOurs = new Set(ours),
+    waits = cleared.waits(ours, nowWallMs);
   const others = list<Service>(state, resources.services).filter((service) => !isOurs.has(service));
   const steps = others.filter((service) => ownStatus(service) !== null).map(release);
   if (ours.length === 0) return { steps };
-  const nodes = list<Node>(state, resources.nodes), floating = planFloatingIps(state);
+  const nodes = list<Node>(state, resources.nodes),
+    floating = planFloatingIps(state);
   const holders = portHolders(state, [...ours, ...others], nodes);
   for (const service of ours) {
     const allotment = floating.get(keyOf(resources.services, service));
-    const assignment = waits.has(service.metadata.uid) ? backOff(service)
-      : allotment === undefined ? assign(state, service, nodes, holders) : assignFloating(state, service, allotment, holders);
+    const assignment = waits.has(service.metadata.uid)
+      ? backOff(service)
+      : allotment === undefined
+        ? assign(state, service, nodes, holders)
+        : assignFloating(state, service, allotment, holders);
     if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
   }
   const { reason, message } = contested;
-  const notes = ours.filter(({ metadata }) => waits.get(metadata.uid)?.isNew)
-    .map((object) => ({ object, type: 'Warning', reason, message } as const));
-  return waits.size === 0 ? { steps } : { steps, notes, requeueAfterMs: Math.min(...[...waits.values()].map(({ leftMs }) => leftMs)) };
+  const notes = ours
+    .filter(({ metadata }) => waits.get(metadata.uid)?.isNew)
+    .map((object) => ({ object, type: 'Warning', reason, message }) as const);
+  return waits.size === 0
+    ? { steps }
+    : { steps, notes, requeueAfterMs: Math.min(...[...waits.values()].map(({ leftMs }) => leftMs)) };
 }
 
 /** A controller that has removed the condition as well would remove it again. */
 const backOff = (service: Service): Assignment | null => (ownStatus(service) === 'True' ? contested : null);
 
 /** Null while the address is being checked. The Service stays on the nodes until then, if it was served there. */
-function assignFloating(state: State, service: Service, { ip, refusal }: Allotment, holders: PortHolders): Assignment | null {
+function assignFloating(
+  state: State,
+  service: Service,
+  { ip, refusal }: Allotment,
+  holders: PortHolders,
+): Assignment | null {
   if (refusal !== null) return pending(refusal.reason, refusal.message);
   const record = ip === null ? null : floatingIpAt(state, ip);
   if (ip === null || record?.phase !== 'active' || record.ownerUid !== service.metadata.uid) {
-    const isGivenAway = (old: string): boolean => (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
+    const isGivenAway = (old: string): boolean =>
+      (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
     return ingressOf(service).some(isGivenAway) ? pending('AddressInUse', 'its former address has a new owner') : null;
   }
-  const taken = holders.take(service, (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) })));
+  const taken = holders.take(
+    service,
+    (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) })),
+  );
   return taken === null ? { addresses: [ip], ...ensured } : pending('PortInUse', `${taken}; choose another port`);
 }
 
 function assign(state: State, service: Service, all: readonly Node[], holders: PortHolders): Assignment {
-  const { loadBalancerIP = '', ports = [] } = service.spec, access = networkAccessOf(state);
+  const { loadBalancerIP = '', ports = [] } = service.spec,
+    access = networkAccessOf(state);
   if (loadBalancerIP !== '' && !isIpv4(loadBalancerIP)) {
     return pending('InvalidAddress', 'spec.loadBalancerIP must be an IPv4 address');
   }
   const internal = loadBalancerIP === '' ? null : internalAddressError(loadBalancerIP, internalRanges(state), access);
   if (internal !== null) return pending('InvalidAddress', `spec.loadBalancerIP ${internal}; choose another address`);
   if (loadBalancerIP === floatingIpSettingsOf(state).virtualIP) {
-    return pending('AddressInUse', `${loadBalancerIP} belongs to the cluster's API; choose another spec.loadBalancerIP`);
+    return pending(
+      'AddressInUse',
+      `${loadBalancerIP} belongs to the cluster's API; choose another spec.loadBalancerIP`,
+    );
   }
 
   const named = all.filter((node) => internalAddress(node) === loadBalancerIP);
   const onNodes = loadBalancerIP === '' || named.length > 0;
   const reserved = onNodes ? reservedPort(service, all, access) : null;
-  const taken = reserved ?? holders.take(service, ports.map((port) => ({ ip: loadBalancerIP, port: nameOfPort(port) })));
+  const taken =
+    reserved ??
+    holders.take(
+      service,
+      ports.map((port) => ({ ip: loadBalancerIP, port: nameOfPort(port) })),
+    );
   if (taken !== null) return pending('PortInUse', `${taken}; choose another port or use the node port`);
   if (!onNodes) return { addresses: [loadBalancerIP], ...ensured };
 
   const candidates = loadBalancerIP === '' ? eligibleNodes(all) : named;
-  if (candidates.length === 0) return pending('NoNodes', 'every node is either not ready or excluded from load balancers');
+  if (candidates.length === 0)
+    return pending('NoNodes', 'every node is either not ready or excluded from load balancers');
   const endpoints = slicesOfService(state, service);
   const conflicts = candidates.map((node) => conflictOn(node, service, endpoints, access));
   const [conflict] = conflicts.filter((each) => each !== null);
-  const addresses = addressesOf(service, candidates.filter((_, at) => conflicts[at] === null), endpoints);
+  const addresses = addressesOf(
+    service,
+    candidates.filter((_, at) => conflicts[at] === null),
+    endpoints,
+  );
   if (conflict === undefined) return { addresses, ...ensured };
   const advice = `choose another port, or add it to takeoverPorts in ${networkSettingsName}`;
   const message = `${conflict}${addresses.length === 0 ? '' : ', so the Service is served only on other nodes'}; ${advice}`;
@@ -147,16 +200,27 @@ function reservedPort({ spec }: Service, nodes: readonly Node[], access: Network
 }
 
 function eligibleNodes(nodes: readonly Node[]): readonly Node[] {
-  return nodes.filter((node) => owningPeer(node) !== null && node.metadata.labels?.[excludeFromBalancersLabel] === undefined
-    && isReadyNode(node));
+  return nodes.filter(
+    (node) =>
+      owningPeer(node) !== null && node.metadata.labels?.[excludeFromBalancersLabel] === undefined && isReadyNode(node),
+  );
 }
 
 /** A program that listens on the port is no obstacle if it is the Service's own pod, on the host's network. */
-function conflictOn(node: Node, { spec }: Service, slices: readonly EndpointSlice[], access: NetworkAccess): string | null {
-  const users = portsOfNode(node, access), address = internalAddress(node) ?? '';
-  const isEndpoint = (name: string): boolean => slices.some(({ ports = [], endpoints }) =>
-    ports.some(({ port = 0, protocol }) => portName(port, protocol) === name)
-    && endpoints?.some(({ addresses }) => addresses.includes(address)) === true);
+function conflictOn(
+  node: Node,
+  { spec }: Service,
+  slices: readonly EndpointSlice[],
+  access: NetworkAccess,
+): string | null {
+  const users = portsOfNode(node, access),
+    address = internalAddress(node) ?? '';
+  const isEndpoint = (name: string): boolean =>
+    slices.some(
+      ({ ports = [], endpoints }) =>
+        ports.some(({ port = 0, protocol }) => portName(port, protocol) === name) &&
+        endpoints?.some(({ addresses }) => addresses.includes(address)) === true,
+    );
   const port = (spec.ports ?? []).map(nameOfPort).find((name) => users.has(name) && !isEndpoint(name));
   return port === undefined ? null : `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}`;
 }
@@ -164,7 +228,9 @@ function conflictOn(node: Node, { spec }: Service, slices: readonly EndpointSlic
 function addressesOf(service: Service, usable: readonly Node[], slices: readonly EndpointSlice[]): readonly string[] {
   let nodes = usable;
   if (service.spec.externalTrafficPolicy === 'Local') {
-    const ready = slices.flatMap((slice) => slice.endpoints ?? []).filter(({ conditions }) => conditions?.ready !== false);
+    const ready = slices
+      .flatMap((slice) => slice.endpoints ?? [])
+      .filter(({ conditions }) => conditions?.ready !== false);
     const names = new Set(ready.map(({ nodeName }) => nodeName));
     const serving = nodes.filter(({ metadata }) => names.has(metadata.name));
     if (serving.length > 0) nodes = serving;
@@ -185,16 +251,21 @@ function publish(state: State, service: Service, assignment: Assignment, nowWall
     conditions: withCondition(service.status?.conditions, condition, rfc3339(nowWallMs)),
   };
   if (sameContent(status, service.status)) return [];
-  return [{
-    ops: [updateOp(resources.services, service, { ...service, status })],
-    notes: assignment === contested ? [] : [{ object: service, type: reason === ensured.reason ? 'Normal' : 'Warning', reason, message }],
-  }];
+  return [
+    {
+      ops: [updateOp(resources.services, service, { ...service, status })],
+      notes:
+        assignment === contested
+          ? []
+          : [{ object: service, type: reason === ensured.reason ? 'Normal' : 'Warning', reason, message }],
+    },
+  ];
 }
 
 /** Removes what this controller wrote. */
 function release(service: Service): Step {
   const conditions = service.status?.conditions?.filter(({ type }) => type !== conditionType) ?? [];
-  const loadBalancer = hasOtherWriter(service) ? service.status?.loadBalancer ?? {} : {};
+  const loadBalancer = hasOtherWriter(service) ? (service.status?.loadBalancer ?? {}) : {};
   const status = conditions.length === 0 ? { loadBalancer } : { loadBalancer, conditions };
   return { ops: [updateOp(resources.services, service, { ...service, status })] };
 }

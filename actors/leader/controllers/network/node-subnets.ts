@@ -8,7 +8,11 @@ import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
 import { formatSubnet, overlaps, subnetAround } from '../../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../../cluster/objects/ipv4.ts';
 import {
-  defaultNetworkConfig, networkConfigKey, networkConfigObject, parseClusterCidrs, parseNetworkConfig,
+  defaultNetworkConfig,
+  networkConfigKey,
+  networkConfigObject,
+  parseClusterCidrs,
+  parseNetworkConfig,
 } from '../../../../cluster/objects/network-config.ts';
 import type { NetworkBackend } from '../../../../cluster/objects/network-config.ts';
 import { lacksSubnetTaint, owningPeer, podSubnet, runsProcesses } from '../../../../cluster/objects/node-network.ts';
@@ -31,7 +35,9 @@ export const nodeSubnetsController: ControllerDefinition = {
   component: 'node-ipam-controller',
   keysOf(_, { type, key, object }) {
     const isNode = splitKey(key).resource === resources.nodes;
-    const matters = isNode ? type === 'DELETED' || needsSubnet(object as Node) || isTainted(object as Node) : key === networkConfigKey;
+    const matters = isNode
+      ? type === 'DELETED' || needsSubnet(object as Node) || isTainted(object as Node)
+      : key === networkConfigKey;
     return matters ? [theKey] : [];
   },
   allKeys: () => [theKey],
@@ -49,9 +55,13 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
   if (config === null) return restoreConfig(nodes, backendOf(state), context);
   const ranges = parseClusterCidrs(config.clusterCIDR, contentsOf(state).serviceCidr);
   const free = freeSubnets(typeof ranges === 'string' ? [] : ranges, taken);
-  const waiting = nodes.filter(needsSubnet).sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
-  const ops: Op[] = [], notes: Note[] = [];
-  const update = (node: Node, spec: NonNullable<Node['spec']>): unknown => ops.push(updateOp(resources.nodes, node, { ...node, spec }));
+  const waiting = nodes
+    .filter(needsSubnet)
+    .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
+  const ops: Op[] = [],
+    notes: Note[] = [];
+  const update = (node: Node, spec: NonNullable<Node['spec']>): unknown =>
+    ops.push(updateOp(resources.nodes, node, { ...node, spec }));
   for (const node of waiting) {
     if (ops.length === podNetworkLimits.subnetsPerCommandMax) break;
     const { value: subnet } = free.next();
@@ -60,12 +70,22 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
       const spec = { ...withoutTaint(node), podCIDR, podCIDRs: [podCIDR] };
       update(node, spec);
     } else if (needsTaint(state, node)) {
-      update(node, { ...node.spec, taints: [...node.spec?.taints ?? [], { key: lacksSubnetTaint, effect: 'NoSchedule' }] });
-      notes.push({ object: node, type: 'Warning', reason: 'CIDRNotAvailable', message: `No pod subnet is left for this node. ${subnetShortage(state)}` });
+      update(node, {
+        ...node.spec,
+        taints: [...(node.spec?.taints ?? []), { key: lacksSubnetTaint, effect: 'NoSchedule' }],
+      });
+      notes.push({
+        object: node,
+        type: 'Warning',
+        reason: 'CIDRNotAvailable',
+        message: `No pod subnet is left for this node. ${subnetShortage(state)}`,
+      });
     }
   }
   // Someone has given it a subnet by hand.
-  if (ops.length === 0) for (const node of nodes.filter(hasStaleTaint).slice(0, podNetworkLimits.subnetsPerCommandMax)) update(node, withoutTaint(node));
+  if (ops.length === 0)
+    for (const node of nodes.filter(hasStaleTaint).slice(0, podNetworkLimits.subnetsPerCommandMax))
+      update(node, withoutTaint(node));
   return ops.length === 0 ? nothing : { steps: [{ ops, notes }] };
 }
 
@@ -83,7 +103,11 @@ function withoutTaint({ spec: { taints = [], ...spec } = {} }: Node): NonNullabl
 }
 
 /** Someone deleted the settings of a working pod network. Without them, new nodes would get no subnet. */
-function restoreConfig(nodes: readonly Node[], backend: NetworkBackend, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+function restoreConfig(
+  nodes: readonly Node[],
+  backend: NetworkBackend,
+  { newUid, nowWallMs }: ReconcileContext,
+): Reconciliation {
   const [subnet] = nodes.filter((node) => owningPeer(node) !== null).flatMap((node) => podSubnet(node) ?? []);
   if (subnet === undefined) return nothing;
   const clusterCIDR = formatSubnet(subnetAround(subnet.base, 16));
@@ -95,9 +119,13 @@ function restoreConfig(nodes: readonly Node[], backend: NetworkBackend, { newUid
 function* freeSubnets(ranges: readonly Subnet[], all: readonly Subnet[]): Generator<Subnet, undefined> {
   const { prefix, size } = subnetAround(0, podNetworkLimits.nodeSubnetPrefix);
   const taken = new Set<number>();
-  for (const subnet of all) for (let at = 0; at < subnet.size; at += size) taken.add(subnetAround(subnet.base + at, prefix).base);
+  for (const subnet of all)
+    for (let at = 0; at < subnet.size; at += size) taken.add(subnetAround(subnet.base + at, prefix).base);
   for (const range of ranges) {
-    const start = all.reduce((highest, subnet) => (overlaps(subnet, range) ? Math.max(highest, subnet.base - range.base) : highest), 0);
+    const start = all.reduce(
+      (highest, subnet) => (overlaps(subnet, range) ? Math.max(highest, subnet.base - range.base) : highest),
+      0,
+    );
     for (let offset = 0; offset < range.size; offset += size) {
       const candidate = subnetAround(range.base + ((start + offset) % range.size), prefix);
       if (!taken.has(candidate.base)) yield candidate;

@@ -8,7 +8,12 @@ import { internalAddress } from '../../../../cluster/objects/node-network.ts';
 import { listeningPortsAnnotation, portsOfNode } from '../../../../cluster/objects/node-ports.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import {
-  collide, externalIpClaims, grantedClaims, hostPortClaims, internalAddressError, nodePortClaims,
+  collide,
+  externalIpClaims,
+  grantedClaims,
+  hostPortClaims,
+  internalAddressError,
+  nodePortClaims,
 } from '../../../../cluster/objects/service-claims.ts';
 import type { Claim } from '../../../../cluster/objects/service-claims.ts';
 import type { KubeObject, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
@@ -22,19 +27,27 @@ export const portConflictsController: ControllerDefinition = {
   name: 'port-conflicts',
   component: 'service-controller',
   keysOf,
-  allKeys: (state) => [...serviceKeys(state), ...list<Node>(state, resources.nodes).flatMap((node) => podKeys(state, node))],
+  allKeys: (state) => [
+    ...serviceKeys(state),
+    ...list<Node>(state, resources.nodes).flatMap((node) => podKeys(state, node)),
+  ],
   reconcile,
 };
 
-const serviceClaims = (service: Service): readonly Claim[] => [...externalIpClaims(service), ...nodePortClaims(service)];
+const serviceClaims = (service: Service): readonly Claim[] => [
+  ...externalIpClaims(service),
+  ...nodePortClaims(service),
+];
 
 function serviceKeys(state: State): readonly string[] {
-  return list<Service>(state, resources.services).filter((service) => serviceClaims(service).length > 0)
+  return list<Service>(state, resources.services)
+    .filter((service) => serviceClaims(service).length > 0)
     .map((service) => keyOf(resources.services, service));
 }
 
 function podKeys(state: State, node: Node): readonly string[] {
-  return podsOnNode(state, node.metadata.name).filter((pod) => hostPortClaims(pod).length > 0)
+  return podsOnNode(state, node.metadata.name)
+    .filter((pod) => hostPortClaims(pod).length > 0)
     .map((pod) => keyOf(resources.pods, pod));
 }
 
@@ -57,7 +70,8 @@ function reconcile(state: State, key: string): Reconciliation {
   if (object === null) return { steps: [] };
   const isPod = splitKey(key as ObjectKey).resource === resources.pods;
   const [message] = isPod ? podConflicts(state, object as Pod) : serviceConflicts(state, object as Service);
-  const notes: readonly Note[] = message === undefined ? [] : [{ object, type: 'Warning', reason: 'NotServed', message }];
+  const notes: readonly Note[] =
+    message === undefined ? [] : [{ object, type: 'Warning', reason: 'NotServed', message }];
   return { steps: [], notes };
 }
 
@@ -67,27 +81,41 @@ function podConflicts(state: State, pod: Pod): readonly string[] {
   if (node === null || node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true) return [];
   // Without a report, the node is of a release that lets a host port hide a program.
   if (node.metadata.annotations?.[listeningPortsAnnotation] === undefined) return [];
-  return nodeConflicts(state, node, hostPortClaims(pod).map(({ port }) => ({ ip: '', port })));
+  return nodeConflicts(
+    state,
+    node,
+    hostPortClaims(pod).map(({ port }) => ({ ip: '', port })),
+  );
 }
 
 function serviceConflicts(state: State, service: Service): readonly string[] {
-  const external = externalIpClaims(service), nodes = list<Node>(state, resources.nodes);
+  const external = externalIpClaims(service),
+    nodes = list<Node>(state, resources.nodes);
   // The peer itself listens on a health check port.
   const nodePorts = nodePortClaims({ ...service, spec: { ports: service.spec.ports ?? [] } });
-  const access = networkAccessOf(state), internal = internalRanges(state);
+  const access = networkAccessOf(state),
+    internal = internalRanges(state);
   return [
-    ...external.flatMap(({ ip }) => internalAddressError(ip, internal, access) ?? [])
+    ...external
+      .flatMap(({ ip }) => internalAddressError(ip, internal, access) ?? [])
       .map((error) => `external IP ${error}; choose another address`),
     ...nodes.flatMap((node) => nodeConflicts(state, node, [...external, ...nodePorts])),
-    ...external.length === 0 ? [] : rivalConflicts(state, service, new Set(nodes.flatMap((node) => internalAddress(node) ?? []))),
+    ...(external.length === 0
+      ? []
+      : rivalConflicts(state, service, new Set(nodes.flatMap((node) => internalAddress(node) ?? [])))),
   ];
 }
 
 function nodeConflicts(state: State, node: Node, claims: readonly Claim[]): readonly string[] {
-  const users = portsOfNode(node, networkAccessOf(state)), address = internalAddress(node);
-  return claims.filter(({ ip, port }) => (ip === '' || ip === address) && users.has(port)).map(({ port }) =>
-    `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}; `
-    + `choose another port, or add it to takeoverPorts in ${networkSettingsName}`);
+  const users = portsOfNode(node, networkAccessOf(state)),
+    address = internalAddress(node);
+  return claims
+    .filter(({ ip, port }) => (ip === '' || ip === address) && users.has(port))
+    .map(
+      ({ port }) =>
+        `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}; ` +
+        `choose another port, or add it to takeoverPorts in ${networkSettingsName}`,
+    );
 }
 
 /** External IPs yield to node ports and load balancers. */
@@ -95,6 +123,7 @@ function rivalConflicts(state: State, service: Service, nodes: ReadonlySet<strin
   const rivals = list<Service>(state, resources.services)
     .filter(({ metadata }) => metadata.namespace !== service.metadata.namespace)
     .flatMap((other) => [...nodePortClaims(other), ...grantedClaims(other)]);
-  return externalIpClaims(service).filter((claim) => rivals.some((rival) => collide(claim, rival, nodes)))
+  return externalIpClaims(service)
+    .filter((claim) => rivals.some((rival) => collide(claim, rival, nodes)))
     .map(({ ip, port }) => `port ${port} on ${ip} is used by a Service of another namespace; choose another port`);
 }

@@ -2,7 +2,12 @@
 
 import { internalAddress } from '../../../../cluster/objects/node-network.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { externalIpClaims, grantedClaims, hostPortClaims, nodePortClaims } from '../../../../cluster/objects/service-claims.ts';
+import {
+  externalIpClaims,
+  grantedClaims,
+  hostPortClaims,
+  nodePortClaims,
+} from '../../../../cluster/objects/service-claims.ts';
 import type { Claim } from '../../../../cluster/objects/service-claims.ts';
 import type { Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
@@ -30,8 +35,10 @@ export function portHolders(state: State, services: readonly Service[], nodes: r
     if (holder === service) return undefined;
     if (holder !== undefined) return `Service ${holder.metadata.namespace}/${holder.metadata.name}`;
     // Listing the pods is costly, so it waits until a Service asks for a port that it doesn't have yet.
-    hostPorts ??= Map.groupBy(list<Pod>(state, resources.pods)
-      .flatMap((pod) => hostPortClaims(pod).map(({ port }) => ({ pod, port }))), ({ port }) => placeOf({ ip: '', port }));
+    hostPorts ??= Map.groupBy(
+      list<Pod>(state, resources.pods).flatMap((pod) => hostPortClaims(pod).map(({ port }) => ({ pod, port }))),
+      ({ port }) => placeOf({ ip: '', port }),
+    );
     const rival = hostPorts.get(place)?.find(({ pod }) => pod.metadata.namespace !== service.metadata.namespace)?.pod;
     return rival && `a host port of pod ${rival.metadata.namespace}/${rival.metadata.name}`;
   }

@@ -62,7 +62,10 @@ export function retentionOps(state: State, set: StatefulSet, pods: PodsByOrdinal
 }
 
 function wantedOwners(
-  set: StatefulSet, ordinal: number, pod: Pod | undefined, owners: readonly OwnerReference[],
+  set: StatefulSet,
+  ordinal: number,
+  pod: Pod | undefined,
+  owners: readonly OwnerReference[],
 ): readonly OwnerReference[] {
   const others = owners.filter((owner) => owner.uid !== set.metadata.uid && owner.uid !== pod?.metadata.uid);
   if (others.some((owner) => owner.controller === true)) return others;

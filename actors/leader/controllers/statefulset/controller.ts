@@ -70,14 +70,18 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   const inUse = new Set([versions.current.name, ...own.map(revisionOfPod)]);
   const steps = [
     ...statusSteps(statefulSets, set, { collisionCount: 0, ...countPods(set, own, versions, context.nowWallMs) }),
-    ...isDeleting(set) ? [] : podSteps(state, set, pods, versions, context),
+    ...(isDeleting(set) ? [] : podSteps(state, set, pods, versions, context)),
     ...pruneHistory(set, history, ({ metadata }) => inUse.has(metadata.name), context),
   ];
   return { steps, ...requeueFor(set, own, context.nowWallMs) };
 }
 
 function podSteps(
-  state: State, set: StatefulSet, pods: PodsByOrdinal, versions: Versions, context: ReconcileContext,
+  state: State,
+  set: StatefulSet,
+  pods: PodsByOrdinal,
+  versions: Versions,
+  context: ReconcileContext,
 ): readonly Step[] {
   // Claims must have the right owners before a pod is deleted, or the garbage collector would take the wrong ones.
   const repairs = [...retentionOps(state, set, pods), ...labelOps(set, pods)];

@@ -31,13 +31,18 @@ const user = controllerUser('statefulset-controller');
 
 /** Creates the claims of the new `ordinals`, and any that were deleted while their pod was pending. */
 export function claimSteps(
-  state: State, set: StatefulSet, pods: PodsByOrdinal, ordinals: readonly number[], context: ReconcileContext,
+  state: State,
+  set: StatefulSet,
+  pods: PodsByOrdinal,
+  ordinals: readonly number[],
+  context: ReconcileContext,
 ): readonly Step[] {
   const pending = [...pods]
     .filter(([ordinal, pod]) => isWanted(set, ordinal) && isActive(pod) && pod.status?.phase === 'Pending')
     .map(([ordinal]) => ordinal);
   const missing = [...pending, ...ordinals].flatMap((ordinal) =>
-    claimsOfOrdinal(state, set, ordinal).missing.map((template) => ({ ordinal, template })));
+    claimsOfOrdinal(state, set, ordinal).missing.map((template) => ({ ordinal, template })),
+  );
   return missing.slice(0, workloadLimits.writesPerRoundMax).map(({ ordinal, template }) => {
     const where = `Pod ${podName(set, ordinal)} in StatefulSet ${set.metadata.name}`;
     return {
@@ -49,23 +54,33 @@ export function claimSteps(
 }
 
 export function podCreationSteps(
-  state: State, set: StatefulSet, ordinals: readonly number[], versions: Versions, context: ReconcileContext,
+  state: State,
+  set: StatefulSet,
+  ordinals: readonly number[],
+  versions: Versions,
+  context: ReconcileContext,
   currentReplicas = 0,
 ): readonly Step[] {
   const action = (pod: Pod): string => `create Pod ${pod.metadata.name} in StatefulSet ${set.metadata.name}`;
-  const pods: Pod[] = [], failures: Step[] = [];
+  const pods: Pod[] = [],
+    failures: Step[] = [];
   for (const ordinal of ordinals) {
     const { missing, stale } = claimsOfOrdinal(state, set, ordinal);
     const namesake = get(state, objectKey(resources.pods, set.metadata.namespace ?? '', podName(set, ordinal)));
     if (missing.length > 0 || stale || (namesake !== null && isDeleting(namesake))) continue;
-    const version = isBelowPartition(set, ordinal) || awaitsUpdate(set, ordinal, currentReplicas) ? versions.current : versions.update;
+    const version =
+      isBelowPartition(set, ordinal) || awaitsUpdate(set, ordinal, currentReplicas)
+        ? versions.current
+        : versions.update;
     const pod = newStatefulPod(set, ordinal, version, context);
     const denied = namesake === null ? metadataProblem(pod) : alreadyExists(podResource, pod.metadata.name);
     if (denied === null) pods.push(levelOf(state) > featureLevels.initial ? markAlwaysFenced(pod) : pod);
     else failures.push({ ops: [], denied, refused: warningOf(set, 'FailedCreate', `${action(pod)} failed error: `) });
   }
   const creation: Creation = {
-    owner: set, template: set.spec.template, user,
+    owner: set,
+    template: set.spec.template,
+    user,
     newPod: (position) => pods[position] as Pod,
     describe: (pod) => `${action(pod)} successful`,
   };

@@ -8,7 +8,10 @@ import type { ReconcileContext } from '../controller.ts';
 import { podFromTemplate } from '../pod-template.ts';
 
 /** A pod template and the name of the ControllerRevision that holds it. */
-export interface Version { readonly name: string; readonly template: PodTemplateSpec }
+export interface Version {
+  readonly name: string;
+  readonly template: PodTemplateSpec;
+}
 
 export const podName = (set: StatefulSet, ordinal: number): string => `${set.metadata.name}-${ordinal}`;
 
@@ -52,13 +55,14 @@ export function newStatefulPod(set: StatefulSet, ordinal: number, version: Versi
     name: template.metadata?.name ?? '',
     persistentVolumeClaim: { claimName: `${claimPrefix(set, template)}${ordinal}` },
   }));
-  const others = listAt(version.template, 'spec.volumes')
-    .filter((own) => !claimed.some((one) => one.name === textAt(own, 'name')));
+  const others = listAt(version.template, 'spec.volumes').filter(
+    (own) => !claimed.some((one) => one.name === textAt(own, 'name')),
+  );
   const spec = {
     ...version.template.spec,
     hostname: name,
-    ...serviceName === '' ? {} : { subdomain: serviceName },
-    ...claimed.length === 0 ? {} : { volumes: [...claimed, ...others] },
+    ...(serviceName === '' ? {} : { subdomain: serviceName }),
+    ...(claimed.length === 0 ? {} : { volumes: [...claimed, ...others] }),
   } as PodSpec;
   const pod = podFromTemplate(set, { ...version.template, spec }, context);
   const labels = { ...pod.metadata.labels, ...identityLabels(set, ordinal), [revisionLabel]: version.name };

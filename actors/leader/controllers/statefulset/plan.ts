@@ -13,7 +13,10 @@ import { resolve } from '../deployment/rolling.ts';
 /** A set's pods, in ascending order of ordinal. */
 export type PodsByOrdinal = ReadonlyMap<number, Pod>;
 
-export interface Plan { readonly create: readonly number[]; readonly remove: readonly Pod[] }
+export interface Plan {
+  readonly create: readonly number[];
+  readonly remove: readonly Pod[];
+}
 
 export function planPods(set: StatefulSet, pods: PodsByOrdinal, updateRevision: string, nowWallMs: number): Plan {
   const available = (pod: Pod): boolean => isAvailable(set, pod, nowWallMs);
@@ -50,7 +53,10 @@ function missingOrdinals(set: StatefulSet, pods: PodsByOrdinal): readonly number
 
 /** The pods that a rolling update may delete now, highest ordinal first. */
 function podsToUpdate(
-  set: StatefulSet, pods: PodsByOrdinal, updateRevision: string, available: (pod: Pod) => boolean,
+  set: StatefulSet,
+  pods: PodsByOrdinal,
+  updateRevision: string,
+  available: (pod: Pod) => boolean,
 ): readonly Pod[] {
   const { replicas = 1, updateStrategy } = set.spec;
   if (updateStrategy?.type === 'OnDelete') return [];

@@ -60,7 +60,8 @@ function obstacleOf(state: State, task: VolumeTask): string | null {
 
 /** A claim is restored where its pod is. One that no pod uses gets a helper, so that it doesn't depend on the repository for ever. */
 function keepMounted(state: State, task: RestoreTask, context: ReconcileContext): Reconciliation {
-  const helper = helperPodOf(state, task), claim = claimOfTask(state, task);
+  const helper = helperPodOf(state, task),
+    claim = claimOfTask(state, task);
   const isNeeded = claim !== null && !isDeleting(claim) && podsUsing(state, task.claim).every((pod) => pod === helper);
   if (helper === null) return isNeeded ? createHelperPod(task, context) : nothing;
   return isNeeded && !isEnded(helper) ? nothing : removeHelperPod(helper, context);

@@ -17,7 +17,9 @@ import { writeOne } from '../steps.ts';
 const image = 'shoal.dev/sandbox:1';
 
 const placeOf = (task: VolumeTask): { readonly namespace: string; readonly name: string } =>
-  (task.action === 'move' ? moveTargetOf(task) : { namespace: task.claim.namespace, name: `shoal-restore-${task.metadata.uid}` });
+  task.action === 'move'
+    ? moveTargetOf(task)
+    : { namespace: task.claim.namespace, name: `shoal-restore-${task.metadata.uid}` };
 
 export function helperPodOf(state: State, task: VolumeTask): Pod | null {
   const { namespace, name } = placeOf(task);
@@ -28,10 +30,16 @@ export function createHelperPod(task: VolumeTask, { newUid, nowWallMs }: Reconci
   const metadata = { ...placeOf(task), labels: { [taskLabel]: task.action } };
   const resourcesOfHelper = { requests: { cpu: '0', memory: '0' }, limits: { cpu: '100m', memory: '32Mi' } };
   const spec = {
-    ...task.action === 'move' && { nodeName: task.node, tolerations: [{ operator: 'Exists' }] },
-    automountServiceAccountToken: false, enableServiceLinks: false, terminationGracePeriodSeconds: 1,
-    containers: [{ name: 'hold', image, resources: resourcesOfHelper, volumeMounts: [{ name: 'data', mountPath: '/mnt' }] }],
-    volumes: [{ name: 'data', persistentVolumeClaim: { claimName: task.action === 'move' ? metadata.name : task.claim.name } }],
+    ...(task.action === 'move' && { nodeName: task.node, tolerations: [{ operator: 'Exists' }] }),
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: 1,
+    containers: [
+      { name: 'hold', image, resources: resourcesOfHelper, volumeMounts: [{ name: 'data', mountPath: '/mnt' }] },
+    ],
+    volumes: [
+      { name: 'data', persistentVolumeClaim: { claimName: task.action === 'move' ? metadata.name : task.claim.name } },
+    ],
   };
   const pod = newborn({ apiVersion: 'v1', kind: 'Pod', metadata, spec }, { uid: newUid(), nowWallMs });
   return writeOne(createOp(resources.pods, podResource.prepareCreate(podResource.defaults(pod))));

@@ -21,7 +21,13 @@ import type { MoveTask } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { boundVolumeOf, claimOfTask, moveTargetClaim, moveTargetOf, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
+import {
+  boundVolumeOf,
+  claimOfTask,
+  moveTargetClaim,
+  moveTargetOf,
+  podsUsing,
+} from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
@@ -29,11 +35,13 @@ import { separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 
 export function advanceMove(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
-  const { refusal, nowWallMs } = context, helper = helperPodOf(state, task);
+  const { refusal, nowWallMs } = context,
+    helper = helperPodOf(state, task);
   // A quota, for example. Trying again would keep the application down.
   if (refusal?.reason === 'Forbidden' || refusal?.reason === 'Invalid') return fail(task, refusal.message, context);
   if (task.phase === 'preparing') return prepare(state, task, helper, context);
-  if (task.phase === 'copied') return helper === null ? switchOver(state, task, context) : removeHelperPod(helper, context);
+  if (task.phase === 'copied')
+    return helper === null ? switchOver(state, task, context) : removeHelperPod(helper, context);
   if (helper === null || !isActive(helper)) return fail(task, 'its helper pod was stopped', context);
   if (task.phase !== 'stopping') return nothing;
   const left = podsUsing(state, task.claim).filter(({ metadata }) => task.stopping.includes(metadata.uid));
@@ -43,9 +51,11 @@ export function advanceMove(state: State, task: MoveTask, context: ReconcileCont
 
 /** Deletes the new volume of a move that has failed. Null once it is gone. */
 export function clearMove(state: State, task: MoveTask, { nowWallMs }: ReconcileContext): Reconciliation | null {
-  const target = moveTargetClaim(state, task), volume = boundVolumeOf(state, target);
+  const target = moveTargetClaim(state, task),
+    volume = boundVolumeOf(state, target);
   if (target === null) return null;
-  if (volume === null || volume.spec.persistentVolumeReclaimPolicy === 'Delete') return writeOne(deletion(storage.claims, target, { nowWallMs }));
+  if (volume === null || volume.spec.persistentVolumeReclaimPolicy === 'Delete')
+    return writeOne(deletion(storage.claims, target, { nowWallMs }));
   return writeOne(updateOp(storage.volumes, volume, withAt(volume, 'spec.persistentVolumeReclaimPolicy', 'Delete')));
 }
 
@@ -58,7 +68,8 @@ function prepare(state: State, task: MoveTask, helper: Pod | null, context: Reco
   const problem = get<StorageNode>(state, storageNodeKey(task.node ?? ''))?.problem ?? null;
   if (problem !== null) return fail(task, `node ${task.node} can't mount a replicated volume: ${problem}`, context);
   if (helper === null) return createHelperPod(task, context);
-  if (!isActive(helper)) return fail(task, `its helper pod was stopped: ${helper.status?.message ?? 'it was deleted'}`, context);
+  if (!isActive(helper))
+    return fail(task, `its helper pod was stopped: ${helper.status?.message ?? 'it was deleted'}`, context);
   if (isReady(helper)) {
     // The claim closes with this write. A pod that starts just before it commits is missing from the list, but the
     // node refuses to copy while a container uses the claim.
@@ -71,26 +82,45 @@ function prepare(state: State, task: MoveTask, helper: Pod | null, context: Reco
 }
 
 function newTarget(state: State, task: MoveTask, { newUid, nowWallMs }: ReconcileContext): PersistentVolumeClaim {
-  const metadata = { ...moveTargetOf(task), labels: { [taskLabel]: 'move' }, annotations: { [selectedNodeAnnotation]: task.node ?? '' } };
+  const metadata = {
+    ...moveTargetOf(task),
+    labels: { [taskLabel]: 'move' },
+    annotations: { [selectedNodeAnnotation]: task.node ?? '' },
+  };
   const spec = {
-    storageClassName: task.className, accessModes: claimOfTask(state, task)?.spec.accessModes ?? [],
+    storageClassName: task.className,
+    accessModes: claimOfTask(state, task)?.spec.accessModes ?? [],
     resources: { requests: { storage: task.size } },
   };
-  const claim = newborn({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec }, { uid: newUid(), nowWallMs });
+  const claim = newborn(
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec },
+    { uid: newUid(), nowWallMs },
+  );
   return claimResource.prepareCreate(claimResource.defaults(claim)) as PersistentVolumeClaim;
 }
 
 function switchOver(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
-  const claim = claimOfTask(state, task), target = moveTargetClaim(state, task), volume = boundVolumeOf(state, target);
-  const old = get<PersistentVolume>(state, volumeKey(task.source)), { nowWallMs } = context;
-  if (claim === null || target === null || volume === null || old === null) return fail(task, 'one of its volumes was deleted', context);
+  const claim = claimOfTask(state, task),
+    target = moveTargetClaim(state, task),
+    volume = boundVolumeOf(state, target);
+  const old = get<PersistentVolume>(state, volumeKey(task.source)),
+    { nowWallMs } = context;
+  if (claim === null || target === null || volume === null || old === null)
+    return fail(task, 'one of its volumes was deleted', context);
   const user = podsUsing(state, task.claim).find(({ status }) =>
-    [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []].some(({ containerID }) => containerID));
+    [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
+      ({ containerID }) => containerID,
+    ),
+  );
   if (user !== undefined) return fail(task, `pod ${user.metadata.name} started during the copy; try again`, context);
   if (recordOf(state, volume.metadata.name)?.attachment !== null) return nothing;
   const { persistentVolumeReclaimPolicy = 'Retain', claimRef = {} } = old.spec;
   // With another uid in its claimRef, the old volume counts as released.
-  const retired = { ...old.spec, persistentVolumeReclaimPolicy: 'Retain', claimRef: { ...claimRef, uid: task.metadata.uid } } as const;
+  const retired = {
+    ...old.spec,
+    persistentVolumeReclaimPolicy: 'Retain',
+    claimRef: { ...claimRef, uid: task.metadata.uid },
+  } as const;
   const ops: Op[] = [
     updateOp(storage.claims, claim, movedClaim(claim, volume, task)),
     updateOp(storage.volumes, volume, { ...volume, spec: { ...volume.spec, claimRef, persistentVolumeReclaimPolicy } }),
@@ -98,7 +128,9 @@ function switchOver(state: State, task: MoveTask, context: ReconcileContext): Re
     deleteOp(storage.claims, target),
     updateOp(volumeTasks, task, finished(task, null, nowWallMs)),
   ];
-  return { steps: [{ ops, notes: [noteOf(claim, 'Moved', `Moved from volume ${task.source} to ${volume.metadata.name}`)] }] };
+  return {
+    steps: [{ ops, notes: [noteOf(claim, 'Moved', `Moved from volume ${task.source} to ${volume.metadata.name}`)] }],
+  };
 }
 
 function movedClaim(claim: PersistentVolumeClaim, volume: PersistentVolume, task: MoveTask): PersistentVolumeClaim {
@@ -110,5 +142,9 @@ function movedClaim(claim: PersistentVolumeClaim, volume: PersistentVolume, task
   };
   const spec = { ...claim.spec, volumeName: volume.metadata.name, storageClassName: task.className };
   const moved = { ...claim, metadata: { ...claim.metadata, annotations }, spec };
-  return withAt(withAt(moved, 'spec.resources.requests.storage', task.size), 'status.capacity.storage', volumeSize(volume));
+  return withAt(
+    withAt(moved, 'spec.resources.requests.storage', task.size),
+    'status.capacity.storage',
+    volumeSize(volume),
+  );
 }

@@ -14,7 +14,13 @@ import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
 import type { Change, Op } from '../../../../cluster/objects/commands.ts';
 import { isOutOfService, isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import {
-  allowsManyNodes, attachmentKey, attachmentName, csiResources, csiVolumeOf, parseUniqueVolumeName, uniqueVolumeName,
+  allowsManyNodes,
+  attachmentKey,
+  attachmentName,
+  csiResources,
+  csiVolumeOf,
+  parseUniqueVolumeName,
+  uniqueVolumeName,
 } from '../../../../cluster/objects/csi.ts';
 import type { CsiVolume, VolumeAttachment } from '../../../../cluster/objects/csi.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
@@ -24,7 +30,12 @@ import { claimNamesOf, storage, volumeKey } from '../../../../cluster/objects/st
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
-import { attachmentsOfVolume, attachmentsOnNode, boundVolumesOf, needsAttachment } from '../../../../cluster/state/csi.ts';
+import {
+  attachmentsOfVolume,
+  attachmentsOnNode,
+  boundVolumesOf,
+  needsAttachment,
+} from '../../../../cluster/state/csi.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -35,7 +46,8 @@ import { warningOf } from '../steps.ts';
 import { annotated } from './binding.ts';
 
 /** They say whom a volume was attached to, which is still needed once the Node is deleted or created again. */
-const peerAnnotation = 'shoal.dev/peer-id', nodeUidAnnotation = 'shoal.dev/node-uid';
+const peerAnnotation = 'shoal.dev/peer-id',
+  nodeUidAnnotation = 'shoal.dev/node-uid';
 
 /** Its keys are those of PersistentVolumes, which need not exist any more. */
 export function createAttachmentController(services: Pick<PeerServices, 'liveness'>): ControllerDefinition {
@@ -60,39 +72,61 @@ const keysOfAttachments = (attachments: readonly VolumeAttachment[]): string[] =
   attachments.filter(isManaged).map(({ spec }) => volumeKey(spec.source.persistentVolumeName ?? ''));
 
 const keysOfVolumes = (volumes: readonly (PersistentVolume | null)[]): string[] =>
-  volumes.flatMap((volume) => volume === null || csiVolumeOf(volume) === null ? [] : volumeKey(volume.metadata.name));
+  volumes.flatMap((volume) => (volume === null || csiVolumeOf(volume) === null ? [] : volumeKey(volume.metadata.name)));
 
-const allKeys = (state: State): string[] =>
-  [...keysOfVolumes(list(state, storage.volumes)), ...keysOfAttachments(list(state, csiResources.attachments))];
+const allKeys = (state: State): string[] => [
+  ...keysOfVolumes(list(state, storage.volumes)),
+  ...keysOfAttachments(list(state, csiResources.attachments)),
+];
 
 function affectedVolumes(state: State, { type, key, object, previous }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
   switch (resource) {
     case resources.pods: {
-      const pod = object as Pod, { nodeName } = pod.spec;
+      const pod = object as Pod,
+        { nodeName } = pod.spec;
       if (!nodeName || claimNamesOf(pod).length === 0) return [];
       const isOver = type === 'DELETED' || isEnded(pod);
-      if (!isOver && (previous as Pod | null)?.spec.nodeName === nodeName && previous?.metadata.uid === pod.metadata.uid) return [];
-      return [...keysOfVolumes(boundVolumesOf(state, pod)), ...isOver ? keysOfAttachments(attachmentsOnNode(state, nodeName)) : []];
+      if (
+        !isOver &&
+        (previous as Pod | null)?.spec.nodeName === nodeName &&
+        previous?.metadata.uid === pod.metadata.uid
+      )
+        return [];
+      return [
+        ...keysOfVolumes(boundVolumesOf(state, pod)),
+        ...(isOver ? keysOfAttachments(attachmentsOnNode(state, nodeName)) : []),
+      ];
     }
     case resources.nodes: {
       const waiting = type === 'ADDED' ? podsOnNode(state, name).flatMap((pod) => boundVolumesOf(state, pod)) : [];
       return [...keysOfAttachments(attachmentsOnNode(state, name)), ...keysOfVolumes(waiting)];
     }
-    case storage.claims: return keysOfVolumes([get(state, volumeKey((object as PersistentVolumeClaim).spec.volumeName ?? ''))]);
-    case storage.volumes: return keysOfVolumes([object as PersistentVolume]);
-    case csiResources.attachments: return keysOfAttachments([object as VolumeAttachment]);
-    case csiResources.drivers: return allKeys(state);
-    default: return [];
+    case storage.claims:
+      return keysOfVolumes([get(state, volumeKey((object as PersistentVolumeClaim).spec.volumeName ?? ''))]);
+    case storage.volumes:
+      return keysOfVolumes([object as PersistentVolume]);
+    case csiResources.attachments:
+      return keysOfAttachments([object as VolumeAttachment]);
+    case csiResources.drivers:
+      return allKeys(state);
+    default:
+      return [];
   }
 }
 
-function reconcile(state: State, name: string, context: ReconcileContext, hasLeft: (attachment: VolumeAttachment) => boolean): Reconciliation {
+function reconcile(
+  state: State,
+  name: string,
+  context: ReconcileContext,
+  hasLeft: (attachment: VolumeAttachment) => boolean,
+): Reconciliation {
   if (levelOf(state) < featureLevels.nodeHealth) return { steps: [], requeueAfterMs: csiLimits.detachRecheckMs };
   const steps: Step[] = [];
   let awaitsRemoval = false;
   for (const attachment of attachmentsOfVolume(state, name).filter((each) => isManaged(each) && !isDeleting(each))) {
-    const node = nodeNamed(state, attachment.spec.nodeName), use = useOf(state, attachment);
+    const node = nodeNamed(state, attachment.spec.nodeName),
+      use = useOf(state, attachment);
     if (use !== null) {
       if (node !== null) steps.push(...keep(attachment, node, use));
     } else if (mayDetach(attachment, node, hasLeft)) steps.push({ ops: detachOps(attachment, node, context) });
@@ -101,20 +135,29 @@ function reconcile(state: State, name: string, context: ReconcileContext, hasLef
   const volume = get<PersistentVolume>(state, volumeKey(name));
   const { steps: created = [], notes = [] } = volume === null ? {} : attach(state, volume, context);
   return {
-    steps: [...steps, ...created].slice(0, workloadLimits.writesPerRoundMax), notes,
-    ...awaitsRemoval && { requeueAfterMs: csiLimits.detachRecheckMs },
+    steps: [...steps, ...created].slice(0, workloadLimits.writesPerRoundMax),
+    notes,
+    ...(awaitsRemoval && { requeueAfterMs: csiLimits.detachRecheckMs }),
   };
 }
 
 const nodeNamed = (state: State, name: string): Node | null => get<Node>(state, objectKey(resources.nodes, '', name));
 
-interface Use { readonly volume: CsiVolume; readonly pods: readonly Pod[] }
+interface Use {
+  readonly volume: CsiVolume;
+  readonly pods: readonly Pod[];
+}
 
 /** The pods on its node that need the attachment, through any PersistentVolume with its handle. Null if there are none. */
 function useOf(state: State, { metadata, spec: { nodeName } }: VolumeAttachment): Use | null {
-  const uses = podsOnNode(state, nodeName).filter((pod) => !isEnded(pod)).flatMap((pod) =>
-    boundVolumesOf(state, pod).flatMap((each) => csiVolumeOf(each) ?? [])
-      .filter((volume) => attachmentName(volume, nodeName) === metadata.name).map((volume) => ({ volume, pod })));
+  const uses = podsOnNode(state, nodeName)
+    .filter((pod) => !isEnded(pod))
+    .flatMap((pod) =>
+      boundVolumesOf(state, pod)
+        .flatMap((each) => csiVolumeOf(each) ?? [])
+        .filter((volume) => attachmentName(volume, nodeName) === metadata.name)
+        .map((volume) => ({ volume, pod })),
+    );
   return uses[0] === undefined ? null : { volume: uses[0].volume, pods: uses.map(({ pod }) => pod) };
 }
 
@@ -123,7 +166,11 @@ function isNameOf({ metadata, spec }: VolumeAttachment, uniqueName: string): boo
   return volume !== null && attachmentName(volume, spec.nodeName) === metadata.name;
 }
 
-function mayDetach(attachment: VolumeAttachment, node: Node | null, hasLeft: (attachment: VolumeAttachment) => boolean): boolean {
+function mayDetach(
+  attachment: VolumeAttachment,
+  node: Node | null,
+  hasLeft: (attachment: VolumeAttachment) => boolean,
+): boolean {
   // `kubectl delete node` stops nothing on the machine.
   if (node === null) return hasLeft(attachment);
   if (isOutOfService(node)) return true;
@@ -136,17 +183,20 @@ function mayDetach(attachment: VolumeAttachment, node: Node | null, hasLeft: (at
 function detachOps(attachment: VolumeAttachment, node: Node | null, { nowWallMs }: ReconcileContext): Op[] {
   const removal = deletion(csiResources.attachments, attachment, { nowWallMs });
   const attached = (node?.status?.volumesAttached ?? []).filter(({ name }) => !isNameOf(attachment, name));
-  return [...removal === null ? [] : [removal], ...node === null ? [] : [updateOp(resources.nodes, node, withAttached(node, attached))]];
+  return [
+    ...(removal === null ? [] : [removal]),
+    ...(node === null ? [] : [updateOp(resources.nodes, node, withAttached(node, attached))]),
+  ];
 }
 
 function withAttached(node: Node, attached: NonNullable<NonNullable<Node['status']>['volumesAttached']>): Node {
   const { volumesAttached: _, ...status } = node.status ?? {};
-  return { ...node, status: { ...status, ...attached.length > 0 && { volumesAttached: attached } } };
+  return { ...node, status: { ...status, ...(attached.length > 0 && { volumesAttached: attached }) } };
 }
 
 function holderOf({ metadata: { uid, annotations } }: Node): Record<string, string> {
   const peer = annotations?.[peerAnnotation];
-  return { [nodeUidAnnotation]: uid, ...peer !== undefined && { [peerAnnotation]: peer } };
+  return { [nodeUidAnnotation]: uid, ...(peer !== undefined && { [peerAnnotation]: peer }) };
 }
 
 /** Keeps the Node's `volumesAttached` and the attachment's annotations current. */
@@ -155,34 +205,56 @@ function keep(attachment: VolumeAttachment, node: Node, { volume, pods }: Use): 
   if (node.status?.volumesInUse !== undefined && !sameContent(held, attachment)) {
     return [{ ops: [updateOp(csiResources.attachments, attachment, held)] }];
   }
-  const name = uniqueVolumeName(volume), attached = node.status?.volumesAttached ?? [];
+  const name = uniqueVolumeName(volume),
+    attached = node.status?.volumesAttached ?? [];
   if (attachment.status?.attached !== true || attached.some((each) => each.name === name)) return [];
   const message = `AttachVolume.Attach succeeded for volume "${attachment.spec.source.persistentVolumeName}"`;
-  return [{
-    ops: [updateOp(resources.nodes, node, withAttached(node, [...attached, { name, devicePath: '' }]))],
-    notes: pods.map((pod) => noteOf(pod, 'SuccessfulAttachVolume', message)),
-  }];
+  return [
+    {
+      ops: [updateOp(resources.nodes, node, withAttached(node, [...attached, { name, devicePath: '' }]))],
+      notes: pods.map((pod) => noteOf(pod, 'SuccessfulAttachVolume', message)),
+    },
+  ];
 }
 
 /** Creates the attachments that are missing, and tells the pods why one has to wait. */
-function attach(state: State, persistent: PersistentVolume, { newUid, nowWallMs }: ReconcileContext): Partial<Reconciliation> {
-  const volume = csiVolumeOf(persistent), { name } = persistent.metadata;
+function attach(
+  state: State,
+  persistent: PersistentVolume,
+  { newUid, nowWallMs }: ReconcileContext,
+): Partial<Reconciliation> {
+  const volume = csiVolumeOf(persistent),
+    { name } = persistent.metadata;
   if (volume === null || !needsAttachment(state, volume.driver)) return {};
-  const steps: Step[] = [], notes: Note[] = [];
-  const holders = new Set(attachmentsOfVolume(state, name).filter(isManaged).map(({ spec }) => spec.nodeName));
+  const steps: Step[] = [],
+    notes: Note[] = [];
+  const holders = new Set(
+    attachmentsOfVolume(state, name)
+      .filter(isManaged)
+      .map(({ spec }) => spec.nodeName),
+  );
   for (const pod of podsWaitingFor(state, persistent)) {
-    const nodeName = pod.spec.nodeName ?? '', node = nodeNamed(state, nodeName), [holder] = holders;
-    const existing = get<VolumeAttachment>(state, attachmentKey(volume, nodeName)), error = existing?.status?.attachError?.message;
-    if (error !== undefined) notes.push(warningOf(pod, 'FailedAttachVolume', `AttachVolume.Attach failed for volume "${name}" : ${error}`));
+    const nodeName = pod.spec.nodeName ?? '',
+      node = nodeNamed(state, nodeName),
+      [holder] = holders;
+    const existing = get<VolumeAttachment>(state, attachmentKey(volume, nodeName)),
+      error = existing?.status?.attachError?.message;
+    if (error !== undefined)
+      notes.push(warningOf(pod, 'FailedAttachVolume', `AttachVolume.Attach failed for volume "${name}" : ${error}`));
     if (existing !== null || node === null || holders.has(nodeName) || isOutOfService(node)) continue;
     if (holder !== undefined && !allowsManyNodes(persistent)) {
-      notes.push(warningOf(pod, 'FailedAttachVolume', `Multi-Attach error for volume "${name}" ${whyHeld(state, holder)}`));
+      notes.push(
+        warningOf(pod, 'FailedAttachVolume', `Multi-Attach error for volume "${name}" ${whyHeld(state, holder)}`),
+      );
       continue;
     }
     holders.add(nodeName);
     const attachment = {
-      apiVersion: 'storage.k8s.io/v1', kind: 'VolumeAttachment', metadata: { name: attachmentName(volume, nodeName), annotations: holderOf(node) },
-      spec: { attacher: volume.driver, nodeName, source: { persistentVolumeName: name } }, status: { attached: false },
+      apiVersion: 'storage.k8s.io/v1',
+      kind: 'VolumeAttachment',
+      metadata: { name: attachmentName(volume, nodeName), annotations: holderOf(node) },
+      spec: { attacher: volume.driver, nodeName, source: { persistentVolumeName: name } },
+      status: { attached: false },
     };
     steps.push({ ops: [createOp(csiResources.attachments, newborn(attachment, { uid: newUid(), nowWallMs }))] });
   }
@@ -191,13 +263,22 @@ function attach(state: State, persistent: PersistentVolume, { newUid, nowWallMs 
 
 function podsWaitingFor(state: State, volume: PersistentVolume): Pod[] {
   const { namespace, name = '' } = volume.spec.claimRef ?? {};
-  return namespace === undefined ? [] : list<Pod>(state, resources.pods, namespace).filter((pod) =>
-    pod.spec.nodeName && isActive(pod) && claimNamesOf(pod).includes(name) && boundVolumesOf(state, pod).includes(volume));
+  return namespace === undefined
+    ? []
+    : list<Pod>(state, resources.pods, namespace).filter(
+        (pod) =>
+          pod.spec.nodeName &&
+          isActive(pod) &&
+          claimNamesOf(pod).includes(name) &&
+          boundVolumesOf(state, pod).includes(volume),
+      );
 }
 
 function whyHeld(state: State, holder: string): string {
-  const node = nodeNamed(state, holder), held = `Volume is already exclusively attached to node ${holder} and can't be attached to another`;
+  const node = nodeNamed(state, holder),
+    held = `Volume is already exclusively attached to node ${holder} and can't be attached to another`;
   if (node === null) return `${held}. If that machine is off for good, run \`shoal leave ${holder}\``;
-  return isReadyNode(node) ? held
+  return isReadyNode(node)
+    ? held
     : `${held}. If that node is powered off, run \`kubectl taint node ${holder} node.kubernetes.io/out-of-service:NoExecute\``;
 }

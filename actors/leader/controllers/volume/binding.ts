@@ -13,14 +13,19 @@ const boundByController = { 'pv.kubernetes.io/bound-by-controller': 'yes' };
 
 /** The updates that complete a binding; none if it is complete. */
 export function bindingOps(volume: PersistentVolume, claim: PersistentVolumeClaim, nowWallMs: number): readonly Op[] {
-  const nextVolume = boundVolume(volume, claim, nowWallMs), nextClaim = boundClaim(claim, volume);
+  const nextVolume = boundVolume(volume, claim, nowWallMs),
+    nextClaim = boundClaim(claim, volume);
   return [
-    ...sameContent(volume, nextVolume) ? [] : [updateOp(storage.volumes, volume, nextVolume)],
-    ...sameContent(claim, nextClaim) ? [] : [updateOp(storage.claims, claim, nextClaim)],
+    ...(sameContent(volume, nextVolume) ? [] : [updateOp(storage.volumes, volume, nextVolume)]),
+    ...(sameContent(claim, nextClaim) ? [] : [updateOp(storage.claims, claim, nextClaim)]),
   ];
 }
 
-export function boundVolume(volume: PersistentVolume, claim: PersistentVolumeClaim, nowWallMs: number): PersistentVolume {
+export function boundVolume(
+  volume: PersistentVolume,
+  claim: PersistentVolumeClaim,
+  nowWallMs: number,
+): PersistentVolume {
   const { name, namespace = '', uid, resourceVersion } = claim.metadata;
   const bound = withPhase(volume, 'Bound', nowWallMs);
   if (volume.spec.claimRef?.uid === uid) return bound;
@@ -32,9 +37,14 @@ export function boundVolume(volume: PersistentVolume, claim: PersistentVolumeCla
 export function boundClaim(claim: PersistentVolumeClaim, volume: PersistentVolume): PersistentVolumeClaim {
   const { accessModes = [], capacity = {}, volumeAttributesClassName: attributes } = volume.spec;
   // After binding, only a resizer changes these.
-  const size = isClaimBound(claim) ? {} : { capacity, ...attributes && { currentVolumeAttributesClassName: attributes } };
+  const size = isClaimBound(claim)
+    ? {}
+    : { capacity, ...(attributes && { currentVolumeAttributesClassName: attributes }) };
   return {
-    ...annotated(claim, { 'pv.kubernetes.io/bind-completed': 'yes', ...claim.spec.volumeName ? {} : boundByController }),
+    ...annotated(claim, {
+      'pv.kubernetes.io/bind-completed': 'yes',
+      ...(claim.spec.volumeName ? {} : boundByController),
+    }),
     spec: { ...claim.spec, volumeName: volume.metadata.name },
     status: { ...claim.status, phase: 'Bound', accessModes, ...size },
   };
@@ -45,7 +55,7 @@ type Phase = NonNullable<NonNullable<PersistentVolume['status']>['phase']>;
 /** Returns the same object if it is already in that phase. */
 export function withPhase(volume: PersistentVolume, phase: Phase, nowWallMs: number, message = ''): PersistentVolume {
   if (volume.status?.phase === phase) return volume;
-  const status = { phase, lastPhaseTransitionTime: rfc3339(nowWallMs), ...message === '' ? {} : { message } };
+  const status = { phase, lastPhaseTransitionTime: rfc3339(nowWallMs), ...(message === '' ? {} : { message }) };
   return { ...volume, status };
 }
 

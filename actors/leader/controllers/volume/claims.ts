@@ -13,8 +13,17 @@ import { isReplicatedVolume } from '../../../../cluster/objects/replicated-class
 import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
 import {
-  claimKey, claimNamesOf, claimProtection, isClaimBound, isReservedFor, localVolumeOf, requestedSize, storage,
-  volumeKey, volumeMismatch, volumeSize,
+  claimKey,
+  claimNamesOf,
+  claimProtection,
+  isClaimBound,
+  isReservedFor,
+  localVolumeOf,
+  requestedSize,
+  storage,
+  volumeKey,
+  volumeMismatch,
+  volumeSize,
 } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
@@ -42,12 +51,15 @@ function affectedClaims(state: State, change: Change): readonly string[] {
   if (resource === storage.claims) return [change.key];
   if (resource === volumeRecords) {
     const reference = get<PersistentVolume>(state, volumeKey(change.object.metadata.name))?.spec.claimRef;
-    const hasGrown = (change.object as VolumeRecord).formattedBytes !== (change.previous as VolumeRecord | null)?.formattedBytes;
+    const hasGrown =
+      (change.object as VolumeRecord).formattedBytes !== (change.previous as VolumeRecord | null)?.formattedBytes;
     return reference !== undefined && hasGrown ? [claimKey(reference.namespace, reference.name ?? '')] : [];
   }
   if (resource === resources.pods) {
     const pod = change.object as Pod;
-    return change.type === 'DELETED' || isTerminating(pod) ? claimNamesOf(pod).map((one) => claimKey(namespace, one)) : [];
+    return change.type === 'DELETED' || isTerminating(pod)
+      ? claimNamesOf(pod).map((one) => claimKey(namespace, one))
+      : [];
   }
   const keys: string[] = [];
   if (resource === storage.volumes) {
@@ -86,7 +98,10 @@ function isInUse(state: State, claim: PersistentVolumeClaim): boolean {
 
 /** For a claim that names its volume, whether a user or the binder chose it. */
 function syncBinding(
-  state: State, claim: PersistentVolumeClaim, volume: PersistentVolume | null, { nowWallMs }: ReconcileContext,
+  state: State,
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume | null,
+  { nowWallMs }: ReconcileContext,
 ): Reconciliation {
   const wasBound = claim.status?.phase === 'Bound' || claim.status?.phase === 'Lost';
   const fail = (reason: string, why: string): Reconciliation => {
@@ -110,7 +125,12 @@ function syncBinding(
 }
 
 /** A local volume is a directory, so expanding it only changes the recorded size. */
-function expand(state: State, claim: PersistentVolumeClaim, volume: PersistentVolume, nowWallMs: number): Reconciliation {
+function expand(
+  state: State,
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume,
+  nowWallMs: number,
+): Reconciliation {
   const size = requestedSize(claim);
   if ((compareQuantities(size, volumeSize(volume)) ?? 0) <= 0) return nothing;
   if (isReplicatedVolume(volume)) return expandReplicatedClaim(state, claim, volume, nowWallMs);

@@ -19,22 +19,32 @@ const classKeys: readonly string[] = [localClassKey, classKey(replicatedClassNam
 export const defaultClassController: ControllerDefinition = {
   name: 'storage-class',
   component: 'storage-defaults',
-  keysOf: (_, { key }) => classKeys.includes(key) ? [key] : [],
+  keysOf: (_, { key }) => (classKeys.includes(key) ? [key] : []),
   allKeys: () => classKeys,
   reconcile(state, key, { newUid, nowWallMs }) {
-    const isLocal = key === localClassKey, name = isLocal ? 'local' : replicatedClassName;
+    const isLocal = key === localClassKey,
+      name = isLocal ? 'local' : replicatedClassName;
     if (get(state, classKey(name)) !== null) return nothing;
     // A new feature level changes no object, so nothing else would wake this key.
-    if (!isLocal && levelOf(state) < featureLevels.nodeHealth) return { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs };
+    if (!isLocal && levelOf(state) < featureLevels.nodeHealth)
+      return { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs };
     const annotations = { 'storageclass.kubernetes.io/is-default-class': String(defaultStorageClass(state) === null) };
-    return writeOne(createOp(storage.classes, newborn({
-      apiVersion: 'storage.k8s.io/v1',
-      kind: 'StorageClass',
-      metadata: { name, ...isLocal && { annotations } },
-      provisioner: isLocal ? localProvisioner : replicatedProvisioner,
-      reclaimPolicy: 'Delete',
-      volumeBindingMode: 'WaitForFirstConsumer',
-      allowVolumeExpansion: true,
-    }, { uid: newUid(), nowWallMs })));
+    return writeOne(
+      createOp(
+        storage.classes,
+        newborn(
+          {
+            apiVersion: 'storage.k8s.io/v1',
+            kind: 'StorageClass',
+            metadata: { name, ...(isLocal && { annotations }) },
+            provisioner: isLocal ? localProvisioner : replicatedProvisioner,
+            reclaimPolicy: 'Delete',
+            volumeBindingMode: 'WaitForFirstConsumer',
+            allowVolumeExpansion: true,
+          },
+          { uid: newUid(), nowWallMs },
+        ),
+      ),
+    );
   },
 };

@@ -44,7 +44,8 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   const pod = get<Pod>(state, key as ObjectKey);
   if (pod === null || !isActive(pod)) return nothing;
   const { namespace = '' } = pod.metadata;
-  const steps: Step[] = [], notes: Note[] = [];
+  const steps: Step[] = [],
+    notes: Note[] = [];
   for (const volume of listAt(pod.spec, 'volumes')) {
     const template = at(volume, 'ephemeral.volumeClaimTemplate') as ClaimTemplate | undefined;
     if (template === undefined) continue;

@@ -10,7 +10,13 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
 import { storageNodes } from '../../../../cluster/objects/replicated-volume.ts';
 import {
-  classKey, classNameOf, isReservedFor, selectedNodeAnnotation, storage, volumeFits, volumeSize,
+  classKey,
+  classNameOf,
+  isReservedFor,
+  selectedNodeAnnotation,
+  storage,
+  volumeFits,
+  volumeSize,
 } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
@@ -24,7 +30,7 @@ const matchingKey = 'volumes/matching';
 export const volumeMatchingController: ControllerDefinition = {
   name: 'volume-matching',
   component: 'persistentvolume-controller',
-  keysOf: (_, change) => affectsMatching(change) || isWaitingClaim(change) ? [matchingKey] : [],
+  keysOf: (_, change) => (affectsMatching(change) || isWaitingClaim(change) ? [matchingKey] : []),
   allKeys: () => [matchingKey],
   reconcile(state, _, { nowWallMs }) {
     let free = unboundVolumes(state);
@@ -50,10 +56,15 @@ const isWaitingClaim = ({ key, object }: Change): boolean =>
 /** Whether the change may alter which volumes a waiting claim can get. */
 export function affectsMatching({ type, key, object, previous }: Change): boolean {
   switch (splitKey(key).resource) {
-    case storage.classes: case storageNodes: return true;
-    case storage.volumes: return [object, previous ?? object].some((one) => isUnbound(one as PersistentVolume));
-    case resources.nodes: return type !== 'MODIFIED' || !sameContent(object.metadata.labels, previous?.metadata.labels);
-    default: return false;
+    case storage.classes:
+    case storageNodes:
+      return true;
+    case storage.volumes:
+      return [object, previous ?? object].some((one) => isUnbound(one as PersistentVolume));
+    case resources.nodes:
+      return type !== 'MODIFIED' || !sameContent(object.metadata.labels, previous?.metadata.labels);
+    default:
+      return false;
   }
 }
 
@@ -70,7 +81,9 @@ export function selectedNode(state: State, claim: PersistentVolumeClaim): Node |
 
 /** The volume reserved for the claim, or else the smallest that fits, among those with the fewest access modes. */
 export function bestVolume(
-  state: State, claim: PersistentVolumeClaim, volumes: readonly PersistentVolume[],
+  state: State,
+  claim: PersistentVolumeClaim,
+  volumes: readonly PersistentVolume[],
 ): PersistentVolume | null {
   const reserved = volumes.find((volume) => isReservedFor(volume, claim) && volumeFits(volume, claim));
   if (reserved !== undefined) return reserved;

@@ -10,8 +10,15 @@ import { dataAnnotation, provisionedByAnnotation } from '../../../../cluster/obj
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
 import { replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
 import {
-  classKey, classNameOf, localDataFinalizer, localProvisioner, noProvisioner, requestedSize, selectedNodeAnnotation,
-  storage, volumeProtection,
+  classKey,
+  classNameOf,
+  localDataFinalizer,
+  localProvisioner,
+  noProvisioner,
+  requestedSize,
+  selectedNodeAnnotation,
+  storage,
+  volumeProtection,
 } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
 import { get } from '../../../../cluster/state/query.ts';
@@ -53,27 +60,37 @@ export function provision(state: State, claim: PersistentVolumeClaim, context: R
   if (provisioner === noProvisioner) return fail(`no volume of class "${className}" fits; create a PersistentVolume`);
   if (isReplicated) {
     const made = newReplicatedVolume(state, claim, storageClass, context);
-    return made === null ? { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs } : bindNew(claim, provisioner, made.volume, made.ops);
+    return made === null
+      ? { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs }
+      : bindNew(claim, provisioner, made.volume, made.ops);
   }
   if (provisioner !== localProvisioner) return delegate(claim, provisioner);
   if (node === null) return fail(`${localProvisioner} needs a class with volumeBindingMode: WaitForFirstConsumer`);
   return bindNew(claim, provisioner, newLocalVolume(claim, storageClass, node.metadata.name, context));
 }
 
-function bindNew(claim: PersistentVolumeClaim, provisioner: string, volume: PersistentVolume, more: readonly Op[] = []): Reconciliation {
+function bindNew(
+  claim: PersistentVolumeClaim,
+  provisioner: string,
+  volume: PersistentVolume,
+  more: readonly Op[] = [],
+): Reconciliation {
   const bound = boundClaim(withProvisioner(claim, provisioner), volume);
   return {
-    steps: [{
-      ops: [createOp(storage.volumes, volume), updateOp(storage.claims, claim, bound), ...more],
-      notes: [noteOf(claim, 'ProvisioningSucceeded', `Successfully provisioned volume ${volume.metadata.name}`)],
-    }],
+    steps: [
+      {
+        ops: [createOp(storage.volumes, volume), updateOp(storage.claims, claim, bound), ...more],
+        notes: [noteOf(claim, 'ProvisioningSucceeded', `Successfully provisioned volume ${volume.metadata.name}`)],
+      },
+    ],
   };
 }
 
 /** A claim created while there was no default class gets one later. An empty class name opts out. */
 function assignDefaultClass(state: State, claim: PersistentVolumeClaim): Reconciliation {
   const name = claim.spec.storageClassName === undefined ? defaultStorageClass(state)?.metadata.name : undefined;
-  if (name !== undefined) return writeOne(updateOp(storage.claims, claim, withAt(claim, 'spec.storageClassName', name)));
+  if (name !== undefined)
+    return writeOne(updateOp(storage.claims, claim, withAt(claim, 'spec.storageClassName', name)));
   const message = 'no persistent volumes available for this claim and no storage class is set';
   return report(noteOf(claim, 'FailedBinding', message));
 }
@@ -103,7 +120,10 @@ function delegate(claim: PersistentVolumeClaim, provisioner: string): Reconcilia
 }
 
 function newLocalVolume(
-  claim: PersistentVolumeClaim, storageClass: StorageClass, node: string, { newUid, nowWallMs }: ReconcileContext,
+  claim: PersistentVolumeClaim,
+  storageClass: StorageClass,
+  node: string,
+  { newUid, nowWallMs }: ReconcileContext,
 ): PersistentVolume {
   const name = `pvc-${claim.metadata.uid}`;
   const metadata = {

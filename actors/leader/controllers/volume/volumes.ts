@@ -8,9 +8,19 @@ import type { Change } from '../../../../cluster/objects/commands.ts';
 import { withoutAt } from '../../../../cluster/objects/fields.ts';
 import { isDeleting, withFinalizer } from '../../../../cluster/objects/finalizers.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { awaitsCopyDeletion, isReplicatedVolume, replicatedDataFinalizer } from '../../../../cluster/objects/replicated-class.ts';
 import {
-  awaitsDataDeletion, claimKey, localDataFinalizer, localVolumeOf, storage, volumeKey, volumeProtection,
+  awaitsCopyDeletion,
+  isReplicatedVolume,
+  replicatedDataFinalizer,
+} from '../../../../cluster/objects/replicated-class.ts';
+import {
+  awaitsDataDeletion,
+  claimKey,
+  localDataFinalizer,
+  localVolumeOf,
+  storage,
+  volumeKey,
+  volumeProtection,
 } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
@@ -32,7 +42,9 @@ export const persistentVolumeController: ControllerDefinition = {
 function affectedVolumes(state: State, { type, key, object }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
   const keysWhere = (matches: (volume: PersistentVolume) => boolean): string[] =>
-    list<PersistentVolume>(state, storage.volumes).filter(matches).map(({ metadata }) => volumeKey(metadata.name));
+    list<PersistentVolume>(state, storage.volumes)
+      .filter(matches)
+      .map(({ metadata }) => volumeKey(metadata.name));
   if (resource === storage.volumes) return [key];
   if (resource === storage.claims) return keysWhere(({ spec }) => spec.claimRef?.uid === object.metadata.uid);
   if (resource !== resources.nodes || type !== 'DELETED') return [];
@@ -67,15 +79,17 @@ function withProtection(volume: PersistentVolume): PersistentVolume {
   return localVolumeOf(volume) === null ? next : withFinalizer(next, localDataFinalizer);
 }
 
-const removeFinalizers = (volume: PersistentVolume): Reconciliation => writeOne(
-  withoutFinalizer(storage.volumes, volume, localDataFinalizer)
-  ?? withoutFinalizer(storage.volumes, volume, replicatedDataFinalizer)
-  ?? withoutFinalizer(storage.volumes, volume, volumeProtection));
+const removeFinalizers = (volume: PersistentVolume): Reconciliation =>
+  writeOne(
+    withoutFinalizer(storage.volumes, volume, localDataFinalizer) ??
+      withoutFinalizer(storage.volumes, volume, replicatedDataFinalizer) ??
+      withoutFinalizer(storage.volumes, volume, volumeProtection),
+  );
 
 function reclaim(state: State, volume: PersistentVolume, { nowWallMs }: ReconcileContext): Reconciliation {
   const failure = reclaimFailure(volume);
   const next = withPhase(volume, failure === null ? 'Released' : 'Failed', nowWallMs, failure?.message);
-  if (next !== volume) return update(volume, next, ...failure === null ? [] : [failure]);
+  if (next !== volume) return update(volume, next, ...(failure === null ? [] : [failure]));
 
   if (awaitsCopyDeletion(volume)) return nothing;
   const local = localVolumeOf(volume);
@@ -87,7 +101,8 @@ function reclaim(state: State, volume: PersistentVolume, { nowWallMs }: Reconcil
   }
   if (isDeleting(volume)) return removeFinalizers(volume);
   // An external provisioner deletes its own volumes.
-  const isErased = (local !== null || isReplicatedVolume(volume)) && volume.spec.persistentVolumeReclaimPolicy === 'Delete';
+  const isErased =
+    (local !== null || isReplicatedVolume(volume)) && volume.spec.persistentVolumeReclaimPolicy === 'Delete';
   return isErased ? writeOne(deletion(storage.volumes, volume, { nowWallMs })) : nothing;
 }
 
@@ -95,8 +110,10 @@ function reclaimFailure(volume: PersistentVolume): Note | null {
   const policy = volume.spec.persistentVolumeReclaimPolicy;
   const advice = 'remove its data yourself, then delete the volume or clear its spec.claimRef';
   if (policy === 'Recycle') return warningOf(volume, 'VolumeFailedRecycle', `Recycle is not supported; ${advice}`);
-  const hasProvisioner = localVolumeOf(volume) !== null || isReplicatedVolume(volume)
-    || volume.metadata.annotations?.[provisionedByAnnotation] !== undefined;
+  const hasProvisioner =
+    localVolumeOf(volume) !== null ||
+    isReplicatedVolume(volume) ||
+    volume.metadata.annotations?.[provisionedByAnnotation] !== undefined;
   if (policy !== 'Delete' || hasProvisioner) return null;
   return warningOf(volume, 'VolumeFailedDelete', `no provisioner can delete this volume; ${advice}`);
 }

@@ -57,8 +57,10 @@ function* pathBatches(groups: readonly GroupVersion[], generation: Generation): 
   for (const each of groups) yield* batchesOf[generation](each);
 }
 
-const batching = (generation: Generation) => memoize((each: GroupVersion): readonly PathBatch[] =>
-  [...Map.groupBy(pathMakers(each, generation), (_, at) => Math.floor(at / limits.slicePathsMax)).values()]);
+const batching = (generation: Generation) =>
+  memoize((each: GroupVersion): readonly PathBatch[] => [
+    ...Map.groupBy(pathMakers(each, generation), (_, at) => Math.floor(at / limits.slicePathsMax)).values(),
+  ]);
 const batchesOf = { 2: batching(2), 3: batching(3) };
 
 const pathsIn = (batch: PathBatch): Document => Object.fromEntries(batch.map(([path, make]) => [path, make()]));
@@ -67,20 +69,26 @@ const pathsBinary = memoize((batch: PathBatch) => documentPart({ paths: pathsIn(
 
 type Definition = readonly [name: string, text: string];
 
-const definitionsText = (batch: readonly Definition[]): string => batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
+const definitionsText = (batch: readonly Definition[]): string =>
+  batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
 
 /** All definitions that these groups need, sorted by name, about one slice at a time. A batch may be empty. */
 function* definitionBatches(
-  groups: readonly GroupVersion[], generation: Generation, descriptions: Descriptions | null,
+  groups: readonly GroupVersion[],
+  generation: Generation,
+  descriptions: Descriptions | null,
 ): Generator<readonly Definition[], void, void> {
   const makers = new Map<string, () => string>();
   for (const resource of groups.flatMap(({ kinds }) => kinds)) {
-    customNames(resource).forEach((name, at) => makers.set(name, () => customTexts(resource, generation, descriptions)[at]?.[1] ?? '{}'));
+    customNames(resource).forEach((name, at) =>
+      makers.set(name, () => customTexts(resource, generation, descriptions)[at]?.[1] ?? '{}'),
+    );
   }
   const builtIn = new Set(groups.flatMap(namesOfPaths).filter((name) => !makers.has(name)));
   yield* makeDefinitions([...builtIn], generation, descriptions).map(() => []);
   for (const [name, text] of definitionsOf([...builtIn], generation, descriptions)) makers.set(name, () => text);
-  let batch: Definition[] = [], size = 0;
+  let batch: Definition[] = [],
+    size = 0;
   for (const [name, make] of [...makers].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const text = make();
     batch.push([name, text]);

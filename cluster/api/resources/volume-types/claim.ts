@@ -25,7 +25,8 @@ export const persistentVolumeClaim: VolumeType<VolumeSources['persistentVolumeCl
   },
   plan({ claimName, readOnly }, context) {
     const volume = boundVolume(claimName, context);
-    const plan = 'error' in volume ? volume : withAlias(planPersistentVolume(volume, readOnly === true, context), volume);
+    const plan =
+      'error' in volume ? volume : withAlias(planPersistentVolume(volume, readOnly === true, context), volume);
     if ('error' in plan) {
       return { error: `error processing PVC ${context.pod.metadata.namespace}/${claimName}: ${plan.error}` };
     }
@@ -49,37 +50,68 @@ function boundVolume(claimName: string, context: VolumeContext): PersistentVolum
   return volume;
 }
 
-function planPersistentVolume(volume: PersistentVolume, readOnly: boolean, context: VolumeContext): VolumePlan | Unavailable {
-  const { spec, metadata: { name } } = volume;
-  const isBlock = spec.volumeMode === 'Block', mismatch = modeMismatch(context.pod, context.volume.name, isBlock);
+function planPersistentVolume(
+  volume: PersistentVolume,
+  readOnly: boolean,
+  context: VolumeContext,
+): VolumePlan | Unavailable {
+  const {
+    spec,
+    metadata: { name },
+  } = volume;
+  const isBlock = spec.volumeMode === 'Block',
+    mismatch = modeMismatch(context.pod, context.volume.name, isBlock);
   if (mismatch !== null) return { error: mismatch };
   if (!isReachable(volume, context)) return { error: `the node affinity of volume "${name}" does not match this node` };
   const csi = csiVolumeOf(volume);
   if (csi !== null) return planCsiVolume(volume, csi, readOnly, context);
   if (isBlock) {
-    if (spec.local === undefined) return { error: `volume "${name}" has volumeMode Block, which only csi and local volumes support` };
-    return { source: { kind: 'host', path: spec.local.path, type: 'BlockDevice' }, readOnly: false, appliesFsGroup: false };
+    if (spec.local === undefined)
+      return { error: `volume "${name}" has volumeMode Block, which only csi and local volumes support` };
+    return {
+      source: { kind: 'host', path: spec.local.path, type: 'BlockDevice' },
+      readOnly: false,
+      appliesFsGroup: false,
+    };
   }
   const { mountOptions = [] } = spec;
   if (spec.nfs !== undefined) return planNfs({ ...spec.nfs, mountOptions });
-  if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only csi and nfs volumes support` };
+  if (mountOptions.length > 0)
+    return { error: `volume "${name}" has mountOptions, which only csi and nfs volumes support` };
   if (spec.hostPath !== undefined) return planOnHost(spec.hostPath, false);
   if (spec.local !== undefined) return planOnHost({ path: spec.local.path, type: 'Directory' }, true);
-  if (isReplicatedVolume(volume)) return { source: { kind: 'replicated', volume: name }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
+  if (isReplicatedVolume(volume))
+    return {
+      source: { kind: 'replicated', volume: name },
+      readOnly: spec.csi?.readOnly ?? false,
+      appliesFsGroup: true,
+    };
   const local = localVolumeOf(volume);
-  if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume, or a CSI driver` };
+  if (local === null)
+    return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume, or a CSI driver` };
   const mustExist = !isUnused(volume, context.pod, levelOf(context.state));
-  return { source: { kind: 'local', handle: local.handle, mustExist }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
+  return {
+    source: { kind: 'local', handle: local.handle, mustExist },
+    readOnly: spec.csi?.readOnly ?? false,
+    appliesFsGroup: true,
+  };
 }
 
 /** A kubelet keeps a claim under its PersistentVolume's name, except a hostPath. A CSI driver publishes it there itself. */
-function withAlias(plan: VolumePlan | Unavailable, { spec, metadata: { name } }: PersistentVolume): VolumePlan | Unavailable {
-  if ('error' in plan || plan.source.kind === 'csi' || spec.hostPath !== undefined || spec.volumeMode === 'Block') return plan;
+function withAlias(
+  plan: VolumePlan | Unavailable,
+  { spec, metadata: { name } }: PersistentVolume,
+): VolumePlan | Unavailable {
+  if ('error' in plan || plan.source.kind === 'csi' || spec.hostPath !== undefined || spec.volumeMode === 'Block')
+    return plan;
   return { ...plan, alias: spec.csi === undefined ? name : `${name}/mount` };
 }
 
-const planOnHost = ({ path, type = '' }: VolumeSources['hostPath'], appliesFsGroup: boolean): VolumePlan =>
-  ({ source: { kind: 'host', path, type, persistent: true }, readOnly: false, appliesFsGroup });
+const planOnHost = ({ path, type = '' }: VolumeSources['hostPath'], appliesFsGroup: boolean): VolumePlan => ({
+  source: { kind: 'host', path, type, persistent: true },
+  readOnly: false,
+  appliesFsGroup,
+});
 
 /** A pod with a nodeName bypasses the scheduler. It must not get an empty directory in place of another node's data. */
 function isReachable(volume: PersistentVolume, { state, node: { name } }: VolumeContext): boolean {

@@ -17,8 +17,7 @@ export const configMap: VolumeType<VolumeSources['configMap']> = {
     if (!source.name) required(errors, `${path}.name`);
     validateKeyFiles(errors, source, path);
   },
-  plan: (spec, context) =>
-    filesPlan(configMapFiles(spec, context), { memory: false, defaultMode: spec.defaultMode }),
+  plan: (spec, context) => filesPlan(configMapFiles(spec, context), { memory: false, defaultMode: spec.defaultMode }),
 };
 
 export function configMapFiles(projection: KeyProjection, { state, pod }: VolumeContext): Files {

@@ -20,8 +20,7 @@ export const downwardAPI: VolumeType<VolumeSources['downwardAPI']> = {
     validateDefaultMode(errors, source, path);
     validateDownwardFiles(errors, source, path);
   },
-  plan: (spec, context) =>
-    filesPlan(downwardFiles(spec, context), { memory: true, defaultMode: spec.defaultMode }),
+  plan: (spec, context) => filesPlan(downwardFiles(spec, context), { memory: true, defaultMode: spec.defaultMode }),
 };
 
 export function defaultDownward<T extends Loose<DownwardProjection>>(source: T): T {
@@ -77,8 +76,13 @@ function metadataValue(path: string, metadata: ObjectMeta): string | Unavailable
   if (field === 'name' || field === 'namespace' || field === 'uid') return metadata[field] ?? '';
   if (field !== 'labels' && field !== 'annotations') return { error: `unsupported fieldPath: ${path}` };
   const values = metadata[field] ?? {};
-  if (key !== undefined) return Object.hasOwn(values, key) ? values[key] ?? '' : '';
-  const text = formatted.get(values) ?? Object.keys(values).sort().map((name) => `${name}=${JSON.stringify(values[name])}`).join('\n');
+  if (key !== undefined) return Object.hasOwn(values, key) ? (values[key] ?? '') : '';
+  const text =
+    formatted.get(values) ??
+    Object.keys(values)
+      .sort()
+      .map((name) => `${name}=${JSON.stringify(values[name])}`)
+      .join('\n');
   formatted.set(values, text);
   return text;
 }

@@ -1,6 +1,12 @@
 // emptyDir: scratch space on disk or in memory that lasts as long as the pod.
 
-import { canonicalQuantity, compareQuantities, memoryBytes, quantityFormatMessage, quantityValue } from '../../../objects/quantity.ts';
+import {
+  canonicalQuantity,
+  compareQuantities,
+  memoryBytes,
+  quantityFormatMessage,
+  quantityValue,
+} from '../../../objects/quantity.ts';
 import type { Pod } from '../../../objects/types.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
 import { forbidden, invalid } from '../validate.ts';
@@ -22,7 +28,7 @@ export const emptyDir: VolumeType<VolumeSources['emptyDir']> = {
     const memory = medium === 'Memory';
     const sizeBytes = Math.min(quantityValue(sizeLimit) || Infinity, memoryLimit(pod), node.capacity.memoryBytes);
     return {
-      source: { kind: 'empty', memory, shared: propagatesMounts(pod, volume.name), ...memory ? { sizeBytes } : {} },
+      source: { kind: 'empty', memory, shared: propagatesMounts(pod, volume.name), ...(memory ? { sizeBytes } : {}) },
       readOnly: false,
       appliesFsGroup: true,
     };
@@ -31,6 +37,8 @@ export const emptyDir: VolumeType<VolumeSources['emptyDir']> = {
 
 /** Infinite if a container has no limit. */
 export function memoryLimit({ spec }: Pod): number {
-  return [...spec.initContainers ?? [], ...spec.containers]
-    .reduce((sum, { resources }) => sum + (memoryBytes(resources?.limits) || Infinity), 0);
+  return [...(spec.initContainers ?? []), ...spec.containers].reduce(
+    (sum, { resources }) => sum + (memoryBytes(resources?.limits) || Infinity),
+    0,
+  );
 }

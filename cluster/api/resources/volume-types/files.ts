@@ -14,7 +14,8 @@ type Content = Pick<VolumeFile, 'data' | 'encoding'>;
 
 /** Of two files with the same path, the later one wins. */
 export function filesPlan(
-  files: Files, options: { memory: boolean; defaultMode: number | undefined },
+  files: Files,
+  options: { memory: boolean; defaultMode: number | undefined },
 ): VolumePlan | Unavailable {
   if ('error' in files) return files;
   const { memory, defaultMode = defaultFileMode } = options;
@@ -23,15 +24,12 @@ export function filesPlan(
     const path = pathSegments(file.path).join('/');
     byPath.set(path, { ...file, path, mode: file.mode ?? defaultMode });
   }
-  return {
-    source: { kind: 'files', memory, files: [...byPath.values()] },
-    readOnly: true,
-    appliesFsGroup: true,
-  };
+  return { source: { kind: 'files', memory, files: [...byPath.values()] }, readOnly: true, appliesFsGroup: true };
 }
 
 export function contentsOf(
-  values: Readonly<Record<string, string>> | undefined, encoding: Content['encoding'],
+  values: Readonly<Record<string, string>> | undefined,
+  encoding: Content['encoding'],
 ): [string, Content][] {
   return Object.entries(values ?? {}).map(([key, data]) => [key, { data, encoding }]);
 }
@@ -50,10 +48,14 @@ export function selectKeys(contents: [string, Content][], projection: KeyProject
   return files;
 }
 
-interface WithMode { readonly defaultMode?: number | undefined }
+interface WithMode {
+  readonly defaultMode?: number | undefined;
+}
 
-export const withDefaultMode = <T extends WithMode>(source: T): T =>
-  ({ ...source, defaultMode: source.defaultMode ?? defaultFileMode });
+export const withDefaultMode = <T extends WithMode>(source: T): T => ({
+  ...source,
+  defaultMode: source.defaultMode ?? defaultFileMode,
+});
 
 export function validateDefaultMode(errors: Errors, { defaultMode }: WithMode, path: string): void {
   validateMode(errors, defaultMode, `${path}.defaultMode`);

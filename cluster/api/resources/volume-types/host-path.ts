@@ -5,7 +5,16 @@ import type { VolumeSources } from '../../../objects/volumes.ts';
 import { invalid, notSupported, required } from '../validate.ts';
 import type { VolumePlan, VolumeType } from './volume-type.ts';
 
-const hostPathTypes = ['', 'BlockDevice', 'CharDevice', 'Directory', 'DirectoryOrCreate', 'File', 'FileOrCreate', 'Socket'];
+const hostPathTypes = [
+  '',
+  'BlockDevice',
+  'CharDevice',
+  'Directory',
+  'DirectoryOrCreate',
+  'File',
+  'FileOrCreate',
+  'Socket',
+];
 
 export const hostPath: VolumeType<VolumeSources['hostPath']> = {
   defaults: (source) => ({ ...source, type: source.type ?? '' }),

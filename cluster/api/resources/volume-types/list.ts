@@ -48,11 +48,18 @@ export function validateVolumeSource(errors: Errors, volume: Loose<Volume>, path
 
 export function planVolume(context: VolumeContext): VolumePlan | Unavailable {
   const [first] = sourcesOf(context.volume);
-  return first?.type?.plan(first.source, context)
-    ?? { error: 'this node does not support the type of the volume; upgrade its peer' };
+  return (
+    first?.type?.plan(first.source, context) ?? {
+      error: 'this node does not support the type of the volume; upgrade its peer',
+    }
+  );
 }
 
-interface Source { readonly field: string; readonly source: object; readonly type: VolumeType<object> | undefined }
+interface Source {
+  readonly field: string;
+  readonly source: object;
+  readonly type: VolumeType<object> | undefined;
+}
 
 function sourcesOf({ name: _, ...sources }: Loose<Volume>): Source[] {
   return Object.entries(sources).map(([field, source]) => ({ field, source: source ?? {}, type: volumeTypes[field] }));

@@ -4,7 +4,8 @@ import type { Pod } from '../../../objects/types.ts';
 import { containersOf } from '../../../objects/pod-containers.ts';
 
 export function propagatesMounts(pod: Pod, volume: string): boolean {
-  return containersOf(pod).flatMap(({ volumeMounts = [] }) => volumeMounts)
+  return containersOf(pod)
+    .flatMap(({ volumeMounts = [] }) => volumeMounts)
     .some(({ name, mountPropagation = 'None' }) => name === volume && mountPropagation !== 'None');
 }
 
@@ -12,5 +13,7 @@ export function propagatesMounts(pod: Pod, volume: string): boolean {
 export function modeMismatch(pod: Pod, volume: string, isBlock: boolean): string | null {
   const field = isBlock ? 'volumeMounts' : 'volumeDevices';
   const isMisused = containersOf(pod).some((container) => container[field]?.some(({ name }) => name === volume));
-  return isMisused ? `volume ${volume} has volumeMode ${isBlock ? 'Block' : 'Filesystem'}, but is specified in ${field}` : null;
+  return isMisused
+    ? `volume ${volume} has volumeMode ${isBlock ? 'Block' : 'Filesystem'}, but is specified in ${field}`
+    : null;
 }

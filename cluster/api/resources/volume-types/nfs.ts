@@ -3,7 +3,11 @@
 import { invalid, required } from '../validate.ts';
 import type { VolumePlan, VolumeType } from './volume-type.ts';
 
-interface NfsSource { readonly server: string; readonly path: string; readonly readOnly?: boolean }
+interface NfsSource {
+  readonly server: string;
+  readonly path: string;
+  readonly readOnly?: boolean;
+}
 
 export const nfs: VolumeType<NfsSource> = {
   validate(errors, { server, path: exported = '' }, path) {

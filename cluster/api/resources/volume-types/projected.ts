@@ -29,7 +29,8 @@ export const projected: VolumeType<VolumeSources['projected']> = {
       const files = filesOf(source, context);
       if ('error' in files) return files;
       count += files.length;
-      if (count > volumeLimits.projectedFilesMax) return { error: `its sources have more than ${volumeLimits.projectedFilesMax} files` };
+      if (count > volumeLimits.projectedFilesMax)
+        return { error: `its sources have more than ${volumeLimits.projectedFilesMax} files` };
       groups.push(files);
     }
     return filesPlan(groups.flat(), { memory: true, defaultMode });
@@ -91,7 +92,8 @@ function tokenFiles(projection: TokenProjection, context: VolumeContext): Files 
 }
 
 function commonUser({ spec }: Pod): number | undefined {
-  const users = [...spec.initContainers ?? [], ...spec.containers]
-    .map(({ securityContext }) => securityContext?.runAsUser ?? spec.securityContext?.runAsUser);
+  const users = [...(spec.initContainers ?? []), ...spec.containers].map(
+    ({ securityContext }) => securityContext?.runAsUser ?? spec.securityContext?.runAsUser,
+  );
   return new Set(users).size === 1 ? users[0] : undefined;
 }

@@ -37,4 +37,7 @@ export interface VolumePlan {
 
 /** Why a volume can't be set up yet. It becomes a FailedMount event. */
 /** `isPending`: it is on its way, so there is nothing to warn of. */
-export interface Unavailable { readonly error: string; readonly isPending?: true }
+export interface Unavailable {
+  readonly error: string;
+  readonly isPending?: true;
+}

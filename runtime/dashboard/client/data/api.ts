@@ -26,17 +26,25 @@ export function setToken(value: string | null): void {
 }
 
 export async function request(
-  path: string, method = 'GET', secret = isServedByPeer ? token : localStorage.getItem(sessionItem), body: string | null = null,
+  path: string,
+  method = 'GET',
+  secret = isServedByPeer ? token : localStorage.getItem(sessionItem),
+  body: string | null = null,
 ): Promise<string> {
   const noAnswer = (): never => {
-    throw new RequestError(0, '', isServedByPeer ? 'this peer does not answer; `shoal dashboard` switches peers by itself'
-      : 'no answer; check that `shoal dashboard` or `shoal dev` is still running');
+    throw new RequestError(
+      0,
+      '',
+      isServedByPeer
+        ? 'this peer does not answer; `shoal dashboard` switches peers by itself'
+        : 'no answer; check that `shoal dashboard` or `shoal dev` is still running',
+    );
   };
   const headers = secret === null ? {} : { authorization: `Bearer ${secret}` };
   const signal = AbortSignal.timeout(dashboardLimits.requestMs);
   const response = await fetch(`..${path}`, { method, headers, signal, body }).catch(noAnswer);
   if (response.ok) return response.text().catch(noAnswer);
-  const status = await response.json().catch(() => ({})) as { reason?: string; message?: string };
+  const status = (await response.json().catch(() => ({}))) as { reason?: string; message?: string };
   throw new RequestError(response.status, status.reason ?? '', status.message ?? `HTTP ${response.status}`);
 }
 

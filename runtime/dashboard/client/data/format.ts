@@ -5,7 +5,8 @@ const collator = new Intl.Collator('en', { numeric: true });
 /** Sorts `node-2` before `node-10`. */
 export const byName = (a: { name: string }, b: { name: string }): number => collator.compare(a.name, b.name);
 
-export const qualifiedName = ({ namespace, name }: { namespace: string; name: string }): string => `${namespace}/${name}`;
+export const qualifiedName = ({ namespace, name }: { namespace: string; name: string }): string =>
+  `${namespace}/${name}`;
 
 export const plural = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
@@ -28,7 +29,7 @@ export function clockTime(atMs: number, nowMs: number): string {
 
 /** In Kubernetes' notation below one core. */
 export const cores = (milli: number): string =>
-  (milli < 999.5 ? `${Math.round(milli)}m` : plural(Number((milli / 1000).toFixed(1)), 'core'));
+  milli < 999.5 ? `${Math.round(milli)}m` : plural(Number((milli / 1000).toFixed(1)), 'core');
 
 export function bytes(count: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];

@@ -31,7 +31,9 @@ export function usePoll<T>(key: string | null, load: (key: string, previous: T |
       setTimeout(refresh, dashboardLimits.refreshMs);
     }
     void refresh();
-    return () => { isStopped = true; };
+    return () => {
+      isStopped = true;
+    };
   }, [key]);
   return state.key === key ? state : { data: null, error: null };
 }

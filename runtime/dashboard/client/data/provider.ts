@@ -2,12 +2,21 @@
 
 import { request, setToken } from './api.ts';
 
-export interface Provider { readonly endpoint: string; readonly clientId: string; readonly scope: string }
+export interface Provider {
+  readonly endpoint: string;
+  readonly clientId: string;
+  readonly scope: string;
+}
 
 /** What has to outlast the visit to the provider. It is no credential, and is removed on return. */
-interface Attempt { readonly state: string; readonly verifier: string; readonly hash: string }
+interface Attempt {
+  readonly state: string;
+  readonly verifier: string;
+  readonly hash: string;
+}
 
-const path = '/dashboard/sign-in', attemptItem = 'shoal.sign-in';
+const path = '/dashboard/sign-in',
+  attemptItem = 'shoal.sign-in';
 let failure = '';
 
 /** Why the sign-in that this page load completed failed, if it did. */
@@ -21,8 +30,13 @@ export async function visitProvider({ endpoint, clientId, scope }: Provider): Pr
   const url = new URL(endpoint);
   if (url.protocol !== 'https:') throw new Error("the provider's sign-in page does not use https");
   const query = {
-    response_type: 'code', client_id: clientId, scope, redirect_uri: redirectUri(), state: attempt.state,
-    code_challenge: base64url(new Uint8Array(digest)), code_challenge_method: 'S256',
+    response_type: 'code',
+    client_id: clientId,
+    scope,
+    redirect_uri: redirectUri(),
+    state: attempt.state,
+    code_challenge: base64url(new Uint8Array(digest)),
+    code_challenge_method: 'S256',
   };
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
   sessionStorage.setItem(attemptItem, JSON.stringify(attempt));
@@ -50,4 +64,7 @@ export async function completeSignIn(): Promise<void> {
 const redirectUri = (): string => new URL('.', location.href).href;
 const randomText = (): string => base64url(crypto.getRandomValues(new Uint8Array(32)));
 const base64url = (bytes: Uint8Array): string =>
-  btoa(String.fromCharCode(...bytes)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  btoa(String.fromCharCode(...bytes))
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+    .replaceAll('=', '');

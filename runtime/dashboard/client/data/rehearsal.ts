@@ -31,7 +31,7 @@ const schema = z.object({
 export function parseRehearsal(text: string): Rehearsal | null {
   try {
     const value: unknown = JSON.parse(text);
-    return schema.safeParse(value).success ? value as Rehearsal : null;
+    return schema.safeParse(value).success ? (value as Rehearsal) : null;
   } catch {
     return null;
   }

@@ -16,24 +16,34 @@ export interface Risk {
 /** Lasting ones first. Jobs are retried and a DaemonSet serves only its own node, so neither counts. */
 export function risksOf(applications: readonly ShownApplication[], claims: readonly ClaimView[] = []): Risk[] {
   const vitalNodes = new Map(claims.map((claim) => [qualifiedName(claim), vitalNodesOf(claim)]));
-  return applications.flatMap((application): Risk[] => {
-    if (application.kind.endsWith('Job') || application.kind === 'DaemonSet' || application.status === 'Unknown') return [];
-    const pods = application.pods.filter(({ tone }) => tone === 'good').map((pod) => ({
-      ...pod,
-      copies: (pod.claims ?? []).flatMap((name) =>
-        (vitalNodes.get(qualifiedName({ namespace: pod.namespace, name })) ?? []).map((node) => ({ node, name }))),
-    }));
-    const [first] = pods;
-    if (first === undefined) return [];
-    const needsCopyOn = (node: string) => ({ copies }: typeof first): boolean => copies.some((copy) => copy.node === node);
-    return [...new Set([first.node, ...first.copies.map(({ node }) => node)])]
-      .filter((node) => pods.every((pod) => pod.node === node || needsCopyOn(node)(pod)))
-      .map((node) => ({
-        application, node,
-        claim: node === first.node ? null : first.copies.find((copy) => copy.node === node)?.name ?? null,
-        isLasting: pods.every((pod) => !pod.isReplaceable || needsCopyOn(node)(pod)),
-      }));
-  }).sort((a, b) => Number(b.isLasting) - Number(a.isLasting));
+  return applications
+    .flatMap((application): Risk[] => {
+      if (application.kind.endsWith('Job') || application.kind === 'DaemonSet' || application.status === 'Unknown')
+        return [];
+      const pods = application.pods
+        .filter(({ tone }) => tone === 'good')
+        .map((pod) => ({
+          ...pod,
+          copies: (pod.claims ?? []).flatMap((name) =>
+            (vitalNodes.get(qualifiedName({ namespace: pod.namespace, name })) ?? []).map((node) => ({ node, name })),
+          ),
+        }));
+      const [first] = pods;
+      if (first === undefined) return [];
+      const needsCopyOn =
+        (node: string) =>
+        ({ copies }: typeof first): boolean =>
+          copies.some((copy) => copy.node === node);
+      return [...new Set([first.node, ...first.copies.map(({ node }) => node)])]
+        .filter((node) => pods.every((pod) => pod.node === node || needsCopyOn(node)(pod)))
+        .map((node) => ({
+          application,
+          node,
+          claim: node === first.node ? null : (first.copies.find((copy) => copy.node === node)?.name ?? null),
+          isLasting: pods.every((pod) => !pod.isReplaceable || needsCopyOn(node)(pod)),
+        }));
+    })
+    .sort((a, b) => Number(b.isLasting) - Number(a.isLasting));
 }
 
 /** The nodes without any one of which the volume would take no more writes. */

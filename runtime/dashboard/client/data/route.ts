@@ -2,7 +2,10 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-export interface Route { readonly path: readonly string[]; readonly query: Readonly<Record<string, string>> }
+export interface Route {
+  readonly path: readonly string[];
+  readonly query: Readonly<Record<string, string>>;
+}
 
 export function currentRoute(): Route {
   const [path = '', query] = location.hash.slice(1).split('?');

@@ -28,10 +28,17 @@ export function ApplicationsPage({ view, route }: PageProps): VNode {
         Workloads, and pods that have no owner.
       </Heading>
       <div class="card">
-        {applications.length > 0 ? <ApplicationTable applications={applications} /> : (
+        {applications.length > 0 ? (
+          <ApplicationTable applications={applications} />
+        ) : (
           <Empty title="No applications">
-            {view.applications.length > 0 ? 'None matches the filter.'
-              : <>There are none here that your roles let you list. Deploy one with <code>kubectl apply</code>.</>}
+            {view.applications.length > 0 ? (
+              'None matches the filter.'
+            ) : (
+              <>
+                There are none here that your roles let you list. Deploy one with <code>kubectl apply</code>.
+              </>
+            )}
           </Empty>
         )}
       </div>
@@ -45,14 +52,20 @@ function ApplicationTable({ applications }: { applications: readonly ShownApplic
       {applications.map((application) => (
         <tr key={application.id}>
           <td>
-            <a href={href(['applications', application.namespace, application.kind, application.name])}>{application.name}</a>
+            <a href={href(['applications', application.namespace, application.kind, application.name])}>
+              {application.name}
+            </a>
           </td>
-          <td><Status {...application} /></td>
+          <td>
+            <Status {...application} />
+          </td>
           <td>{application.ready}</td>
           <td>{application.namespace}</td>
           <td>{application.kind}</td>
           <td>{nodeCount(application)}</td>
-          <td><PodMarks pods={application.pods} /></td>
+          <td>
+            <PodMarks pods={application.pods} />
+          </td>
         </tr>
       ))}
     </Table>
@@ -79,8 +92,14 @@ function Application({ view, route }: PageProps): VNode {
   };
   return (
     <>
-      <Heading title={name}>{kind} in <a href={href(['applications'], { namespace })}>{namespace}</a></Heading>
-      {cause && <Banner tone={application.tone} title={application.status}>{capitalize(cause)}</Banner>}
+      <Heading title={name}>
+        {kind} in <a href={href(['applications'], { namespace })}>{namespace}</a>
+      </Heading>
+      {cause && (
+        <Banner tone={application.tone} title={application.status}>
+          {capitalize(cause)}
+        </Banner>
+      )}
       <Facts facts={facts} />
       <Tabs tabs={tabs} selected={route.query['tab']} />
     </>
@@ -96,7 +115,9 @@ function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Ro
       <label>
         Pod
         <select value={chosen.name} onChange={(event) => setQuery({ pod: event.currentTarget.value, container: '' })}>
-          {pods.map(({ name }) => <option key={name}>{name}</option>)}
+          {pods.map(({ name }) => (
+            <option key={name}>{name}</option>
+          ))}
         </select>
       </label>
       <Loaded from={polled}>{(pod) => <Logs pod={pod} route={route} />}</Loaded>

@@ -12,7 +12,9 @@ export function ControllersPage({ route }: PageProps): VNode {
       <Heading title="Controllers">
         The scheduler and the controllers run on the leader, and move with each election.
       </Heading>
-      <div class="card"><Actors path={dashboardPath('controllers')} route={route} /></div>
+      <div class="card">
+        <Actors path={dashboardPath('controllers')} route={route} />
+      </div>
     </>
   );
 }

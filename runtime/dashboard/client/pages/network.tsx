@@ -14,18 +14,28 @@ export function NetworkPage({ view, route }: PageProps): VNode {
   const shownIngresses = ingresses.filter(({ name }) => matches(route, name));
   return (
     <>
-      <Heading title="Network" tools={<Filters view={view} route={route} />}>How clients reach the pods.</Heading>
+      <Heading title="Network" tools={<Filters view={view} route={route} />}>
+        How clients reach the pods.
+      </Heading>
       <Card title="Services">
-        {shownServices.length === 0 ? <NoneListed title="No Services" isFiltered={services.length > 0} /> : (
+        {shownServices.length === 0 ? (
+          <NoneListed title="No Services" isFiltered={services.length > 0} />
+        ) : (
           <Table columns={['Name', 'Status', 'Namespace', 'Type', 'Address', 'External', 'Ports']}>
-            {shownServices.map((service) => <ServiceRow key={qualifiedName(service)} service={service} />)}
+            {shownServices.map((service) => (
+              <ServiceRow key={qualifiedName(service)} service={service} />
+            ))}
           </Table>
         )}
       </Card>
       <Card title="Ingresses">
-        {shownIngresses.length === 0 ? <NoneListed title="No Ingresses" isFiltered={ingresses.length > 0} /> : (
+        {shownIngresses.length === 0 ? (
+          <NoneListed title="No Ingresses" isFiltered={ingresses.length > 0} />
+        ) : (
           <Table columns={['Name', 'Status', 'Namespace', 'Class', 'Address', 'Routes']}>
-            {shownIngresses.map((ingress) => <IngressRow key={qualifiedName(ingress)} ingress={ingress} />)}
+            {shownIngresses.map((ingress) => (
+              <IngressRow key={qualifiedName(ingress)} ingress={ingress} />
+            ))}
           </Table>
         )}
       </Card>
@@ -43,26 +53,45 @@ function markOf({ endpoints, cause }: ServiceView): Marked {
 const ServiceRow = ({ service }: { service: ServiceView }): VNode => (
   <tr>
     <td>{service.name}</td>
-    <td><StatusWithCause {...markOf(service)} cause={service.cause} /></td>
+    <td>
+      <StatusWithCause {...markOf(service)} cause={service.cause} />
+    </td>
     <td>{service.namespace}</td>
     <td>{service.type}</td>
     <td>{service.address || '–'}</td>
-    <td><Lines lines={service.external} /></td>
-    <td><Lines lines={service.ports} /></td>
+    <td>
+      <Lines lines={service.external} />
+    </td>
+    <td>
+      <Lines lines={service.ports} />
+    </td>
   </tr>
 );
 
-function IngressRow({ ingress: { name, namespace, className, addresses, routes, cause } }: { ingress: IngressView }): VNode {
-  const mark: Marked = routes.some((route) => route.cause !== '') ? { status: 'Broken route', tone: 'bad' }
-    : cause === '' ? { status: 'Ready', tone: 'good' } : { status: 'No address', tone: 'warn' };
+function IngressRow({
+  ingress: { name, namespace, className, addresses, routes, cause },
+}: {
+  ingress: IngressView;
+}): VNode {
+  const mark: Marked = routes.some((route) => route.cause !== '')
+    ? { status: 'Broken route', tone: 'bad' }
+    : cause === ''
+      ? { status: 'Ready', tone: 'good' }
+      : { status: 'No address', tone: 'warn' };
   return (
     <tr>
       <td>{name}</td>
-      <td><StatusWithCause {...mark} cause={cause} /></td>
+      <td>
+        <StatusWithCause {...mark} cause={cause} />
+      </td>
       <td>{namespace}</td>
       <td>{className || '–'}</td>
-      <td><Lines lines={addresses} /></td>
-      <td><Lines lines={routes.map(({ host, path, backend }) => `${host || '*'}${path} → ${backend}`)} /></td>
+      <td>
+        <Lines lines={addresses} />
+      </td>
+      <td>
+        <Lines lines={routes.map(({ host, path, backend }) => `${host || '*'}${path} → ${backend}`)} />
+      </td>
     </tr>
   );
 }

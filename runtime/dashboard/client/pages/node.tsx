@@ -18,11 +18,12 @@ export function NodePage({ view, route }: PageProps): VNode {
   const [, name = ''] = route.path;
   const usage = useUsage({ name });
   const node = view.nodes.find((each) => each.name === name);
-  if (node === undefined && view.cluster !== null) return <Empty title="No such node">{name} is not in this cluster.</Empty>;
+  if (node === undefined && view.cluster !== null)
+    return <Empty title="No such node">{name} is not in this cluster.</Empty>;
   const facts = node && {
     Status: <Status {...node} />,
     Role: capitalize(node.role ?? 'no peer'),
-    ...node.role === 'worker' && { 'Served by': node.servedBy ?? 'No member' },
+    ...(node.role === 'worker' && { 'Served by': node.servedBy ?? 'No member' }),
     Address: node.address,
     Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)}\u00a0GiB`,
     Version: node.version,
@@ -38,7 +39,11 @@ export function NodePage({ view, route }: PageProps): VNode {
   return (
     <>
       <Heading title={name}>Node{node?.zone && ` in zone ${node.zone}`}</Heading>
-      {problems.map((problem) => <Banner key={problem} tone="warn" title="Needs attention"><Prose text={problem} /></Banner>)}
+      {problems.map((problem) => (
+        <Banner key={problem} tone="warn" title="Needs attention">
+          <Prose text={problem} />
+        </Banner>
+      ))}
       {facts && <Facts facts={facts} />}
       <Facts facts={nodeUsageFacts(node ? [node] : [], usage)} />
       <Tabs tabs={tabs} selected={route.query['tab']} />

@@ -24,9 +24,27 @@ export function PodPage({ view, route }: PageProps): VNode {
   const summary = view.pods.find((pod) => pod.namespace === namespace && pod.name === name);
   const owner = view.applications.find(({ id, kind }) => id === summary?.application && kind !== 'Pod');
   const tabs = {
-    Logs: <Loaded from={polled}>{(pod) => <><Containers pod={pod} /><Logs pod={pod} route={route} /></>}</Loaded>,
+    Logs: (
+      <Loaded from={polled}>
+        {(pod) => (
+          <>
+            <Containers pod={pod} />
+            <Logs pod={pod} route={route} />
+          </>
+        )}
+      </Loaded>
+    ),
     Events: <Events namespace={namespace} kind="Pod" name={name} nowMs={view.nowMs} />,
-    Details: <Loaded from={polled}>{(pod) => <><Containers pod={pod} /><Details object={pod} /></>}</Loaded>,
+    Details: (
+      <Loaded from={polled}>
+        {(pod) => (
+          <>
+            <Containers pod={pod} />
+            <Details object={pod} />
+          </>
+        )}
+      </Loaded>
+    ),
     Statechart: <Actors path={dashboardPath('pod-actors', { namespace, name })} route={route} />,
   };
   const facts = summary && {
@@ -39,10 +57,19 @@ export function PodPage({ view, route }: PageProps): VNode {
   return (
     <>
       <Heading title={name}>
-        Pod {owner && <>of <a href={href(['applications', namespace, owner.kind, owner.name])}>{owner.name}</a> </>}
+        Pod{' '}
+        {owner && (
+          <>
+            of <a href={href(['applications', namespace, owner.kind, owner.name])}>{owner.name}</a>{' '}
+          </>
+        )}
         in <a href={href(['applications'], { namespace })}>{namespace}</a>
       </Heading>
-      {summary?.cause && <Banner tone={summary.tone} title={summary.status}>{capitalize(summary.cause)}</Banner>}
+      {summary?.cause && (
+        <Banner tone={summary.tone} title={summary.status}>
+          {capitalize(summary.cause)}
+        </Banner>
+      )}
       {facts && <Facts facts={facts} />}
       {usage?.pods[0] && <Facts facts={useTexts(usage.pods[0])} />}
       <Tabs tabs={tabs} selected={route.query['tab'] ?? (route.query['actor'] && 'statechart')} />
@@ -51,14 +78,17 @@ export function PodPage({ view, route }: PageProps): VNode {
 }
 
 function Containers({ pod }: { pod: Pod }): VNode {
-  const statuses = [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
+  const statuses = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
   return (
     <Table columns={['Container', 'State', 'Restarts', 'Image']}>
       {containersOf(pod).map(({ name, image }) => {
         const status = statuses.find((each) => each.name === name);
         return (
           <tr key={name}>
-            <td>{name}</td><td>{stateOf(status)}</td><td>{status?.restartCount ?? 0}</td><td class="wrap">{image}</td>
+            <td>{name}</td>
+            <td>{stateOf(status)}</td>
+            <td>{status?.restartCount ?? 0}</td>
+            <td class="wrap">{image}</td>
           </tr>
         );
       })}
@@ -69,5 +99,7 @@ function Containers({ pod }: { pod: Pod }): VNode {
 function stateOf(status: ContainerStatus | undefined): string {
   const { running, terminated, waiting } = status?.state ?? {};
   if (running !== undefined) return status?.ready === true ? 'Running, ready' : 'Running, not ready';
-  return terminated === undefined ? waiting?.reason ?? 'Waiting' : `${terminated.reason ?? 'Ended'}, exit code ${terminated.exitCode}`;
+  return terminated === undefined
+    ? (waiting?.reason ?? 'Waiting')
+    : `${terminated.reason ?? 'Ended'}, exit code ${terminated.exitCode}`;
 }

@@ -14,23 +14,32 @@ import { Banner, Prose } from '../parts/notices.tsx';
 const legend = { good: 'Stays up', warn: 'Application degraded', bad: 'Application down', idle: 'Not rehearsed' };
 
 const worstOf = ({ quorumLost, outcomes }: Trial): number =>
-  (quorumLost ? Number.MAX_SAFE_INTEGER : Math.max(0, ...Object.values(outcomes).map(severity)));
+  quorumLost ? Number.MAX_SAFE_INTEGER : Math.max(0, ...Object.values(outcomes).map(severity));
 
-export function RehearsalResult(
-  { view, route, rehearsal, source }: PageProps & { rehearsal: Rehearsal; source: string },
-): VNode {
+export function RehearsalResult({
+  view,
+  route,
+  rehearsal,
+  source,
+}: PageProps & { rehearsal: Rehearsal; source: string }): VNode {
   const trials = rehearsal.trials.toSorted((a, b) => worstOf(b) - worstOf(a));
   const selected = trials.find(({ failure }) => failure.title === route.query['failure']) ?? trials[0];
-  const title = rehearsal.result === 'unknown' ? 'No weakness was found, but not everything could be judged'
-    : `Survives ${trials.filter(isSurvived).length} of ${plural(trials.length, 'rehearsed failure')}`;
+  const title =
+    rehearsal.result === 'unknown'
+      ? 'No weakness was found, but not everything could be judged'
+      : `Survives ${trials.filter(isSurvived).length} of ${plural(trials.length, 'rehearsed failure')}`;
   return (
     <>
-      <Banner tone={rehearsal.survives ? 'good' : 'warn'} title={title}><span aria-live="off">{source}.</span></Banner>
+      <Banner tone={rehearsal.survives ? 'good' : 'warn'} title={title}>
+        <span aria-live="off">{source}.</span>
+      </Banner>
       <div class="columns">
         {selected && (
           <Card title={`If ${selected.failure.title}`}>
             {selected.quorumLost && (
-              <Banner tone="bad" title="The quorum is lost">No pod is replaced until it is back.</Banner>
+              <Banner tone="bad" title="The quorum is lost">
+                No pod is replaced until it is back.
+              </Banner>
             )}
             <TrialMap view={view} rehearsal={rehearsal} trial={selected} />
             <Outcomes trial={selected} />
@@ -65,18 +74,23 @@ function TrialMap({ view, rehearsal, trial }: { view: View; rehearsal: Rehearsal
   const live = new Set(view.nodes.map(({ name }) => name));
   const isThisCluster = names.every((name) => live.has(name));
   const status = trial.failure.kind === 'drain' ? 'Drained' : 'Fails';
-  const nodes = (isThisCluster ? view.nodes : names.map(bareNode).sort(byName))
-    .map((node): MapNode => (trial.failure.nodes.includes(node.name) ? { ...node, status, tone: 'bad' } : node));
+  const nodes = (isThisCluster ? view.nodes : names.map(bareNode).sort(byName)).map((node): MapNode =>
+    trial.failure.nodes.includes(node.name) ? { ...node, status, tone: 'bad' } : node,
+  );
   const rehearsed = new Set(rehearsal.applications.map(({ id }) => id));
-  const pods = view.pods.filter(({ health, node }) => isThisCluster && health !== 'ended' && node !== '').map((pod) => {
-    if (!rehearsed.has(pod.application)) return { ...pod, tone: 'idle' as const, status: 'Not rehearsed' };
-    const outcome = trial.outcomes[pod.application];
-    const isSpared = outcome?.downSeconds === 0 && !trial.failure.nodes.includes(pod.node);
-    return { ...pod, ...markOf(isSpared ? undefined : outcome) };
-  });
+  const pods = view.pods
+    .filter(({ health, node }) => isThisCluster && health !== 'ended' && node !== '')
+    .map((pod) => {
+      if (!rehearsed.has(pod.application)) return { ...pod, tone: 'idle' as const, status: 'Not rehearsed' };
+      const outcome = trial.outcomes[pod.application];
+      const isSpared = outcome?.downSeconds === 0 && !trial.failure.nodes.includes(pod.node);
+      return { ...pod, ...markOf(isSpared ? undefined : outcome) };
+    });
   return (
     <>
-      {!isThisCluster && <p class="muted">These are not the nodes that you see in this cluster, so no pods are drawn.</p>}
+      {!isThisCluster && (
+        <p class="muted">These are not the nodes that you see in this cluster, so no pods are drawn.</p>
+      )}
       <ClusterMap nodes={nodes} pods={pods} legend={legend} />
     </>
   );
@@ -90,8 +104,12 @@ function Outcomes({ trial }: { trial: Trial }): VNode {
       {outcomes.map(([id, outcome]) => (
         <tr key={id}>
           <td>{id}</td>
-          <td><Status tone={markOf(outcome).tone} status={capitalize(verdict(outcome))} /></td>
-          <td class="wrap"><Prose text={outcome.why} /></td>
+          <td>
+            <Status tone={markOf(outcome).tone} status={capitalize(verdict(outcome))} />
+          </td>
+          <td class="wrap">
+            <Prose text={outcome.why} />
+          </td>
         </tr>
       ))}
     </Table>
@@ -99,26 +117,43 @@ function Outcomes({ trial }: { trial: Trial }): VNode {
 }
 
 function Advice({ rehearsal: { fixes, assumptions, unknowns = [], cautions = [] } }: { rehearsal: Rehearsal }): VNode {
-  const notes = Object.entries({ 'Could not be judged': unknowns, 'Cautions': cautions }).filter(([, texts]) => texts.length > 0);
+  const notes = Object.entries({ 'Could not be judged': unknowns, Cautions: cautions }).filter(
+    ([, texts]) => texts.length > 0,
+  );
   return (
     <>
       {notes.map(([title, texts]) => (
         <Card key={title} title={title}>
-          <ul class="notes">{texts.map((text) => <li key={text}><Prose text={text} /></li>)}</ul>
+          <ul class="notes">
+            {texts.map((text) => (
+              <li key={text}>
+                <Prose text={text} />
+              </li>
+            ))}
+          </ul>
         </Card>
       ))}
       {fixes.length > 0 && (
         <Card title="What would help">
           <ul class="notes">
             {fixes.map(({ description, command }, index) => (
-              <li key={index}><Prose text={description} />{command !== null && <pre>{command}</pre>}</li>
+              <li key={index}>
+                <Prose text={description} />
+                {command !== null && <pre>{command}</pre>}
+              </li>
             ))}
           </ul>
         </Card>
       )}
       <details>
         <summary>What the simulation assumes</summary>
-        <ul class="notes">{assumptions.map((text) => <li key={text}><Prose text={text} /></li>)}</ul>
+        <ul class="notes">
+          {assumptions.map((text) => (
+            <li key={text}>
+              <Prose text={text} />
+            </li>
+          ))}
+        </ul>
       </details>
     </>
   );

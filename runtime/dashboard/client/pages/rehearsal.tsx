@@ -14,8 +14,13 @@ import { Heading } from '../parts/layout.tsx';
 import { Banner, Empty, Prose } from '../parts/notices.tsx';
 import { RehearsalResult } from './rehearsal-result.tsx';
 
-interface Run extends RehearsalRun { readonly result: Rehearsal | null }
-interface Opened { readonly name: string; readonly result: Rehearsal }
+interface Run extends RehearsalRun {
+  readonly result: Rehearsal | null;
+}
+interface Opened {
+  readonly name: string;
+  readonly result: Rehearsal;
+}
 
 const runPath = '/local/rehearsal';
 /** Kept while the user looks at other pages. */
@@ -51,25 +56,31 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
 
   function startOrCancel(): void {
     show(null);
-    request(`${runPath}?fixes=${withFixes}`, run?.running ? 'DELETE' : 'POST')
-      .catch(({ message }: Error) => setError(message));
+    request(`${runPath}?fixes=${withFixes}`, run?.running ? 'DELETE' : 'POST').catch(({ message }: Error) =>
+      setError(message),
+    );
   }
 
   const result = opened?.result ?? run?.result;
   const failure = error ?? (opened === null && run?.error);
-  const source = opened === null ? `Rehearsed ${duration(Date.now() - (run?.finishedMs ?? 0))} ago` : `From ${opened.name}`;
+  const source =
+    opened === null ? `Rehearsed ${duration(Date.now() - (run?.finishedMs ?? 0))} ago` : `From ${opened.name}`;
   const tools = (
     <>
       {!isServedByPeer && (
         <>
           <label>
-            <input type="checkbox" checked={withFixes} onChange={() => setWithFixes(!withFixes)} />Look for fixes
+            <input type="checkbox" checked={withFixes} onChange={() => setWithFixes(!withFixes)} />
+            Look for fixes
           </label>
-          <button class="primary" onClick={startOrCancel}>{run?.running ? 'Cancel' : 'Rehearse now'}</button>
+          <button class="primary" onClick={startOrCancel}>
+            {run?.running ? 'Cancel' : 'Rehearse now'}
+          </button>
         </>
       )}
       <label class="button">
-        Open a result<input type="file" accept=".json" onChange={(event) => open(event.currentTarget)} />
+        Open a result
+        <input type="file" accept=".json" onChange={(event) => open(event.currentTarget)} />
       </label>
     </>
   );
@@ -78,11 +89,19 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
       <Heading title="Rehearsal" tools={tools}>
         Fails each node and zone in a simulated copy of the cluster. The real one is only read.
       </Heading>
-      {failure && <Banner tone="bad" title="No result"><Prose text={failure} /></Banner>}
-      {run?.running && (
-        <Banner tone="info" title="Rehearsing">This takes seconds for a few nodes, and minutes for many.</Banner>
+      {failure && (
+        <Banner tone="bad" title="No result">
+          <Prose text={failure} />
+        </Banner>
       )}
-      {result ? <RehearsalResult view={view} route={route} rehearsal={result} source={source} /> : (
+      {run?.running && (
+        <Banner tone="info" title="Rehearsing">
+          This takes seconds for a few nodes, and minutes for many.
+        </Banner>
+      )}
+      {result ? (
+        <RehearsalResult view={view} route={route} rehearsal={result} source={source} />
+      ) : (
         <div class="card">
           <Empty title="No rehearsal yet">
             {isServedByPeer ? 'Open' : 'Rehearse now, or open'} the output of <code>shoal rehearse -o json</code>, to

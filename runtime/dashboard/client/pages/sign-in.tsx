@@ -9,29 +9,51 @@ import { findProvider, signInFailure, visitProvider } from '../data/provider.ts'
 import type { Provider } from '../data/provider.ts';
 
 export function SignInPage({ error }: { error: RequestError }): VNode {
-  const local = error.reason === 'SignInRequired' ? <NewLink />
-    : <p>The credentials in your kubeconfig have expired or were revoked. Replace them, and this page will continue.</p>;
+  const local =
+    error.reason === 'SignInRequired' ? (
+      <NewLink />
+    ) : (
+      <p>The credentials in your kubeconfig have expired or were revoked. Replace them, and this page will continue.</p>
+    );
   return (
     <main class="sign-in card">
-      <h1 class="brand"><img src="icon.svg" alt="" />Sign in to Shoal</h1>
-      {isServedByPeer ? <><ProviderButton /><TokenForm /></> : local}
+      <h1 class="brand">
+        <img src="icon.svg" alt="" />
+        Sign in to Shoal
+      </h1>
+      {isServedByPeer ? (
+        <>
+          <ProviderButton />
+          <TokenForm />
+        </>
+      ) : (
+        local
+      )}
     </main>
   );
 }
 
 function NewLink(): VNode {
   const [message, setMessage] = useState('');
-  const ask = (): Promise<void> => request('/local/link', 'POST')
-    .then(() => 'The link is in the terminal.', (error: Error) => capitalize(error.message))
-    .then(setMessage);
+  const ask = (): Promise<void> =>
+    request('/local/link', 'POST')
+      .then(
+        () => 'The link is in the terminal.',
+        (error: Error) => capitalize(error.message),
+      )
+      .then(setMessage);
   return (
     <>
       <p>
-        Open the link in the terminal that runs <code>shoal dashboard</code> or <code>npm start</code>.
-        Each link works once, within an hour.
+        Open the link in the terminal that runs <code>shoal dashboard</code> or <code>npm start</code>. Each link works
+        once, within an hour.
       </p>
-      <button class="primary" onClick={ask}>Print a new link in the terminal</button>
-      <p class="muted" role="status">{message}</p>
+      <button class="primary" onClick={ask}>
+        Print a new link in the terminal
+      </button>
+      <p class="muted" role="status">
+        {message}
+      </p>
     </>
   );
 }
@@ -60,21 +82,32 @@ function TokenForm(): VNode {
   function submit(event: Event): void {
     event.preventDefault();
     setMessage('Signing in…');
-    request(dashboardPath('overview'), 'GET', token).then(() => setToken(token), (error: RequestError) =>
-      setMessage(error.status === 401 ? 'This token is invalid or has expired.' : capitalize(error.message)));
+    request(dashboardPath('overview'), 'GET', token).then(
+      () => setToken(token),
+      (error: RequestError) =>
+        setMessage(error.status === 401 ? 'This token is invalid or has expired.' : capitalize(error.message)),
+    );
   }
   return (
     <form class="stack" onSubmit={submit}>
       <p>
-        Run <code>shoal dashboard</code> to sign in with your kubeconfig, or paste a token
-        from <code>kubectl create token NAME</code>. It is forgotten when you leave the page.
+        Run <code>shoal dashboard</code> to sign in with your kubeconfig, or paste a token from{' '}
+        <code>kubectl create token NAME</code>. It is forgotten when you leave the page.
       </p>
       <input
-        type="password" aria-label="Token" placeholder="Token" autocomplete="off" required pattern="[!-~]+"
-        value={token} onInput={(event) => setText(event.currentTarget.value.trim())}
+        type="password"
+        aria-label="Token"
+        placeholder="Token"
+        autocomplete="off"
+        required
+        pattern="[!-~]+"
+        value={token}
+        onInput={(event) => setText(event.currentTarget.value.trim())}
       />
       <button class="primary">Sign in</button>
-      <p class="muted" role="status">{message}</p>
+      <p class="muted" role="status">
+        {message}
+      </p>
     </form>
   );
 }

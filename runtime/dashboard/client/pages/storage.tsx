@@ -10,21 +10,39 @@ import { NoneListed } from '../parts/notices.tsx';
 import { NodeLink, PodLink } from '../parts/pods.tsx';
 
 const tones: Record<ClaimView['status'], Tone> = {
-  Healthy: 'good', Bound: 'good', Unused: 'idle', Pending: 'warn', Degraded: 'warn', Blocked: 'bad', Unavailable: 'bad', Lost: 'bad',
+  Healthy: 'good',
+  Bound: 'good',
+  Unused: 'idle',
+  Pending: 'warn',
+  Degraded: 'warn',
+  Blocked: 'bad',
+  Unavailable: 'bad',
+  Lost: 'bad',
 };
 
 export function StoragePage({ view, route }: PageProps): VNode {
   const shown = view.claims.filter(({ name }) => matches(route, name));
-  const uses = view.pods.flatMap((pod) => (pod.claims ?? []).map((name) => ({ pod, id: qualifiedName({ namespace: pod.namespace, name }) })));
+  const uses = view.pods.flatMap((pod) =>
+    (pod.claims ?? []).map((name) => ({ pod, id: qualifiedName({ namespace: pod.namespace, name }) })),
+  );
   const usesOf = Map.groupBy(uses, ({ id }) => id);
   return (
     <>
-      <Heading title="Storage" tools={<Filters view={view} route={route} />}>Claims, and where their data is kept.</Heading>
+      <Heading title="Storage" tools={<Filters view={view} route={route} />}>
+        Claims, and where their data is kept.
+      </Heading>
       <div class="card">
-        {shown.length === 0 ? <NoneListed title="No claims" isFiltered={view.claims.length > 0} /> : (
+        {shown.length === 0 ? (
+          <NoneListed title="No claims" isFiltered={view.claims.length > 0} />
+        ) : (
           <Table columns={['Claim', 'Status', 'Namespace', 'Class', 'Size', 'Copies', 'Used by']}>
-            {shown.map((claim) =>
-              <ClaimRow key={qualifiedName(claim)} claim={claim} pods={usesOf.get(qualifiedName(claim))?.map(({ pod }) => pod) ?? []} />)}
+            {shown.map((claim) => (
+              <ClaimRow
+                key={qualifiedName(claim)}
+                claim={claim}
+                pods={usesOf.get(qualifiedName(claim))?.map(({ pod }) => pod) ?? []}
+              />
+            ))}
           </Table>
         )}
       </div>
@@ -35,19 +53,30 @@ export function StoragePage({ view, route }: PageProps): VNode {
 function ClaimRow({ claim, pods }: { claim: ClaimView; pods: readonly ShownPod[] }): VNode {
   const copies = (claim.copies?.all ?? []).map(({ node, state }) => (
     <span key={node} class="status">
-      <i class={`mark ${state === 'InSync' ? 'good' : 'warn'}`} /><NodeLink name={node} />
+      <i class={`mark ${state === 'InSync' ? 'good' : 'warn'}`} />
+      <NodeLink name={node} />
       <small>{state === 'InSync' ? 'in sync' : state.toLowerCase()}</small>
     </span>
   ));
   return (
     <tr>
       <td>{claim.name}</td>
-      <td><StatusWithCause status={claim.status} tone={tones[claim.status]} cause={claim.cause} /></td>
+      <td>
+        <StatusWithCause status={claim.status} tone={tones[claim.status]} cause={claim.cause} />
+      </td>
       <td>{claim.namespace}</td>
       <td>{claim.storageClass || '–'}</td>
       <td>{bytes(claim.sizeBytes)}</td>
-      <td><Lines lines={copies} /></td>
-      <td><Lines lines={pods.map((pod) => <PodLink key={pod.name} pod={pod} />)} /></td>
+      <td>
+        <Lines lines={copies} />
+      </td>
+      <td>
+        <Lines
+          lines={pods.map((pod) => (
+            <PodLink key={pod.name} pod={pod} />
+          ))}
+        />
+      </td>
     </tr>
   );
 }

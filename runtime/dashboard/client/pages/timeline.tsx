@@ -11,9 +11,18 @@ import { Card, Heading } from '../parts/layout.tsx';
 import { Empty, Forbidden } from '../parts/notices.tsx';
 import { NodeLink } from '../parts/pods.tsx';
 
-const periods = [['', 'Everything'], ['5', 'Last 5 minutes'], ['60', 'Last hour'], ['1440', 'Last day']];
+const periods = [
+  ['', 'Everything'],
+  ['5', 'Last 5 minutes'],
+  ['60', 'Last hour'],
+  ['1440', 'Last day'],
+];
 const labels = {
-  'elected': 'Leader', 'suspect': 'Suspect', 'not-ready': 'Not ready', 'dead': 'Unreachable', 'quorum-lost': 'No quorum',
+  elected: 'Leader',
+  suspect: 'Suspect',
+  'not-ready': 'Not ready',
+  dead: 'Unreachable',
+  'quorum-lost': 'No quorum',
 };
 
 export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProps): VNode {
@@ -25,16 +34,27 @@ export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProp
   const spans = spansOf(cluster.timeline, nowMs).filter(({ toMs }) => toMs >= fromMs);
   const picker = (
     <select aria-label="Period" value={minutes} onChange={(event) => setQuery({ minutes: event.currentTarget.value })}>
-      {periods.map(([value, label]) => <option key={value} value={value}>{label}</option>)}
+      {periods.map(([value, label]) => (
+        <option key={value} value={value}>
+          {label}
+        </option>
+      ))}
     </select>
   );
   return (
     <>
-      <Heading title="Timeline" tools={picker}>Elections, failures and recoveries, as {peer} saw them.</Heading>
-      <Card title="Leaders and outages"><Lanes spans={spans} fromMs={fromMs} nowMs={nowMs} /></Card>
+      <Heading title="Timeline" tools={picker}>
+        Elections, failures and recoveries, as {peer} saw them.
+      </Heading>
+      <Card title="Leaders and outages">
+        <Lanes spans={spans} fromMs={fromMs} nowMs={nowMs} />
+      </Card>
       <Card title="Changes">
-        {entries.length === 0 ? <Empty title="Nothing happened in this period" />
-          : <History entries={entries} nowMs={nowMs} />}
+        {entries.length === 0 ? (
+          <Empty title="Nothing happened in this period" />
+        ) : (
+          <History entries={entries} nowMs={nowMs} />
+        )}
       </Card>
     </>
   );
@@ -42,7 +62,7 @@ export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProp
 
 function Lanes({ spans, fromMs, nowMs }: { spans: readonly Span[]; fromMs: number; nowMs: number }): VNode {
   const lanes = [...Map.groupBy(spans, ({ node }) => node)].map(([name, own]) => ({ name, own })).sort(byName);
-  const percent = (ms: number): string => `${100 * Math.max(0, ms) / Math.max(1, nowMs - fromMs)}%`;
+  const percent = (ms: number): string => `${(100 * Math.max(0, ms)) / Math.max(1, nowMs - fromMs)}%`;
   return (
     <div class="lanes">
       {lanes.map(({ name, own }) => (
@@ -51,7 +71,9 @@ function Lanes({ spans, fromMs, nowMs }: { spans: readonly Span[]; fromMs: numbe
           <div class="track">
             {own.map((span, index) => (
               <i
-                key={index} class={`span ${span.kind}`} role="img"
+                key={index}
+                class={`span ${span.kind}`}
+                role="img"
                 title={`${labels[span.kind]} from ${clockTime(span.fromMs, nowMs)} for ${duration(span.toMs - span.fromMs)}`}
                 style={{ left: percent(span.fromMs - fromMs), right: percent(nowMs - span.toMs) }}
               />
@@ -61,12 +83,17 @@ function Lanes({ spans, fromMs, nowMs }: { spans: readonly Span[]; fromMs: numbe
       ))}
       <div class="lane">
         <small class="axis">
-          {[fromMs, (fromMs + nowMs) / 2, nowMs].map((atMs, index) => <time key={index}>{clockTime(atMs, nowMs)}</time>)}
+          {[fromMs, (fromMs + nowMs) / 2, nowMs].map((atMs, index) => (
+            <time key={index}>{clockTime(atMs, nowMs)}</time>
+          ))}
         </small>
       </div>
       <p class="legend">
         {Object.entries(labels).map(([kind, label]) => (
-          <span key={kind} class="status"><i class={`span ${kind}`} />{label}</span>
+          <span key={kind} class="status">
+            <i class={`span ${kind}`} />
+            {label}
+          </span>
         ))}
       </p>
     </div>

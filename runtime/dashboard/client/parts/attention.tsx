@@ -16,39 +16,50 @@ export function NeedsAttention({ view }: { view: View }): VNode {
   const { services = [], ingresses = [] } = view.workloads;
   const unhealthy = view.applications.filter(({ status }) => ['Down', 'Degraded', 'Failed'].includes(status));
   const items = [
-    ...(view.cluster?.problems ?? []).map((problem) => <li key={problem}><Prose text={problem} /></li>),
-    ...unhealthy.map((application) => (
-      <li key={application.id}>
-        {linkTo(application)} {application.status === 'Failed' ? 'has failed' : `has ${application.ready} pods ready`}.
-        {' '}<span class="muted">{capitalize(causeOf(application))}</span>
+    ...(view.cluster?.problems ?? []).map((problem) => (
+      <li key={problem}>
+        <Prose text={problem} />
       </li>
     )),
-    ...itemsOf('Claim', 'storage', view.claims), ...itemsOf('Ingress', 'network', ingresses), ...itemsOf('Service', 'network', services),
+    ...unhealthy.map((application) => (
+      <li key={application.id}>
+        {linkTo(application)} {application.status === 'Failed' ? 'has failed' : `has ${application.ready} pods ready`}.{' '}
+        <span class="muted">{capitalize(causeOf(application))}</span>
+      </li>
+    )),
+    ...itemsOf('Claim', 'storage', view.claims),
+    ...itemsOf('Ingress', 'network', ingresses),
+    ...itemsOf('Service', 'network', services),
   ];
   return <Notes title="Needs attention" items={items} />;
 }
 
 const itemsOf = (kind: string, page: string, objects: readonly Listed[]): VNode[] =>
-  objects.filter(({ cause }) => cause !== '').map(({ namespace, name, cause }) => (
-    <li key={`${kind}/${namespace}/${name}`}>
-      {kind} <a href={href([page], { namespace, search: name })}>{name}</a>. <span class="muted">{capitalize(cause)}</span>
-    </li>
-  ));
+  objects
+    .filter(({ cause }) => cause !== '')
+    .map(({ namespace, name, cause }) => (
+      <li key={`${kind}/${namespace}/${name}`}>
+        {kind} <a href={href([page], { namespace, search: name })}>{name}</a>.{' '}
+        <span class="muted">{capitalize(cause)}</span>
+      </li>
+    ));
 
 export function SinglePoints({ risks }: { risks: readonly Risk[] }): VNode {
   const items = risks.map(({ application, node, claim, isLasting }) => (
     <li key={`${application.id} ${node}`}>
       {linkTo(application)} {claim === null ? 'runs only on' : `can’t spare the copy of ${claim} on`} {node}.{' '}
       <span class="muted">
-        If that node fails, it {isLasting ? 'can stay down until the node is back' : 'is down until it has started elsewhere'}.
+        If that node fails, it{' '}
+        {isLasting ? 'can stay down until the node is back' : 'is down until it has started elsewhere'}.
       </span>
     </li>
   ));
   return <Notes title="Single points of failure" items={items} />;
 }
 
-const linkTo = ({ namespace, kind, name }: ShownApplication): VNode =>
-  <a href={href(['applications', namespace, kind, name])}>{name}</a>;
+const linkTo = ({ namespace, kind, name }: ShownApplication): VNode => (
+  <a href={href(['applications', namespace, kind, name])}>{name}</a>
+);
 
 function Notes({ title, items }: { title: string; items: readonly VNode[] }): VNode | null {
   if (items.length === 0) return null;

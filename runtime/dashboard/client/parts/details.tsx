@@ -10,9 +10,9 @@ export function Details({ object: { metadata, status } }: { object: Pod | Node }
       <Table columns={['Condition', 'Status', 'Message']}>
         {status?.conditions?.map((condition) => (
           <tr key={condition.type}>
-            <td>
-              {condition.type}</td><td>{condition.status}</td><td class="wrap">{condition.message ?? condition.reason}
-            </td>
+            <td>{condition.type}</td>
+            <td>{condition.status}</td>
+            <td class="wrap">{condition.message ?? condition.reason}</td>
           </tr>
         ))}
       </Table>
@@ -22,9 +22,18 @@ export function Details({ object: { metadata, status } }: { object: Pod | Node }
   );
 }
 
-function Pairs(
-  { title, pairs = {} }: { title: string; pairs: Readonly<Record<string, string>> | undefined },
-): VNode | null {
-  const rows = Object.entries(pairs).map(([key, value]) => <tr key={key}><td>{key}</td><td class="wrap">{value}</td></tr>);
+function Pairs({
+  title,
+  pairs = {},
+}: {
+  title: string;
+  pairs: Readonly<Record<string, string>> | undefined;
+}): VNode | null {
+  const rows = Object.entries(pairs).map(([key, value]) => (
+    <tr key={key}>
+      <td>{key}</td>
+      <td class="wrap">{value}</td>
+    </tr>
+  ));
   return rows.length === 0 ? null : <Table columns={[title, 'Value']}>{rows}</Table>;
 }

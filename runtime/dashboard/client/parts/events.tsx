@@ -12,18 +12,27 @@ export function Events({ nowMs, ...object }: { namespace: string; kind: string; 
   const polled = usePoll(dashboardPath('events', object), getJson<EventView[]>);
   return (
     <Loaded from={polled}>
-      {(events) => (events.length === 0 ? <Empty title="No recent events" /> : (
-        <Table columns={['Age', 'Reason', 'Object', 'Message']}>
-          {events.map((event, index) => (
-            <tr key={index}>
-              <td>{duration(nowMs - Date.parse(event.at))}</td>
-              <td><Status tone={event.warning ? 'warn' : 'idle'} status={event.reason} /></td>
-              <td class="muted">{event.object}</td>
-              <td class="wrap">{event.message}{event.count > 1 && <small> ×{event.count}</small>}</td>
-            </tr>
-          ))}
-        </Table>
-      ))}
+      {(events) =>
+        events.length === 0 ? (
+          <Empty title="No recent events" />
+        ) : (
+          <Table columns={['Age', 'Reason', 'Object', 'Message']}>
+            {events.map((event, index) => (
+              <tr key={index}>
+                <td>{duration(nowMs - Date.parse(event.at))}</td>
+                <td>
+                  <Status tone={event.warning ? 'warn' : 'idle'} status={event.reason} />
+                </td>
+                <td class="muted">{event.object}</td>
+                <td class="wrap">
+                  {event.message}
+                  {event.count > 1 && <small> ×{event.count}</small>}
+                </td>
+              </tr>
+            ))}
+          </Table>
+        )
+      }
     </Loaded>
   );
 }

@@ -11,13 +11,21 @@ export function Filters({ view, route }: PageProps): VNode {
   return (
     <>
       <select
-        aria-label="Namespace" value={namespace}
+        aria-label="Namespace"
+        value={namespace}
         onChange={(event) => setQuery({ namespace: event.currentTarget.value })}
       >
-        {namespaces.map((name) => <option key={name} value={name}>{name || 'All namespaces'}</option>)}
+        {namespaces.map((name) => (
+          <option key={name} value={name}>
+            {name || 'All namespaces'}
+          </option>
+        ))}
       </select>
       <input
-        type="search" aria-label="Filter by name" placeholder="Filter by name" value={search}
+        type="search"
+        aria-label="Filter by name"
+        placeholder="Filter by name"
+        value={search}
         onInput={(event) => setQuery({ search: event.currentTarget.value })}
       />
     </>

@@ -12,7 +12,9 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
         const [tone, text] = describe(entry);
         return (
           <li key={index}>
-            <time>{clockTime(entry.atMs, nowMs)}</time><i class={`mark ${tone}`} /><span>{text}</span>
+            <time>{clockTime(entry.atMs, nowMs)}</time>
+            <i class={`mark ${tone}`} />
+            <span>{text}</span>
           </li>
         );
       })}
@@ -23,22 +25,38 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
 function describe({ kind, node, term, afterMs, cause }: TimelineEntry): [Tone, string] {
   const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
   switch (kind) {
-    case 'started': return ['idle', `${node} started`];
-    case 'elected': return ['info', `${node} leads in term ${term}`];
-    case 'leader-lost': return ['warn', `${node} no longer leads`];
-    case 'quorum-lost': return ['bad', 'Quorum lost'];
-    case 'quorum-restored': return ['good', `Quorum restored${after}`];
-    case 'recovered': return ['info', 'The cluster was recovered from its survivors'];
-    case 'suspect': return ['warn', `${node} stopped answering`];
-    case 'dead': return ['bad', `${node} is unreachable`];
-    case 'alive': return ['good', `${node} is back${after}`];
-    case 'not-ready': return ['warn', `${node} is not ready${cause ? `: ${cause}` : ''}`];
-    case 'ready': return ['good', `${node} is ready again${after}`];
-    case 'joined': return ['good', `${node} joined`];
-    case 'left': return ['idle', `${node} left`];
-    case 'promoted': return ['idle', `${node} became a voter`];
-    case 'demoted': return ['idle', `${node} became a learner`];
+    case 'started':
+      return ['idle', `${node} started`];
+    case 'elected':
+      return ['info', `${node} leads in term ${term}`];
+    case 'leader-lost':
+      return ['warn', `${node} no longer leads`];
+    case 'quorum-lost':
+      return ['bad', 'Quorum lost'];
+    case 'quorum-restored':
+      return ['good', `Quorum restored${after}`];
+    case 'recovered':
+      return ['info', 'The cluster was recovered from its survivors'];
+    case 'suspect':
+      return ['warn', `${node} stopped answering`];
+    case 'dead':
+      return ['bad', `${node} is unreachable`];
+    case 'alive':
+      return ['good', `${node} is back${after}`];
+    case 'not-ready':
+      return ['warn', `${node} is not ready${cause ? `: ${cause}` : ''}`];
+    case 'ready':
+      return ['good', `${node} is ready again${after}`];
+    case 'joined':
+      return ['good', `${node} joined`];
+    case 'left':
+      return ['idle', `${node} left`];
+    case 'promoted':
+      return ['idle', `${node} became a voter`];
+    case 'demoted':
+      return ['idle', `${node} became a learner`];
     // A newer peer may know more kinds.
-    default: return ['idle', `${node} ${String(kind)}`];
+    default:
+      return ['idle', `${node} ${String(kind)}`];
   }
 }

@@ -7,13 +7,20 @@ import type { Marked, Tone } from '../data/view.ts';
 
 const linesMax = 10;
 
-interface Titled { readonly title: string; readonly tools?: ComponentChildren; readonly children?: ComponentChildren }
+interface Titled {
+  readonly title: string;
+  readonly tools?: ComponentChildren;
+  readonly children?: ComponentChildren;
+}
 
 export function Heading({ title, tone, tools, children }: Titled & { tone?: Tone | undefined }): VNode {
   return (
     <div class="heading">
       <div>
-        <h1>{tone !== undefined && <i class={`mark ${tone}`} />}{title}</h1>
+        <h1>
+          {tone !== undefined && <i class={`mark ${tone}`} />}
+          {title}
+        </h1>
         <p class="muted">{children}</p>
       </div>
       <div class="tools">{tools}</div>
@@ -24,23 +31,37 @@ export function Heading({ title, tone, tools, children }: Titled & { tone?: Tone
 export function Card({ title, tools, children }: Titled): VNode {
   return (
     <section class="card" aria-label={title}>
-      <div class="heading"><h2>{title}</h2><div class="tools">{tools}</div></div>
+      <div class="heading">
+        <h2>{title}</h2>
+        <div class="tools">{tools}</div>
+      </div>
       {children}
     </section>
   );
 }
 
-export const Status = ({ tone, status }: Marked): VNode => <span class="status"><i class={`mark ${tone}`} />{status}</span>;
+export const Status = ({ tone, status }: Marked): VNode => (
+  <span class="status">
+    <i class={`mark ${tone}`} />
+    {status}
+  </span>
+);
 
-export const StatusWithCause = ({ cause, ...mark }: Marked & { cause: string }): VNode =>
-  <><Status {...mark} />{cause !== '' && <small class="cause">{capitalize(cause)}</small>}</>;
+export const StatusWithCause = ({ cause, ...mark }: Marked & { cause: string }): VNode => (
+  <>
+    <Status {...mark} />
+    {cause !== '' && <small class="cause">{capitalize(cause)}</small>}
+  </>
+);
 
 /** A list within a table's cell. */
 export function Lines({ lines }: { lines: readonly ComponentChildren[] }): VNode {
   const more = lines.length - linesMax;
   return (
     <ul>
-      {lines.slice(0, linesMax).map((line, index) => <li key={index}>{line}</li>)}
+      {lines.slice(0, linesMax).map((line, index) => (
+        <li key={index}>{line}</li>
+      ))}
       {(more > 0 || lines.length === 0) && <li class="muted">{more > 0 ? `${more} more` : '–'}</li>}
     </ul>
   );
@@ -51,8 +72,14 @@ export function Facts({ facts }: { facts: Record<string, ComponentChildren> }): 
   if (Object.keys(facts).length === 0) return null;
   return (
     <dl class="facts">
-      {Object.entries(facts).filter(([, value]) => value !== '' && value !== undefined)
-        .map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}
+      {Object.entries(facts)
+        .filter(([, value]) => value !== '' && value !== undefined)
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
     </dl>
   );
 }
@@ -61,7 +88,15 @@ export function Table({ columns, children }: { columns: readonly string[]; child
   return (
     <div class="scroll">
       <table>
-        <thead><tr>{columns.map((column) => <th key={column} scope="col">{column}</th>)}</tr></thead>
+        <thead>
+          <tr>
+            {columns.map((column) => (
+              <th key={column} scope="col">
+                {column}
+              </th>
+            ))}
+          </tr>
+        </thead>
         <tbody>{children}</tbody>
       </table>
     </div>
@@ -76,10 +111,14 @@ export function Tabs({ tabs, selected }: { tabs: Record<string, VNode>; selected
     <section class="card" aria-label={current}>
       <nav class="tabs" aria-label="Details">
         {names.map((name) => (
-          <a key={name} href={hrefWith({ tab: name.toLowerCase() })} aria-current={name === current && 'page'}>{name}</a>
+          <a key={name} href={hrefWith({ tab: name.toLowerCase() })} aria-current={name === current && 'page'}>
+            {name}
+          </a>
         ))}
       </nav>
-      <div key={current} class="stack">{tabs[current]}</div>
+      <div key={current} class="stack">
+        {tabs[current]}
+      </div>
     </section>
   );
 }

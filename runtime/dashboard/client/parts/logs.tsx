@@ -17,19 +17,25 @@ export function Logs({ pod, route }: { pod: Pod; route: Route }): VNode {
   const { container = pod.spec.containers[0]?.name ?? '', previous = 'false' } = route.query;
   const { logLinesMax, logBytesMax } = dashboardLimits;
   const query = new URLSearchParams({ container, previous, tailLines: `${logLinesMax}`, limitBytes: `${logBytesMax}` });
-  const log = usePoll(`${podPath(pod.metadata.namespace ?? '', pod.metadata.name)}/log?${query}`, (path) => request(path));
+  const log = usePoll(`${podPath(pod.metadata.namespace ?? '', pod.metadata.name)}/log?${query}`, (path) =>
+    request(path),
+  );
   return (
     <>
       <div class="tools">
         <select
-          aria-label="Container" value={container}
+          aria-label="Container"
+          value={container}
           onChange={(event) => setQuery({ container: event.currentTarget.value })}
         >
-          {containersOf(pod).map(({ name }) => <option key={name}>{name}</option>)}
+          {containersOf(pod).map(({ name }) => (
+            <option key={name}>{name}</option>
+          ))}
         </select>
         <label>
           <input
-            type="checkbox" checked={previous === 'true'}
+            type="checkbox"
+            checked={previous === 'true'}
             onChange={(event) => setQuery({ previous: event.currentTarget.checked ? 'true' : '' })}
           />
           Previous run
@@ -48,17 +54,22 @@ function Tail({ text }: { text: string }): VNode {
     if (paused === null) box.current?.scrollTo(0, box.current.scrollHeight);
   }, [text, paused]);
   const scrolled = ({ scrollHeight, scrollTop, clientHeight }: HTMLElement): void =>
-    setPaused(scrollHeight - scrollTop - clientHeight < 2 ? null : paused ?? text);
+    setPaused(scrollHeight - scrollTop - clientHeight < 2 ? null : (paused ?? text));
   return (
     <>
       <pre
-        ref={box} class="log" role="region" aria-label="Log output" tabIndex={0}
+        ref={box}
+        class="log"
+        role="region"
+        aria-label="Log output"
+        tabIndex={0}
         onScroll={(event) => scrolled(event.currentTarget)}
       >
         {(paused ?? text).replace(colorCodes, '')}
       </pre>
       <small>
-        {paused === null ? `Following the last ${dashboardLimits.logLinesMax} lines.`
+        {paused === null
+          ? `Following the last ${dashboardLimits.logLinesMax} lines.`
           : 'Paused. Scroll to the end to follow.'}
       </small>
     </>

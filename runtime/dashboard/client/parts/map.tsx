@@ -18,39 +18,58 @@ const namedPodsMax = 10;
 /** A node of which only the name is known. */
 export const bareNode = (name: string): MapNode => ({ name, role: null, zone: '', status: '', tone: 'idle' });
 
-export function ClusterMap(
-  { nodes, pods, legend, meters }: {
-    nodes: readonly MapNode[]; pods: readonly ShownPod[]; legend: Meanings; meters?: (node: MapNode) => VNode;
-  },
-): VNode {
+export function ClusterMap({
+  nodes,
+  pods,
+  legend,
+  meters,
+}: {
+  nodes: readonly MapNode[];
+  pods: readonly ShownPod[];
+  legend: Meanings;
+  meters?: (node: MapNode) => VNode;
+}): VNode {
   const podsOn = Map.groupBy(pods, ({ node }) => node);
   const isRoomy = nodes.length <= roomyNodesMax;
   const voters = nodes.filter(({ role }) => role === 'leader' || role === 'voter');
-  const zones = Map.groupBy(nodes.filter((node) => !voters.includes(node)), ({ zone }) => zone);
+  const zones = Map.groupBy(
+    nodes.filter((node) => !voters.includes(node)),
+    ({ zone }) => zone,
+  );
   const unscheduled = podsOn.get('') ?? [];
   const tiles = (group: readonly MapNode[]): VNode[] =>
     group.map((node) => (
-      <Tile key={node.name} node={node} pods={podsOn.get(node.name) ?? []} isRoomy={isRoomy}>{isRoomy && meters?.(node)}</Tile>
+      <Tile key={node.name} node={node} pods={podsOn.get(node.name) ?? []} isRoomy={isRoomy}>
+        {isRoomy && meters?.(node)}
+      </Tile>
     ));
   return (
     <div class={isRoomy ? 'map' : 'map dense'}>
       {voters.length > 0 && (
         <div>
           <h3 class="bus">
-            Replicated log <span>a write needs {Math.floor(voters.length / 2) + 1} of {plural(voters.length, 'voter')}</span>
+            Replicated log{' '}
+            <span>
+              a write needs {Math.floor(voters.length / 2) + 1} of {plural(voters.length, 'voter')}
+            </span>
           </h3>
           <ul class="nodes voters">{tiles(voters)}</ul>
         </div>
       )}
-      {[...zones].sort(([a], [b]) => a.localeCompare(b)).map(([zone, group]) => (
-        <div key={zone}>
-          <h3>
-            {zone !== '' && `Zone ${zone} · `}
-            {plural(group.length, new Set(group.map(({ role }) => role)).size === 1 ? group[0]?.role ?? 'node' : 'node')}
-          </h3>
-          <ul class="nodes">{tiles(group)}</ul>
-        </div>
-      ))}
+      {[...zones]
+        .sort(([a], [b]) => a.localeCompare(b))
+        .map(([zone, group]) => (
+          <div key={zone}>
+            <h3>
+              {zone !== '' && `Zone ${zone} · `}
+              {plural(
+                group.length,
+                new Set(group.map(({ role }) => role)).size === 1 ? (group[0]?.role ?? 'node') : 'node',
+              )}
+            </h3>
+            <ul class="nodes">{tiles(group)}</ul>
+          </div>
+        ))}
       {unscheduled.length > 0 && (
         <div class="unscheduled">
           <h3>Waiting for a node</h3>
@@ -58,15 +77,26 @@ export function ClusterMap(
         </div>
       )}
       <p class="legend">
-        Pods: {Object.entries(legend).map(([tone, status]) => <Status key={tone} tone={tone as Tone} status={status} />)}
+        Pods:{' '}
+        {Object.entries(legend).map(([tone, status]) => (
+          <Status key={tone} tone={tone as Tone} status={status} />
+        ))}
       </p>
     </div>
   );
 }
 
-function Tile(
-  { node, pods, isRoomy, children }: { node: MapNode; pods: readonly ShownPod[]; isRoomy: boolean; children: ComponentChildren },
-): VNode {
+function Tile({
+  node,
+  pods,
+  isRoomy,
+  children,
+}: {
+  node: MapNode;
+  pods: readonly ShownPod[];
+  isRoomy: boolean;
+  children: ComponentChildren;
+}): VNode {
   const { name, role, zone, status, brokenPaths = [] } = node;
   const tone = node.tone === 'good' && brokenPaths.length > 0 ? 'warn' : node.tone;
   const votes = role === 'leader' || role === 'voter';
@@ -74,14 +104,16 @@ function Tile(
   return (
     <li class={`node ${tone} ${role ?? ''}`} aria-label={[name, role, status].filter(Boolean).join(', ')}>
       <div class="name">
-        <a href={href(['nodes', name])} title={name}>{name}</a>
+        <a href={href(['nodes', name])} title={name}>
+          {name}
+        </a>
         {(votes || (isRoomy && role === 'worker')) && <span class="role">{capitalize(role)}</span>}
       </div>
-      {(isRoomy || votes || tone !== 'good') && (
-        <small>{details.filter(Boolean).join(' · ')}</small>
-      )}
+      {(isRoomy || votes || tone !== 'good') && <small>{details.filter(Boolean).join(' · ')}</small>}
       {brokenPaths.map((text) => (
-        <small key={text} class="broken-path" title={capitalize(text)}>{isRoomy ? capitalize(text) : 'Broken path'}</small>
+        <small key={text} class="broken-path" title={capitalize(text)}>
+          {isRoomy ? capitalize(text) : 'Broken path'}
+        </small>
       ))}
       {children}
       {isRoomy && pods.length <= namedPodsMax ? <PodChips pods={pods} /> : <PodMarks pods={pods} />}

@@ -5,18 +5,34 @@ import { capitalize } from '../data/format.ts';
 import type { Polled } from '../data/poll.ts';
 import type { Tone } from '../data/view.ts';
 
-interface Notice { readonly title: string; readonly children?: ComponentChildren }
+interface Notice {
+  readonly title: string;
+  readonly children?: ComponentChildren;
+}
 
 export function Banner({ tone, title, children }: Notice & { tone: Tone }): VNode {
-  return <p class={`banner ${tone}`} role="alert"><strong>{title}.</strong> {children}</p>;
+  return (
+    <p class={`banner ${tone}`} role="alert">
+      <strong>{title}.</strong> {children}
+    </p>
+  );
 }
 
 export function Empty({ title, children }: Notice): VNode {
-  return <div class="empty"><strong>{title}</strong><p class="muted">{children}</p></div>;
+  return (
+    <div class="empty">
+      <strong>{title}</strong>
+      <p class="muted">{children}</p>
+    </div>
+  );
 }
 
 export function NoneListed({ title, isFiltered }: { title: string; isFiltered: boolean }): VNode {
-  return <Empty title={title}>{isFiltered ? 'None matches the filter.' : 'There are none here that your roles let you list.'}</Empty>;
+  return (
+    <Empty title={title}>
+      {isFiltered ? 'None matches the filter.' : 'There are none here that your roles let you list.'}
+    </Empty>
+  );
 }
 
 export function Forbidden({ children }: { children: ComponentChildren }): VNode {
@@ -28,11 +44,31 @@ export function Prose({ text }: { text: string }): VNode {
   return <>{text.split('`').map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}</>;
 }
 
-export function Loaded<T>({ from: { data, error }, children }: { from: Polled<T>; children: (data: T) => VNode }): VNode {
+export function Loaded<T>({
+  from: { data, error },
+  children,
+}: {
+  from: Polled<T>;
+  children: (data: T) => VNode;
+}): VNode {
   const message = <Prose text={capitalize(error?.message ?? '')} />;
   if (data !== null) {
-    return <>{error !== null && <Banner tone="warn" title="Out of date">{message}</Banner>}{children(data)}</>;
+    return (
+      <>
+        {error !== null && (
+          <Banner tone="warn" title="Out of date">
+            {message}
+          </Banner>
+        )}
+        {children(data)}
+      </>
+    );
   }
-  if (error === null) return <p class="empty muted" role="status">Loading…</p>;
+  if (error === null)
+    return (
+      <p class="empty muted" role="status">
+        Loading…
+      </p>
+    );
   return error.status === 403 ? <Forbidden>{message}</Forbidden> : <Empty title="Not available">{message}</Empty>;
 }

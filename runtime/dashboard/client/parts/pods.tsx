@@ -9,7 +9,9 @@ import { Status, Table } from './layout.tsx';
 import { NoneListed } from './notices.tsx';
 import { useTexts } from './usage.tsx';
 
-interface Pods { readonly pods: readonly ShownPod[] }
+interface Pods {
+  readonly pods: readonly ShownPod[];
+}
 
 const marksMax = 60;
 const urgency = ['bad', 'warn', 'good', 'info', 'idle'];
@@ -20,21 +22,31 @@ const describe = ({ namespace, name, status }: ShownPod): string => `${namespace
 export const PodLink = ({ pod }: { pod: ShownPod }): VNode => <a href={podHref(pod)}>{pod.name}</a>;
 
 export const NodeLink = ({ name }: { name: string }): VNode =>
-  (name === '' ? <span class="muted">Not scheduled</span> : <a href={href(['nodes', name])}>{name}</a>);
+  name === '' ? <span class="muted">Not scheduled</span> : <a href={href(['nodes', name])}>{name}</a>;
 
 export function PodTable({ pods, nowMs, uses }: Pods & { nowMs: number; uses?: readonly PodUse[] }): VNode {
   if (pods.length === 0) return <NoneListed title="No pods" isFiltered={false} />;
-  const used = (pod?: ShownPod): Record<string, string> => (uses === undefined ? {}
-    : useTexts(uses.find(({ namespace, name }) => namespace === pod?.namespace && name === pod.name)));
+  const used = (pod?: ShownPod): Record<string, string> =>
+    uses === undefined
+      ? {}
+      : useTexts(uses.find(({ namespace, name }) => namespace === pod?.namespace && name === pod.name));
   return (
     <Table columns={['Pod', 'Status', 'Namespace', 'Node', ...Object.keys(used()), 'Restarts', 'Age']}>
       {pods.map((pod) => (
         <tr key={podHref(pod)}>
-          <td><PodLink pod={pod} /></td>
-          <td><Status {...pod} /></td>
+          <td>
+            <PodLink pod={pod} />
+          </td>
+          <td>
+            <Status {...pod} />
+          </td>
           <td>{pod.namespace}</td>
-          <td><NodeLink name={pod.node} /></td>
-          {Object.entries(used(pod)).map(([name, text]) => <td key={name}>{text}</td>)}
+          <td>
+            <NodeLink name={pod.node} />
+          </td>
+          {Object.entries(used(pod)).map(([name, text]) => (
+            <td key={name}>{text}</td>
+          ))}
           <td>{pod.restarts}</td>
           <td>{duration(nowMs - Date.parse(pod.created))}</td>
         </tr>
@@ -49,7 +61,8 @@ export function PodChips({ pods }: Pods): VNode {
       {pods.map((pod) => (
         <li key={podHref(pod)}>
           <a href={podHref(pod)} title={describe(pod)} aria-label={describe(pod)}>
-            <i class={`mark ${pod.tone}`} /><span>{pod.name}</span>
+            <i class={`mark ${pod.tone}`} />
+            <span>{pod.name}</span>
             {pod.tone !== 'good' && <small>{pod.status}</small>}
           </a>
         </li>

@@ -7,7 +7,12 @@ import { bytes, cores } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 
 type Sized = Pick<NodeView, 'name' | 'capacity'>;
-interface Share { readonly label: string; readonly used: number; readonly total: number; readonly format: typeof bytes }
+interface Share {
+  readonly label: string;
+  readonly used: number;
+  readonly total: number;
+  readonly format: typeof bytes;
+}
 
 /** Null while it loads, or if the user may not read metrics. */
 export function useUsage(query: Record<string, string> = {}): UsageView | null {
@@ -17,8 +22,14 @@ export function useUsage(query: Record<string, string> = {}): UsageView | null {
 /** Sums over the nodes that have reported, so that a silent node doesn't look like free room. */
 function sharesOf(nodes: readonly Sized[], usage: UsageView | null): Share[] {
   const byName = new Map(usage?.nodes.map((use) => [use.name, use]));
-  function share(label: string, key: keyof Use, format: Share['format'], totalOf: (node: Sized, use: NodeUse) => number): Share {
-    let used = 0, total = 0;
+  function share(
+    label: string,
+    key: keyof Use,
+    format: Share['format'],
+    totalOf: (node: Sized, use: NodeUse) => number,
+  ): Share {
+    let used = 0,
+      total = 0;
     for (const node of nodes) {
       const use = byName.get(node.name);
       if (use === undefined || use[key] === null) continue;
@@ -34,24 +45,38 @@ function sharesOf(nodes: readonly Sized[], usage: UsageView | null): Share[] {
   ].filter(({ total }) => total > 0);
 }
 
-const percentOf = ({ used, total }: Share): number => Math.min(100, Math.round(used / total * 100));
+const percentOf = ({ used, total }: Share): number => Math.min(100, Math.round((used / total) * 100));
 
 function Meter({ share }: { share: Share }): VNode {
-  return <progress class={percentOf(share) >= 85 ? 'high' : ''} aria-label={share.label} value={percentOf(share)} max={100} />;
+  return (
+    <progress
+      class={percentOf(share) >= 85 ? 'high' : ''}
+      aria-label={share.label}
+      value={percentOf(share)}
+      max={100}
+    />
+  );
 }
 
 export function nodeUsageFacts(nodes: readonly Sized[], usage: UsageView | null): Record<string, VNode> {
-  return Object.fromEntries(sharesOf(nodes, usage).map((share) => [
-    `${share.label} used`,
-    <>{share.format(share.used)} <small>of {share.format(share.total)}</small><Meter share={share} /></>,
-  ]));
+  return Object.fromEntries(
+    sharesOf(nodes, usage).map((share) => [
+      `${share.label} used`,
+      <>
+        {share.format(share.used)} <small>of {share.format(share.total)}</small>
+        <Meter share={share} />
+      </>,
+    ]),
+  );
 }
 
 export function NodeMeters({ node, usage }: { node: Sized; usage: UsageView | null }): VNode {
   return (
     <div class="meters">
       {sharesOf([node], usage).map((share) => (
-        <small key={share.label}>{share.label} {percentOf(share)}%<Meter share={share} /></small>
+        <small key={share.label}>
+          {share.label} {percentOf(share)}%<Meter share={share} />
+        </small>
       ))}
     </div>
   );
@@ -60,6 +85,10 @@ export function NodeMeters({ node, usage }: { node: Sized; usage: UsageView | nu
 /** A dash stands for what has not been measured. */
 export function useTexts(use: Use | undefined): Record<'CPU' | 'Memory' | 'Scratch disk', string> {
   const text = (value: number | null | undefined, format: Share['format']): string =>
-    (typeof value === 'number' ? format(value) : '–');
-  return { 'CPU': text(use?.cpuMilli, cores), 'Memory': text(use?.memoryBytes, bytes), 'Scratch disk': text(use?.diskBytes, bytes) };
+    typeof value === 'number' ? format(value) : '–';
+  return {
+    CPU: text(use?.cpuMilli, cores),
+    Memory: text(use?.memoryBytes, bytes),
+    'Scratch disk': text(use?.diskBytes, bytes),
+  };
 }

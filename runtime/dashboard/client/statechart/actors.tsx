@@ -31,9 +31,12 @@ function Report({ report: { node, actors, charts }, route }: { report: ActorRepo
         <nav class="picker" aria-label="Actors">
           {actors.map((actor) => (
             <a
-              key={`${actor.id} ${actor.child}`} href={hrefWith({ actor: labelOf(actor) })} aria-current={actor === selected}
+              key={`${actor.id} ${actor.child}`}
+              href={hrefWith({ actor: labelOf(actor) })}
+              aria-current={actor === selected}
             >
-              <span>{labelOf(actor)}</span><small>{actor.states.map(nameOf).join(', ')}</small>
+              <span>{labelOf(actor)}</span>
+              <small>{actor.states.map(nameOf).join(', ')}</small>
             </a>
           ))}
         </nav>
@@ -42,23 +45,40 @@ function Report({ report: { node, actors, charts }, route }: { report: ActorRepo
         <div class="heading">
           <p class="tools">
             <strong>{labelOf(selected)}</strong>
-            {selected.states.map((state) => <code key={state}>{state}</code>)}
+            {selected.states.map((state) => (
+              <code key={state}>{state}</code>
+            ))}
           </p>
           {chart.states.some(({ states }) => states.length > 0) && (
             <label>
-              <input type="checkbox" checked={expandAll} onChange={() => setQuery({ expand: expandAll ? '' : 'all' })} />
+              <input
+                type="checkbox"
+                checked={expandAll}
+                onChange={() => setQuery({ expand: expandAll ? '' : 'all' })}
+              />
               Expand all states
             </label>
           )}
         </div>
         <Diagram chart={chart} actor={selected} expandAll={expandAll} />
         <p class="legend">
-          <span><code>▸</code> initial state</span>
-          <span><code>…</code> has inner states</span>
-          <span><code>+2</code> more transitions, shown on hover</span>
+          <span>
+            <code>▸</code> initial state
+          </span>
+          <span>
+            <code>…</code> has inner states
+          </span>
+          <span>
+            <code>+2</code> more transitions, shown on hover
+          </span>
         </p>
         <Table columns={['Next state', 'Event [guard]']}>
-          {next.map((each, index) => <tr key={index}><td>{each.target}</td><td class="wrap">{triggerOf(each)}</td></tr>)}
+          {next.map((each, index) => (
+            <tr key={index}>
+              <td>{each.target}</td>
+              <td class="wrap">{triggerOf(each)}</td>
+            </tr>
+          ))}
         </Table>
       </div>
     </div>
@@ -73,9 +93,16 @@ function labelOf({ id, child, machine }: ActorView): string {
     return [container ?? kind, purpose, machine].filter(Boolean).join(' ');
   }
   switch (kind) {
-    case 'pod': case 'volumes': case 'resize': case 'nodes': return machine;
-    case 'container': return `container ${container}`;
-    case 'controllers': return name;
-    default: return id;
+    case 'pod':
+    case 'volumes':
+    case 'resize':
+    case 'nodes':
+      return machine;
+    case 'container':
+      return `container ${container}`;
+    case 'controllers':
+      return name;
+    default:
+      return id;
   }
 }

@@ -20,7 +20,9 @@ export interface Edge extends Point {
   readonly transitions: readonly Transition[];
 }
 
-export interface Transition extends ChartTransition { readonly source: string }
+export interface Transition extends ChartTransition {
+  readonly source: string;
+}
 
 /** In pixels. The text is monospaced, so its width is known without measuring it. */
 export const titleHeight = 30;
@@ -33,8 +35,10 @@ export const contains = (outer: string, path: string): boolean => outer === '' |
 
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf('.') + 1);
 
-export const transitionsIn = (state: ChartState): Transition[] =>
-  [...state.transitions.map((each) => ({ ...each, source: state.path })), ...state.states.flatMap(transitionsIn)];
+export const transitionsIn = (state: ChartState): Transition[] => [
+  ...state.transitions.map((each) => ({ ...each, source: state.path })),
+  ...state.states.flatMap(transitionsIn),
+];
 
 export function layOut(state: ChartState, isExpanded: (path: string) => boolean): Box {
   // With room for the signs of an initial and a collapsed state.
@@ -44,14 +48,19 @@ export function layOut(state: ChartState, isExpanded: (path: string) => boolean)
   }
   const links = linksOf(state);
   const anyState: ChartState = { path: anyPath(state), type: 'atomic', initial: null, states: [], transitions: [] };
-  const boxes = [...state.states, ...links.some(({ from }) => from === anyState.path) ? [anyState] : []]
+  const boxes = [...state.states, ...(links.some(({ from }) => from === anyState.path) ? [anyState] : [])]
     .sort((a, b) => Number(b.path === state.initial) - Number(a.path === state.initial))
     .map((child) => layOut(child, isExpanded));
 
   const graph = new Graph<GraphLabel, NodeLabel, EdgeLabel>();
   const isFlat = state.path === '' && state.states.every(({ states }) => states.length === 0);
   graph.setGraph({ nodesep: 20, edgesep: 14, ranksep: isFlat ? 64 : 40, marginx: padding, marginy: padding });
-  for (const { state: { path }, width, height } of boxes) graph.setNode(path, { width, height });
+  for (const {
+    state: { path },
+    width,
+    height,
+  } of boxes)
+    graph.setNode(path, { width, height });
   for (const { from, to, label } of links) {
     graph.setEdge(from, to, { width: label.length * labelCharWidth, height: 14, labelpos: 'c' });
   }
@@ -76,7 +85,10 @@ export function layOut(state: ChartState, isExpanded: (path: string) => boolean)
 }
 
 /** A box by its center. */
-interface Placed extends Point { readonly width: number; readonly height: number }
+interface Placed extends Point {
+  readonly width: number;
+  readonly height: number;
+}
 
 /** Dagre aims edges at the centers of boxes, through any taller neighbor. These cross each row vertically instead. */
 function route(from: Placed, bends: readonly Point[], to: Placed, boxes: readonly Placed[]): Point[] {
@@ -85,7 +97,7 @@ function route(from: Placed, bends: readonly Point[], to: Placed, boxes: readonl
     Math.max(0, ...boxes.filter((box) => box.y === y).map(({ height }) => height / 2));
   function stub(box: Placed, toward: Point, side: number): Point[] {
     const offset = toward.x - box.x;
-    const x = box.x + (box.width / 2 - 6) * offset / (Math.abs(offset) + box.width);
+    const x = box.x + ((box.width / 2 - 6) * offset) / (Math.abs(offset) + box.width);
     return [box.height / 2, halfRow(box.y) + 8, halfRow(box.y) + 16].map((dy) => ({ x, y: box.y + side * dy }));
   }
   return [
@@ -98,17 +110,26 @@ function route(from: Placed, bends: readonly Point[], to: Placed, boxes: readonl
 /** Stands for all children, as the source of their parent's own transitions. */
 const anyPath = ({ path }: ChartState): string => `${path}.(any)`;
 
-interface Link { readonly from: string; readonly to: string; readonly label: string; readonly transitions: Transition[] }
+interface Link {
+  readonly from: string;
+  readonly to: string;
+  readonly label: string;
+  readonly transitions: Transition[];
+}
 
 /** One link for each pair of children with transitions between them. */
 function linksOf(state: ChartState): Link[] {
   const all = transitionsIn(state);
   const children = state.states.map(({ path }) => path);
   const childOf = (path: string): string => children.find((child) => contains(child, path)) ?? anyPath(state);
-  return [...children, anyPath(state)].flatMap((from) => children.filter((to) => to !== from).flatMap((to) => {
-    const transitions = all.filter(({ source, target }) => childOf(source) === from && contains(to, target));
-    return transitions.length === 0 ? [] : [{ from, to, transitions, label: labelOf(transitions) }];
-  }));
+  return [...children, anyPath(state)].flatMap((from) =>
+    children
+      .filter((to) => to !== from)
+      .flatMap((to) => {
+        const transitions = all.filter(({ source, target }) => childOf(source) === from && contains(to, target));
+        return transitions.length === 0 ? [] : [{ from, to, transitions, label: labelOf(transitions) }];
+      }),
+  );
 }
 
 export const triggerOf = ({ event, guard }: ChartTransition): string =>

@@ -26,11 +26,13 @@ export interface BlobOptions {
 
 export class DiskFull extends Error {}
 
-const blobFile = /^([0-9a-f]{64})-(\d+)\.zst$/, draftFile = /^[0-9a-f-]{36}\.tmp$/;
+const blobFile = /^([0-9a-f]{64})-(\d+)\.zst$/,
+  draftFile = /^[0-9a-f-]{36}\.tmp$/;
 /** Data is synced, and free space checked, in steps of this size. One large sync would stall the log on the same disk. */
 const stepBytes = 8 * 2 ** 20;
 /** A sweep reads one blob that hasn't been verified for a week. Serving a blob has it verified sooner. */
-const scrubMs = 7 * 86_400_000, recheckMs = 60_000;
+const scrubMs = 7 * 86_400_000,
+  recheckMs = 60_000;
 
 export class Blobs {
   readonly #options: BlobOptions;
@@ -51,7 +53,10 @@ export class Blobs {
 
   async has(blob: ImageBlob): Promise<boolean> {
     await this.#sweeping;
-    return stat(this.#pathOf(blob)).then(() => true, () => false);
+    return stat(this.#pathOf(blob)).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Keeps a blob for a push that hasn't recorded its image yet. */
@@ -73,7 +78,9 @@ export class Blobs {
 
   /** `data` is compressed. */
   async write(blob: ImageBlob, data: Chunks): Promise<void> {
-    const { dir } = this.#options, name = draftName(), draft = join(dir, name);
+    const { dir } = this.#options,
+      name = draftName(),
+      draft = join(dir, name);
     this.#drafts.add(name);
     try {
       await this.#createDirectory();
@@ -117,7 +124,9 @@ export class Blobs {
       this.#verifiedAtMs.set(blobId(blob), Date.now());
     } catch (error) {
       if (isDamage(error) || (error as NodeJS.ErrnoException).code === 'EIO') {
-        this.#options.warn(`${this.#pathOf(blob)} is damaged; deleting it, so that it is copied again from another node`);
+        this.#options.warn(
+          `${this.#pathOf(blob)} is damaged; deleting it, so that it is copied again from another node`,
+        );
         await rm(this.#pathOf(blob), { force: true });
         this.#options.changed();
       }
@@ -139,20 +148,26 @@ export class Blobs {
   }
 
   async #sweep(keep: ReadonlySet<string>): Promise<string[]> {
-    const { dir } = this.#options, left: ImageBlob[] = [];
-    const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? [] : Promise.reject(error)));
+    const { dir } = this.#options,
+      left: ImageBlob[] = [];
+    const names = await readdir(dir).catch((error: NodeJS.ErrnoException) =>
+      error.code === 'ENOENT' ? [] : Promise.reject(error),
+    );
     for (const name of names) {
-      const path = join(dir, name), [, hex, size] = blobFile.exec(name) ?? [];
+      const path = join(dir, name),
+        [, hex, size] = blobFile.exec(name) ?? [];
       if (draftFile.test(name) && !this.#drafts.has(name)) await rm(path, { force: true });
       if (hex === undefined) continue;
-      const blob = { digest: `sha256:${hex}`, size: Number(size) }, id = blobId(blob);
+      const blob = { digest: `sha256:${hex}`, size: Number(size) },
+        id = blobId(blob);
       // Leases don't outlive the process, but an upload that a restart interrupted should.
       if (this.#isFirstSweep && !this.#leases.has(id)) {
         this.#leases.set(id, Math.min((await stat(path)).mtimeMs, Date.now()) + imageStoreLimits.uploadKeptMs);
       }
       // Once an image has the blob, it goes when the image does.
       if (keep.has(id)) this.#leases.delete(id);
-      const isNeeded = keep.has(id) || (this.#leases.get(id) ?? 0) > Date.now() || [...this.#holds].some((hold) => hold.has(id));
+      const isNeeded =
+        keep.has(id) || (this.#leases.get(id) ?? 0) > Date.now() || [...this.#holds].some((hold) => hold.has(id));
       if (isNeeded) left.push(blob);
       else await rm(path, { force: true });
     }
@@ -182,7 +197,8 @@ export class Blobs {
 
   /** Passes each chunk on once it is written. */
   async *#saving(data: Chunks, file: FileHandle, bytesMax: number): AsyncGenerator<Buffer> {
-    let written = 0, allowed = 0;
+    let written = 0,
+      allowed = 0;
     for await (const chunk of data) {
       if (written + chunk.length > bytesMax) throw new DamagedData('the data is longer than its stated size');
       if (written + chunk.length > allowed) {
@@ -197,15 +213,19 @@ export class Blobs {
   }
 
   async #requireSpace(bytes: number): Promise<void> {
-    const { dir, reservedBytes } = this.#options, { bavail, blocks, bsize } = await statfs(dir);
-    const available = bavail * bsize, reserved = reservedBytes(blocks * bsize);
+    const { dir, reservedBytes } = this.#options,
+      { bavail, blocks, bsize } = await statfs(dir);
+    const available = bavail * bsize,
+      reserved = reservedBytes(blocks * bsize);
     if (available - bytes >= reserved) return;
-    throw new DiskFull(`the disk of ${dir} is too full: ${mebibytes(available)} are free, and pods are evicted below ${mebibytes(reserved)}`);
+    throw new DiskFull(
+      `the disk of ${dir} is too full: ${mebibytes(available)} are free, and pods are evicted below ${mebibytes(reserved)}`,
+    );
   }
 
   async #createDirectory(): Promise<void> {
     const { dir } = this.#options;
-    if (await mkdir(dir, { recursive: true, mode: 0o700 }) !== undefined) await syncDirectory(dirname(dir));
+    if ((await mkdir(dir, { recursive: true, mode: 0o700 })) !== undefined) await syncDirectory(dirname(dir));
   }
 
   #pathOf(blob: ImageBlob): string {

@@ -27,7 +27,12 @@ export function createFetcher({ node: self, blobs, ask, state }: FetchOptions): 
   /** By blob id. A copy and a pod's pull often want the same blob at the same time. */
   const downloads = new Map<string, Promise<unknown>>();
 
-  async function fetchBlob(image: StoredImage, blob: ImageBlob, failed: Set<string>, signal: AbortSignal): Promise<void> {
+  async function fetchBlob(
+    image: StoredImage,
+    blob: ImageBlob,
+    failed: Set<string>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const id = blobId(blob);
     while (downloads.has(id)) await downloads.get(id)?.catch(() => undefined);
     const download = downloadIfAbsent(image, blob, failed, signal).finally(() => downloads.delete(id));
@@ -35,13 +40,25 @@ export function createFetcher({ node: self, blobs, ask, state }: FetchOptions): 
     return download;
   }
 
-  async function downloadIfAbsent(image: StoredImage, blob: ImageBlob, failed: Set<string>, signal: AbortSignal): Promise<void> {
+  async function downloadIfAbsent(
+    image: StoredImage,
+    blob: ImageBlob,
+    failed: Set<string>,
+    signal: AbortSignal,
+  ): Promise<void> {
     if (await blobs.has(blob)) return;
-    const problems: string[] = [], path = `blobs/${blob.digest}?size=${blob.size}`;
-    for (const node of sourcesOf(state(), image, blob, self).toSorted((a, b) => Number(failed.has(a)) - Number(failed.has(b)))) {
+    const problems: string[] = [],
+      path = `blobs/${blob.digest}?size=${blob.size}`;
+    for (const node of sourcesOf(state(), image, blob, self).toSorted(
+      (a, b) => Number(failed.has(a)) - Number(failed.has(b)),
+    )) {
       const attempt = new AbortController();
       try {
-        const request = { path, silenceMs: imageStoreLimits.silenceMsMax, signal: AbortSignal.any([signal, attempt.signal]) };
+        const request = {
+          path,
+          silenceMs: imageStoreLimits.silenceMsMax,
+          signal: AbortSignal.any([signal, attempt.signal]),
+        };
         return await blobs.write(blob, await ask(node, request));
       } catch (error) {
         if (error instanceof DiskFull || signal.aborted) throw error;
@@ -51,7 +68,9 @@ export function createFetcher({ node: self, blobs, ask, state }: FetchOptions): 
         attempt.abort();
       }
     }
-    throw new Error(`no node could send ${blob.digest} (${problems.join('; ') || 'none has it; push the image again'})`);
+    throw new Error(
+      `no node could send ${blob.digest} (${problems.join('; ') || 'none has it; push the image again'})`,
+    );
   }
 
   return async (image, builds, signal) => {

@@ -16,7 +16,11 @@ import { unlessSilent } from './streams.ts';
 import type { Chunks } from './streams.ts';
 
 /** PEM texts: whom this node trusts, and who it is. Any identity that may `get` the store's resources will do. */
-export interface NodeIdentity { readonly ca: string; readonly cert: string; readonly key: string }
+export interface NodeIdentity {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
 
 export interface NodeRequest {
   /** Below the image store's API. */
@@ -34,18 +38,34 @@ const answerBytesMax = 64 * 1024;
 export function nodeClient(state: () => State, identity: () => NodeIdentity | Promise<NodeIdentity>): AskNode {
   return async (name, { path, credentials = [], silenceMs, signal }) => {
     const node = get<Node>(state(), objectKey(resources.nodes, '', name));
-    const inside = node && addressBehindNat(node), host = inside ?? (node && internalAddress(node));
+    const inside = node && addressBehindNat(node),
+      host = inside ?? (node && internalAddress(node));
     const port = node?.metadata.annotations?.['shoal.dev/api-port'];
     if (host === null || port === undefined) throw new Error('it is no longer a node');
     const headers = credentials.length === 0 ? {} : { [credentialsHeader]: credentials.join() };
     const tls = await identity();
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       // Its certificate has its name, but not its address on the pod network.
-      const outgoing = request({ host, port, ...inside && { servername: name }, path: imageApi + path, headers, signal, agent: false, ...tls }, resolve);
-      const giveUp = (ms: number): NodeJS.Timeout => setTimeout(() => outgoing.destroy(new Error(`${host}:${port} does not answer`)), ms);
-      const connecting = giveUp(imageStoreLimits.connectMs), answering = giveUp(silenceMs);
+      const outgoing = request(
+        {
+          host,
+          port,
+          ...(inside && { servername: name }),
+          path: imageApi + path,
+          headers,
+          signal,
+          agent: false,
+          ...tls,
+        },
+        resolve,
+      );
+      const giveUp = (ms: number): NodeJS.Timeout =>
+        setTimeout(() => outgoing.destroy(new Error(`${host}:${port} does not answer`)), ms);
+      const connecting = giveUp(imageStoreLimits.connectMs),
+        answering = giveUp(silenceMs);
       outgoing.on('socket', (socket) => socket.once('connect', () => clearTimeout(connecting)));
-      for (const event of ['response', 'close']) outgoing.on(event, () => [connecting, answering].forEach(clearTimeout));
+      for (const event of ['response', 'close'])
+        outgoing.on(event, () => [connecting, answering].forEach(clearTimeout));
       outgoing.on('error', reject).end();
     });
     const body = unlessSilent(response, silenceMs);

@@ -30,20 +30,32 @@ export interface ArchivedBuild extends Build {
 
 const { documentBytesMax, layersMax, layerBytesMax } = imageStoreLimits;
 /** Real archives nest two indexes, and list a few dozen manifests. */
-const depthMax = 4, manifestsMax = 1_000;
+const depthMax = 4,
+  manifestsMax = 1_000;
 
-interface Content { readonly entry: TarEntry; readonly compression: Compression; readonly size: number }
+interface Content {
+  readonly entry: TarEntry;
+  readonly compression: Compression;
+  readonly size: number;
+}
 
 export async function readArchive(tar: TarFile): Promise<Archive> {
   const contents = new Map<string, Content>();
   let manifests = 0;
-  const blobEntry = (digest: string): TarEntry | null => (isSha256(digest) ? tar(`blobs/sha256/${hexOfDigest(digest)}`) : null);
+  const blobEntry = (digest: string): TarEntry | null =>
+    isSha256(digest) ? tar(`blobs/sha256/${hexOfDigest(digest)}`) : null;
 
   /** `layers` are in the configuration's order; null for one that the archive lacks. */
-  async function buildOf(config: Document, layers: readonly (TarEntry | null)[], above: readonly string[]): Promise<ArchivedBuild[]> {
+  async function buildOf(
+    config: Document,
+    layers: readonly (TarEntry | null)[],
+    above: readonly string[],
+  ): Promise<ArchivedBuild[]> {
     const { platform, layerDigests } = readConfig(config.value);
     if (layers.length !== layerDigests.length) {
-      throw new Error(`image ${config.digest} has ${layerDigests.length} layers, but its manifest lists ${layers.length}`);
+      throw new Error(
+        `image ${config.digest} has ${layerDigests.length} layers, but its manifest lists ${layers.length}`,
+      );
     }
     // Early versions of Docker 25 list the layers out of order.
     const entries = layerDigests.flatMap((digest, index) => {
@@ -54,7 +66,9 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
     contents.set(config.digest, { entry: config.entry, compression: 'none', size: config.entry.size });
     for (const { digest, entry } of entries) if (!contents.has(digest)) contents.set(digest, await measure(entry));
     const blob = (digest: string): ImageBlob => ({ digest, size: contents.get(digest)?.size ?? 0 });
-    return [{ platform, config: blob(config.digest), layers: layerDigests.map(blob), digests: [...above, config.digest] }];
+    return [
+      { platform, config: blob(config.digest), layers: layerDigests.map(blob), digests: [...above, config.digest] },
+    ];
   }
 
   /** An index may name platforms whose data was never pulled. Those are left out. */
@@ -63,17 +77,23 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
     if (above.length > depthMax || manifests > manifestsMax) throw new Error('its index has too many manifests');
     const manifest = await documentAt(descriptor);
     if (manifest === null) return [];
-    const path = [...above, manifest.digest], builds: ArchivedBuild[] = [];
-    for (const inner of listAt(manifest.value, 'manifests')) builds.push(...await buildsAt(inner, path));
+    const path = [...above, manifest.digest],
+      builds: ArchivedBuild[] = [];
+    for (const inner of listAt(manifest.value, 'manifests')) builds.push(...(await buildsAt(inner, path)));
     const config = await documentAt(at(manifest.value, 'config'));
     // Attestations and signatures are stored as manifests too.
     if (config === null || ['', 'unknown'].includes(textAt(config.value, 'os'))) return builds;
-    return buildOf(config, listAt(manifest.value, 'layers').map((layer) => blobEntry(textAt(layer, 'digest'))), path);
+    return buildOf(
+      config,
+      listAt(manifest.value, 'layers').map((layer) => blobEntry(textAt(layer, 'digest'))),
+      path,
+    );
   }
 
   async function documentAt(descriptor: unknown): Promise<Document | null> {
-    const digest = textAt(descriptor, 'digest'), entry = blobEntry(digest);
-    const document = entry && await readDocument(entry, digest);
+    const digest = textAt(descriptor, 'digest'),
+      entry = blobEntry(digest);
+    const document = entry && (await readDocument(entry, digest));
     if (document !== null && document.digest !== digest) throw new Error(`${digest} is damaged`);
     return document;
   }
@@ -87,15 +107,18 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
   }
 
   async function dockerImages(manifest: TarEntry): Promise<ArchivedImage[]> {
-    const { value } = await readDocument(manifest, 'manifest.json'), images: ArchivedImage[] = [];
-    if (!Array.isArray(value) || value.length > manifestsMax) throw new Error('its manifest.json is not a list of images');
+    const { value } = await readDocument(manifest, 'manifest.json'),
+      images: ArchivedImage[] = [];
+    if (!Array.isArray(value) || value.length > manifestsMax)
+      throw new Error('its manifest.json is not a list of images');
     const required = (path: unknown): TarEntry => {
       const entry = typeof path === 'string' ? tar(path) : null;
       if (entry === null) throw new Error(`it lacks ${JSON.stringify(path)}, which its manifest.json lists`);
       return entry;
     };
     for (const each of value) {
-      const path = textAt(each, 'Config'), config = await readDocument(required(path), path);
+      const path = textAt(each, 'Config'),
+        config = await readDocument(required(path), path);
       const named = /(?:^|[/:])([0-9a-f]{64})(?:\.json)?$/.exec(path)?.[1];
       if (named !== undefined && named !== hexOfDigest(config.digest)) throw new Error(`${path} is damaged`);
       const names = listAt(each, 'RepoTags').filter((name) => typeof name === 'string');
@@ -104,9 +127,12 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
     return images;
   }
 
-  const index = tar('index.json'), manifest = tar('manifest.json');
+  const index = tar('index.json'),
+    manifest = tar('manifest.json');
   if (index === null && manifest === null) {
-    throw new Error('it has neither a manifest.json nor an index.json; create it with `docker save`, not `docker export`');
+    throw new Error(
+      'it has neither a manifest.json nor an index.json; create it with `docker save`, not `docker export`',
+    );
   }
   let images = index === null ? [] : await ociImages(index);
   if (images.length === 0 && manifest !== null) images = await dockerImages(manifest);
@@ -122,17 +148,26 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
 }
 
 export function readConfig(config: unknown): { platform: string; layerDigests: string[] } {
-  const os = textAt(config, 'os'), architecture = textAt(config, 'architecture'), variant = textAt(config, 'variant');
+  const os = textAt(config, 'os'),
+    architecture = textAt(config, 'architecture'),
+    variant = textAt(config, 'variant');
   const layerDigests = listAt(config, 'rootfs.diff_ids');
   if (os === '' || architecture === '') throw new Error("the image's configuration names no platform");
   if (layerDigests.length > layersMax) throw new Error(`the image has more than ${layersMax} layers`);
   if (!layerDigests.every((digest): digest is string => typeof digest === 'string' && isSha256(digest))) {
     throw new Error("the image's configuration has a layer without a sha256 digest");
   }
-  return { platform: [os, architecture, ...variant === '' ? [] : [variant]].join('/'), layerDigests: [...layerDigests] };
+  return {
+    platform: [os, architecture, ...(variant === '' ? [] : [variant])].join('/'),
+    layerDigests: [...layerDigests],
+  };
 }
 
-interface Document { readonly entry: TarEntry; readonly digest: string; readonly value: unknown }
+interface Document {
+  readonly entry: TarEntry;
+  readonly digest: string;
+  readonly value: unknown;
+}
 
 async function readDocument(entry: TarEntry, name: string): Promise<Document> {
   if (entry.size > documentBytesMax) throw new Error(`${name} is larger than ${documentBytesMax / 2 ** 20} MiB`);
@@ -160,18 +195,24 @@ async function measure(entry: TarEntry): Promise<Content> {
 function namesOf(descriptor: unknown): string[] {
   const annotations = fieldsOf(at(descriptor, 'annotations'));
   return [annotations['io.containerd.image.name'], annotations['org.opencontainers.image.ref.name']]
-    .filter((name): name is string => typeof name === 'string' && /[:/]/.test(name) && !isSha256(name)).slice(0, 1);
+    .filter((name): name is string => typeof name === 'string' && /[:/]/.test(name) && !isSha256(name))
+    .slice(0, 1);
 }
 
 /** Entries with one name are the platforms of one image, and entries with the same builds are its tags. */
 function merged(entries: readonly ArchivedImage[]): ArchivedImage[] {
   const idOf = (builds: readonly Build[]): string => builds.map(({ config }) => config.digest).join();
-  const single = entries.flatMap(({ names, builds }) => (names.length === 0 ? [{ names, builds }] : names.map((name) => ({ names: [name], builds }))));
+  const single = entries.flatMap(({ names, builds }) =>
+    names.length === 0 ? [{ names, builds }] : names.map((name) => ({ names: [name], builds })),
+  );
   const byName = [...Map.groupBy(single, ({ names, builds }) => names[0] ?? idOf(builds)).values()].map((group) => ({
     names: group[0]?.names ?? [],
-    builds: [...new Map(group.flatMap(({ builds }) => builds).map((build) => [build.platform, build])).values()]
-      .sort((a, b) => (a.platform < b.platform ? -1 : 1)),
+    builds: [...new Map(group.flatMap(({ builds }) => builds).map((build) => [build.platform, build])).values()].sort(
+      (a, b) => (a.platform < b.platform ? -1 : 1),
+    ),
   }));
-  return [...Map.groupBy(byName, ({ builds }) => idOf(builds)).values()]
-    .map((group) => ({ names: group.flatMap(({ names }) => names), builds: group[0]?.builds ?? [] }));
+  return [...Map.groupBy(byName, ({ builds }) => idOf(builds)).values()].map((group) => ({
+    names: group.flatMap(({ names }) => names),
+    builds: group[0]?.builds ?? [],
+  }));
 }

@@ -40,16 +40,21 @@ export interface ServeOptions {
 /** An engine may stage a whole image on its disk to export it. */
 const exportsMax = 2;
 
-export function createServer({ node, blobs, lender }: ServeOptions): (transfer: ImageTransfer, client: TransferClient) => Promise<void> {
+export function createServer({
+  node,
+  blobs,
+  lender,
+}: ServeOptions): (transfer: ImageTransfer, client: TransferClient) => Promise<void> {
   // The API's limit on open requests bounds these queues.
   const { transfersMax, transferMsMax, silenceMsMax } = imageStoreLimits;
-  const uploads = createStartQueue(transfersMax, transferMsMax), downloads = createStartQueue(transfersMax, transferMsMax);
+  const uploads = createStartQueue(transfersMax, transferMsMax),
+    downloads = createStartQueue(transfersMax, transferMsMax);
   const exports = createStartQueue(exportsMax, transferMsMax);
 
   async function missingOf(wanted: readonly ImageBlob[]): Promise<MissingBlobs> {
     const missing: ImageBlob[] = [];
     for (const blob of wanted) {
-      await blobs.holding([blob], async () => (await blobs.has(blob) ? blobs.lease(blob) : missing.push(blob)));
+      await blobs.holding([blob], async () => ((await blobs.has(blob)) ? blobs.lease(blob) : missing.push(blob)));
     }
     return { node, missing };
   }
@@ -58,34 +63,56 @@ export function createServer({ node, blobs, lender }: ServeOptions): (transfer: 
     const inTurn = (queue: typeof uploads, work: () => Promise<void>): Promise<void> =>
       queue(async () => (client.signal.aborted ? undefined : work()));
     switch (transfer.type) {
-      case 'missing': return client.answer(json(await missingOf(transfer.blobs)));
+      case 'missing':
+        return client.answer(json(await missingOf(transfer.blobs)));
       case 'upload':
-        return inTurn(uploads, () => blobs.holding([transfer.blob], async () => {
-          await blobs.write(transfer.blob, unlessSilent(client.body(), silenceMsMax));
-          blobs.lease(transfer.blob);
-          client.answer(json({ node }));
-        }));
+        return inTurn(uploads, () =>
+          blobs.holding([transfer.blob], async () => {
+            await blobs.write(transfer.blob, unlessSilent(client.body(), silenceMsMax));
+            blobs.lease(transfer.blob);
+            client.answer(json({ node }));
+          }),
+        );
       case 'download':
-        if (!await blobs.has(transfer.blob)) return client.answer(failure(404, 'NotFound', 'it does not have this blob'));
+        if (!(await blobs.has(transfer.blob)))
+          return client.answer(failure(404, 'NotFound', 'it does not have this blob'));
         return inTurn(downloads, () => client.send(blobs.readCompressed(transfer.blob)));
-      case 'offer': case 'export': {
+      case 'offer':
+      case 'export': {
         // The answer is the same whether the image is absent or the credentials are wrong.
-        const engine = lender(), offer = await engine?.offer(transfer.name, transfer.credentials);
-        if (!engine || !offer) return client.answer(failure(404, 'NotFound', 'it has not pulled this image with these credentials'));
+        const engine = lender(),
+          offer = await engine?.offer(transfer.name, transfer.credentials);
+        if (!engine || !offer)
+          return client.answer(failure(404, 'NotFound', 'it has not pulled this image with these credentials'));
         if (transfer.type === 'offer') return client.answer(json(offer));
         return inTurn(exports, () => client.send(engine.save(offer.id, client.signal)));
       }
     }
   }
 
-  return (transfer, client) => serve(transfer, client).catch((error: unknown) => {
-    const message = messageOf(error);
-    if (error instanceof DiskFull) {
-      client.answer(failure(507, 'InsufficientStorage', `${node} can't store the image: ${message}; free some space or remove images`));
-    } else {
-      client.answer(isDamage(error) ? failure(400, 'BadRequest', `the upload is damaged: ${message}`) : failure(500, 'InternalError', `${node}: ${message}`));
-    }
-  });
+  return (transfer, client) =>
+    serve(transfer, client).catch((error: unknown) => {
+      const message = messageOf(error);
+      if (error instanceof DiskFull) {
+        client.answer(
+          failure(
+            507,
+            'InsufficientStorage',
+            `${node} can't store the image: ${message}; free some space or remove images`,
+          ),
+        );
+      } else {
+        client.answer(
+          isDamage(error)
+            ? failure(400, 'BadRequest', `the upload is damaged: ${message}`)
+            : failure(500, 'InternalError', `${node}: ${message}`),
+        );
+      }
+    });
 }
 
-const json = (value: object): ApiResponse => ({ status: 200, headers: { 'content-type': 'application/json' }, body: JSON.stringify(value) });
+const json = (value: object): ApiResponse => ({
+  status: 200,
+  headers: { 'content-type': 'application/json' },
+  body: JSON.stringify(value),
+});

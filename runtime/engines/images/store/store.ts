@@ -36,17 +36,20 @@ export interface Store {
 }
 
 export function openStore(options: StoreOptions): Store {
-  const blobs = new Blobs(options), parts = { ...options, blobs, ask: nodeClient(options.state, options.identity) };
+  const blobs = new Blobs(options),
+    parts = { ...options, blobs, ask: nodeClient(options.state, options.identity) };
   const fetchBuilds = createFetcher(parts);
   return {
     serve: createServer(parts),
     sweep: (keep) => blobs.sweep(new Set(keep)),
     copy: (image, signal) => blobs.holding(blobsOf(image.builds), () => fetchBuilds(image, image.builds, signal)),
-    fetch: (image, build, signal, load) => blobs.holding(blobsOf([build]), async () => {
-      await fetchBuilds(image, [build], signal);
-      return load(build, (name) => writeArchive(name, build, (blob) => blobs.read(blob)));
-    }),
+    fetch: (image, build, signal, load) =>
+      blobs.holding(blobsOf([build]), async () => {
+        await fetchBuilds(image, [build], signal);
+        return load(build, (name) => writeArchive(name, build, (blob) => blobs.read(blob)));
+      }),
     offers: (wanted) => findOffers(parts, wanted),
-    borrow: (wanted, offer, load) => borrow(parts, wanted, offer, (build, read) => load(build, (name) => writeArchive(name, build, read))),
+    borrow: (wanted, offer, load) =>
+      borrow(parts, wanted, offer, (build, read) => load(build, (name) => writeArchive(name, build, read))),
   };
 }

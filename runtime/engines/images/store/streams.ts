@@ -23,7 +23,8 @@ export const digestOf = (data: Uint8Array): string => `sha256:${createHash('sha2
 /** Holds the last chunk back until the digest matches, so that a reader never gets all of a damaged blob. */
 export async function* verified(chunks: Chunks, { digest, size }: ImageBlob): AsyncGenerator<Buffer> {
   const hash = createHash('sha256');
-  let bytes = 0, last: Buffer | null = null;
+  let bytes = 0,
+    last: Buffer | null = null;
   for await (const chunk of chunks) {
     bytes += chunk.length;
     if (bytes > size) break;
@@ -31,20 +32,27 @@ export async function* verified(chunks: Chunks, { digest, size }: ImageBlob): As
     if (last !== null) yield last;
     last = chunk;
   }
-  if (bytes !== size || `sha256:${hash.digest('hex')}` !== digest) throw new DamagedData(`the data does not match its digest ${digest}`);
+  if (bytes !== size || `sha256:${hash.digest('hex')}` !== digest)
+    throw new DamagedData(`the data does not match its digest ${digest}`);
   if (last !== null) yield last;
 }
 
 /** An error on either side ends both, and reaches whoever reads the result, even if they begin later. */
 const through = (chunks: Chunks, transform: Transform): Chunks =>
-  pipeline(Readable.from(chunks, { objectMode: false }), transform.on('error', () => undefined), () => undefined);
+  pipeline(
+    Readable.from(chunks, { objectMode: false }),
+    transform.on('error', () => undefined),
+    () => undefined,
+  );
 
 export const compressed = (chunks: Chunks): Chunks => through(chunks, createZstdCompress({ chunkSize }));
 
 export type Compression = 'gzip' | 'zstd' | 'none';
 
 export function decompressed(chunks: Chunks, compression: Compression): Chunks {
-  return compression === 'none' ? chunks : through(chunks, (compression === 'gzip' ? createGunzip : createZstdDecompress)({ chunkSize }));
+  return compression === 'none'
+    ? chunks
+    : through(chunks, (compression === 'gzip' ? createGunzip : createZstdDecompress)({ chunkSize }));
 }
 
 /** Judged by the first four bytes. */
@@ -55,7 +63,8 @@ export function compressionOf(head: Buffer): Compression {
 
 /** Only the time spent waiting for the sender counts, not the time that the reader takes. */
 export async function* unlessSilent(stream: Readable, silenceMs: number): AsyncGenerator<Buffer> {
-  const watch = (): NodeJS.Timeout => setTimeout(() => stream.destroy(new Error(`no data came for ${silenceMs / 1000} s`)), silenceMs);
+  const watch = (): NodeJS.Timeout =>
+    setTimeout(() => stream.destroy(new Error(`no data came for ${silenceMs / 1000} s`)), silenceMs);
   let timer = watch();
   try {
     for await (const chunk of stream) {

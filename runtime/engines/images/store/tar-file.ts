@@ -24,15 +24,19 @@ const headerBytes = 512;
 const linksMax = 8;
 
 export async function indexTar(file: FileHandle): Promise<TarFile> {
-  const entries = new Map<string, TarEntry | string>(), parser = extract({ allowUnknownFormat: true });
+  const entries = new Map<string, TarEntry | string>(),
+    parser = extract({ allowUnknownFormat: true });
   pipeline(Readable.from(readRange(file, 0, Infinity)), parser, () => undefined);
   for await (const entry of parser) {
-    const { name, type, size = 0, linkname } = entry.header, path = normalize(name);
+    const { name, type, size = 0, linkname } = entry.header,
+      path = normalize(name);
     const start = (entry as typeof entry & { readonly offset: number }).offset + headerBytes;
-    if (type === 'file') entries.set(path, { size, read: (length = size) => readRange(file, start, Math.min(length, size)) });
+    if (type === 'file')
+      entries.set(path, { size, read: (length = size) => readRange(file, start, Math.min(length, size)) });
     if (type === 'link') entries.set(path, normalize(linkname ?? ''));
     if (type === 'symlink') entries.set(path, posix.resolve(posix.dirname(path), linkname ?? ''));
-    if (entries.size > imageStoreLimits.archiveEntriesMax) throw new Error(`it has more than ${imageStoreLimits.archiveEntriesMax} files`);
+    if (entries.size > imageStoreLimits.archiveEntriesMax)
+      throw new Error(`it has more than ${imageStoreLimits.archiveEntriesMax} files`);
     // A truncated archive fails the parser too.
     entry.on('error', () => undefined).resume();
   }
@@ -49,7 +53,9 @@ const normalize = (path: string): string => posix.resolve('/', path);
 /** Unlike a read stream, it leaves the file open when its reader gives up. */
 export async function* readRange(file: FileHandle, start: number, length: number): AsyncGenerator<Buffer> {
   for (let done = 0; done < length;) {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(Math.min(chunkSize, length - done)), { position: start + done });
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(Math.min(chunkSize, length - done)), {
+      position: start + done,
+    });
     if (bytesRead === 0) return;
     done += bytesRead;
     yield buffer.subarray(0, bytesRead);
@@ -60,7 +66,8 @@ export const draftName = (): string => `${randomUUID()}.tmp`;
 
 /** A file without a name, whose space is freed however the process ends. */
 export async function openScratch(dir: string): Promise<FileHandle> {
-  const path = join(dir, draftName()), file = await open(path, 'wx+', 0o600);
+  const path = join(dir, draftName()),
+    file = await open(path, 'wx+', 0o600);
   await unlink(path).catch(() => undefined);
   return file;
 }

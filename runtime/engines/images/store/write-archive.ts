@@ -10,7 +10,8 @@ import type { Chunks } from './streams.ts';
 
 /** The manifest comes last, so an engine never gets an image out of an archive that broke off. */
 export function writeArchive(name: string, build: Build, read: (blob: ImageBlob) => Chunks): Readable {
-  const archive = pack(), pathOf = ({ digest }: ImageBlob): string => hexOfDigest(digest);
+  const archive = pack(),
+    pathOf = ({ digest }: ImageBlob): string => hexOfDigest(digest);
   async function fill(): Promise<void> {
     for (const blob of blobsOf([build])) {
       const entry = archive.entry({ name: pathOf(blob), size: blob.size });

@@ -16,8 +16,9 @@ const config = (spec, changes = {}) => parseResolvConf(podResolvConf(pod(spec), 
 
 test('ClusterFirst searches the cluster domains, then those of the host', () => {
   assert.equal(podResolvConf(pod(), node), {
-    text: 'search shop.svc.cluster.local svc.cluster.local cluster.local corp.example\n'
-      + 'nameserver 10.244.0.1\nnameserver 10.244.1.1\noptions ndots:5\n',
+    text:
+      'search shop.svc.cluster.local svc.cluster.local cluster.local corp.example\n' +
+      'nameserver 10.244.0.1\nnameserver 10.244.1.1\noptions ndots:5\n',
     warnings: [],
   });
 });
@@ -27,8 +28,11 @@ test('each policy picks its nameservers', () => {
   assert.equal(config({ dnsPolicy: 'Default' }), parseResolvConf(node.resolvConf));
   assert.equal(config({ hostNetwork: true }).nameservers, ['192.0.2.53']);
   assert.equal(config({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }).nameservers, node.servers);
-  assert.equal(config({ dnsPolicy: 'None', dnsConfig: { nameservers: ['192.0.2.1'] } }),
-    { nameservers: ['192.0.2.1'], searches: [], options: [] });
+  assert.equal(config({ dnsPolicy: 'None', dnsConfig: { nameservers: ['192.0.2.1'] } }), {
+    nameservers: ['192.0.2.1'],
+    searches: [],
+    options: [],
+  });
 });
 
 test('a resolver on the loopback of the host is reached through the peer', () => {
@@ -52,7 +56,10 @@ test('entries beyond the limits are dropped with a warning', () => {
   const searches = Array.from({ length: 32 }, (_, i) => `d${i}.test`);
   const spec = { dnsConfig: { nameservers: ['192.0.2.1', '192.0.2.2', '192.0.2.3'], searches } };
   assert.equal([config(spec).nameservers.length, config(spec).searches.length], [3, 32]);
-  assert.equal(podResolvConf(pod(spec), node).warnings.map(({ reason }) => reason), Array(2).fill('DNSConfigForming'));
+  assert.equal(
+    podResolvConf(pod(spec), node).warnings.map(({ reason }) => reason),
+    Array(2).fill('DNSConfigForming'),
+  );
 });
 
 test('resolv.conf may have comments, tabs, CRLF, a BOM and several search lines', () => {
@@ -72,10 +79,14 @@ test('host names', () => {
 test('the hosts file names the pod and its aliases', () => {
   const hostAliases = [{ ip: '192.0.2.7', hostnames: ['a.test', 'b.test'] }];
   const aliases = '\n# Entries added by HostAliases.\n192.0.2.7\ta.test\tb.test\n';
-  assert.match(podHostsFile(pod({ subdomain: 'db', hostAliases }), '10.244.0.5', node),
-    `\n10.244.0.5\tweb.db.shop.svc.cluster.local\tweb\n${aliases}`);
-  assert.is(podHostsFile(pod({ hostNetwork: true, hostAliases }), '192.0.2.10', node),
-    `# Kubernetes-managed hosts file (host network).\n${node.hosts}${aliases}`);
+  assert.match(
+    podHostsFile(pod({ subdomain: 'db', hostAliases }), '10.244.0.5', node),
+    `\n10.244.0.5\tweb.db.shop.svc.cluster.local\tweb\n${aliases}`,
+  );
+  assert.is(
+    podHostsFile(pod({ hostNetwork: true, hostAliases }), '192.0.2.10', node),
+    `# Kubernetes-managed hosts file (host network).\n${node.hosts}${aliases}`,
+  );
 });
 
 test('validation names each invalid field', () => {
@@ -85,8 +96,10 @@ test('validation names each invalid field', () => {
     [{ dnsPolicy: 'None', dnsConfig: {} }, ['dnsConfig.nameservers']],
     [{ dnsConfig: { nameservers: Array(4).fill('192.0.2.1') } }, ['dnsConfig.nameservers']],
     [{ dnsConfig: { searches: Array(33).fill('a') } }, ['dnsConfig.searches']],
-    [{ dnsConfig: { nameservers: ['dns.test'], searches: ['a b'], options: [{}] } },
-      ['dnsConfig.nameservers[0]', 'dnsConfig.searches[0]', 'dnsConfig.options[0]']],
+    [
+      { dnsConfig: { nameservers: ['dns.test'], searches: ['a b'], options: [{}] } },
+      ['dnsConfig.nameservers[0]', 'dnsConfig.searches[0]', 'dnsConfig.options[0]'],
+    ],
     [{ subdomain: 'a.b' }, ['subdomain']],
     [{ hostAliases: [{ hostnames: ['a\nb'] }] }, ['hostAliases[0].ip', 'hostAliases[0].hostnames[0]']],
     [{ hostnameOverride: 'a', hostNetwork: true }, ['hostnameOverride']],
@@ -94,7 +107,10 @@ test('validation names each invalid field', () => {
   for (const [spec, fields] of cases) {
     const errors = [];
     validatePodDns(errors, spec, 'spec');
-    assert.equal(errors.map(({ field }) => field), fields.map((field) => `spec.${field}`));
+    assert.equal(
+      errors.map(({ field }) => field),
+      fields.map((field) => `spec.${field}`),
+    );
   }
 });
 

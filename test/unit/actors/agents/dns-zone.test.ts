@@ -15,10 +15,17 @@ function addService(name, spec) {
 }
 
 function addSlice(name, service, endpoints, addressType = 'IPv4') {
-  create(world, JSON.stringify({
-    apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', addressType, endpoints,
-    metadata: { name, labels: { 'kubernetes.io/service-name': service } }, ports: [{ name: 'sql', port: 5432 }],
-  }));
+  create(
+    world,
+    JSON.stringify({
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      addressType,
+      endpoints,
+      metadata: { name, labels: { 'kubernetes.io/service-name': service } },
+      ports: [{ name: 'sql', port: 5432 }],
+    }),
+  );
 }
 
 const svc = 'default.svc.cluster.local';
@@ -36,9 +43,12 @@ addSlice('db-1', 'db', [
 ]);
 
 function ask(type, name, dead = []) {
-  const { code, records, forward } = lookup({ state: world.state, isNodeDead: (n) => dead.includes(n) }, { name, type });
+  const { code, records, forward } = lookup(
+    { state: world.state, isNodeDead: (n) => dead.includes(n) },
+    { name, type },
+  );
   const values = records.map(({ data }) => (data.target ? `${data.target}:${data.port}` : data));
-  return [...values, ...forward ? [`forward ${forward}`] : []].join(' ') || code;
+  return [...values, ...(forward ? [`forward ${forward}`] : [])].join(' ') || code;
 }
 
 const cases = [

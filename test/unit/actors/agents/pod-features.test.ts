@@ -15,22 +15,43 @@ import { featureList } from '../../../../runtime/engines/shared/engine-features.
 import { createPodCgroup } from '../../../../runtime/engines/shared/pod-cgroup.ts';
 
 const container = (name, more = {}) => ({ name, image: 'app:1', ...more });
-const podWith = (spec) => ({ metadata: { name: 'web', uid: 'u' }, spec: { containers: [container('a'), container('b')], ...spec } });
+const podWith = (spec) => ({
+  metadata: { name: 'web', uid: 'u' },
+  spec: { containers: [container('a'), container('b')], ...spec },
+});
 const limited = { resources: { limits: { cpu: '1', memory: '64Mi' } } };
 const recursive = (recursiveReadOnly) => ({ containers: [container('a', { volumeMounts: [{ recursiveReadOnly }] })] });
 
 test('the scheduler avoids a node that lacks a feature, and says why', () => {
-  const reasons = (spec, features) => nodeRuntimeFilter.prepare({ pod: podWith(spec) }, { namespaces: new Map() })({
-    node: { metadata: { annotations: { 'shoal.dev/runtime-features': features } }, status: { nodeInfo: { containerRuntimeVersion: 'docker://20' } } },
-  }).join();
-  assert.match(reasons({ hostUsers: false }, 'PodLevelResources'), "node(s) use the docker runtime, which can't give a pod a user namespace");
+  const reasons = (spec, features) =>
+    nodeRuntimeFilter
+      .prepare(
+        { pod: podWith(spec) },
+        { namespaces: new Map() },
+      )({
+        node: {
+          metadata: { annotations: { 'shoal.dev/runtime-features': features } },
+          status: { nodeInfo: { containerRuntimeVersion: 'docker://20' } },
+        },
+      })
+      .join();
+  assert.match(
+    reasons({ hostUsers: false }, 'PodLevelResources'),
+    "node(s) use the docker runtime, which can't give a pod a user namespace",
+  );
   assert.match(reasons(recursive('Enabled'), ''), 'recursively read-only');
   assert.match(reasons(limited, ''), "can't limit a pod's containers together");
-  for (const spec of [recursive('IfPossible'), { ...limited, containers: [container('a')] }, { resources: { requests: { cpu: '1' } } }]) {
+  for (const spec of [
+    recursive('IfPossible'),
+    { ...limited, containers: [container('a')] },
+    { resources: { requests: { cpu: '1' } } },
+  ]) {
     assert.is(reasons(spec, ''), '');
   }
   assert.is(reasons({ hostUsers: false, ...limited }, 'PodLevelResources,UserNamespaces'), '');
-  assert.equal(featureList({ UserNamespaces: true, RecursiveReadOnlyMounts: true, CDI: false }, '6.1.0-13-amd64'), ['RecursiveReadOnlyMounts']);
+  assert.equal(featureList({ UserNamespaces: true, RecursiveReadOnlyMounts: true, CDI: false }, '6.1.0-13-amd64'), [
+    'RecursiveReadOnlyMounts',
+  ]);
 });
 
 test("a pod's limits decide its requests, its class, its cgroup and its containers' limits", () => {
@@ -39,8 +60,17 @@ test("a pod's limits decide its requests, its class, its cgroup and its containe
   const pod = podWith(defaultPodOnly({ ...limited, containers: [small, container('b')] }));
   assert.equal([pod.spec.resources.requests, qosClass(pod.spec)], [{ cpu: '1', memory: '16Mi' }, 'Burstable']);
   const cgroup = (features) => sandboxSpec({ pod, sandboxAttempts: 0 }, undefined, { features }).resources;
-  assert.equal([cgroup([]), cgroup(['PodLevelResources'])], [undefined, { cpuRequestMilli: 1000, cpuLimitMilli: 1000, memoryLimitBytes: 64 * 2 ** 20 }]);
-  assert.equal(pod.spec.containers.map((each) => Object.values(resourcesInPod(each, pod))), [[500, 1000, 16 * 2 ** 20], [500, 1000, 64 * 2 ** 20]]);
+  assert.equal(
+    [cgroup([]), cgroup(['PodLevelResources'])],
+    [undefined, { cpuRequestMilli: 1000, cpuLimitMilli: 1000, memoryLimitBytes: 64 * 2 ** 20 }],
+  );
+  assert.equal(
+    pod.spec.containers.map((each) => Object.values(resourcesInPod(each, pod))),
+    [
+      [500, 1000, 16 * 2 ** 20],
+      [500, 1000, 64 * 2 ** 20],
+    ],
+  );
 });
 
 test("on a mock cgroup v2 tree, a pod's cgroup has its limits and its parent delegates the controllers", async () => {
@@ -48,8 +78,12 @@ test("on a mock cgroup v2 tree, a pod's cgroup has its limits and its parent del
   try {
     fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpu memory pids');
     await createPodCgroup('/shoal/podu', { cpuRequestMilli: 1000, cpuLimitMilli: 500, memoryLimitBytes: 0 }, root);
-    assert.equal(['podu/cpu.weight', 'podu/cpu.max', 'podu/memory.max', 'cgroup.subtree_control']
-      .map((file) => fs.readFileSync(join(root, 'shoal', file), 'utf8')), ['39', '50000 100000', 'max', '+cpu +memory']);
+    assert.equal(
+      ['podu/cpu.weight', 'podu/cpu.max', 'podu/memory.max', 'cgroup.subtree_control'].map((file) =>
+        fs.readFileSync(join(root, 'shoal', file), 'utf8'),
+      ),
+      ['39', '50000 100000', 'max', '+cpu +memory'],
+    );
   } finally {
     fs.rmSync(root, { recursive: true });
   }
@@ -58,7 +92,10 @@ test("on a mock cgroup v2 tree, a pod's cgroup has its limits and its parent del
 test('these fields wait for feature level 3, because older releases would ignore them', () => {
   const count = (spec) => fieldsUsed(sinceLevel3, 'core/pods', podWith(spec)).size;
   const own = (restartPolicy) => ({ containers: [container('a', { restartPolicy })] });
-  assert.equal([limited, { hostUsers: false }, recursive('Enabled'), own('Never'), own('Always')].map(count), [1, 1, 1, 1, 1]);
+  assert.equal(
+    [limited, { hostUsers: false }, recursive('Enabled'), own('Never'), own('Always')].map(count),
+    [1, 1, 1, 1, 1],
+  );
   const sidecar = { initContainers: [container('s', { restartPolicy: 'Always' })] };
   assert.equal([{}, { hostUsers: true, resources: {} }, recursive('IfPossible'), sidecar].map(count), [0, 0, 0, 0]);
 });

@@ -20,26 +20,46 @@ test('credentials go only to the registry and path that they are for', () => {
     ['*.r.test', ['eu.r.test/a'], ['r.test/a', 'a.b.r.test/a']],
     ['r.test/team', ['r.test/team/a', 'r.test/team:1'], ['r.test/teammate/a']],
   ];
-  for (const [key, yes, no] of cases) assert.equal([...yes, ...no].filter((image) => applies(key, image)), yes);
+  for (const [key, yes, no] of cases)
+    assert.equal(
+      [...yes, ...no].filter((image) => applies(key, image)),
+      yes,
+    );
 });
 
 test('wildcards match as a regular expression would', () => {
   const random = createRandom(1);
-  const word = (letters) => Array.from({ length: random.between(1, 5) }, () => letters[random.below(letters.length)]).join('');
+  const word = (letters) =>
+    Array.from({ length: random.between(1, 5) }, () => letters[random.below(letters.length)]).join('');
   for (let i = 0; i < 2_000; i += 1) {
     const [pattern, host] = [word('ab*'), word('ab')];
-    assert.is(applies(`${pattern}.test`, `${host}.test/app`), new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(host), `${pattern} ${host}`);
+    assert.is(
+      applies(`${pattern}.test`, `${host}.test/app`),
+      new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(host),
+      `${pattern} ${host}`,
+    );
   }
 });
 
 test('the most specific entry comes first, and malformed ones are skipped', () => {
-  const auths = { 'r.test': { auth: btoa('me:p:ss').replace(/=/g, '') }, 'r.test/a': login('team'), 'r.test/': null, '*.test': { auth: '!' } };
-  assert.equal(credentialsFor('r.test/a', auths, decodeBase64Text), [login('team'), { username: 'me', password: 'p:ss' }]);
+  const auths = {
+    'r.test': { auth: btoa('me:p:ss').replace(/=/g, '') },
+    'r.test/a': login('team'),
+    'r.test/': null,
+    '*.test': { auth: '!' },
+  };
+  assert.equal(credentialsFor('r.test/a', auths, decodeBase64Text), [
+    login('team'),
+    { username: 'me', password: 'p:ss' },
+  ]);
 });
 
 test('pods share a pull only if they have the same credentials', () => {
   const { services, recorder, events, put } = createVolumesWorld();
-  put(resources.secrets, 'old', { type: 'kubernetes.io/dockercfg', data: { '.dockercfg': btoa(JSON.stringify({ 'r.test': login('me') })) } });
+  put(resources.secrets, 'old', {
+    type: 'kubernetes.io/dockercfg',
+    data: { '.dockercfg': btoa(JSON.stringify({ 'r.test': login('me') })) },
+  });
   const calls = [];
   const puller = createPuller({ ...services, runtime: (call) => calls.push(call.credentials) }, recorder);
   for (const name of ['old', 'old', 'missing']) {
@@ -54,8 +74,15 @@ function pullWith(config) {
   const data = { '.dockerconfigjson': btoa(JSON.stringify(config)) };
   put(resources.secrets, 'login', { type: 'kubernetes.io/dockerconfigjson', data });
   let credentials;
-  createPuller({ ...services, runtime(call) { credentials = call.credentials; } }, recorder)
-    .pull('r.test/a', () => {}, { metadata: { namespace: 'default' }, spec: { imagePullSecrets: [{ name: 'login' }] } });
+  createPuller(
+    {
+      ...services,
+      runtime(call) {
+        credentials = call.credentials;
+      },
+    },
+    recorder,
+  ).pull('r.test/a', () => {}, { metadata: { namespace: 'default' }, spec: { imagePullSecrets: [{ name: 'login' }] } });
   return { credentials, events };
 }
 
@@ -67,7 +94,8 @@ test('logins are read as leniently as Kubernetes reads them', () => {
     { auths: { 'r.test': { auth: `${auth.slice(0, 3)}\r\n${auth.slice(3)}\n` } } },
     { auths: { 'r.test': { username: 'other', UserName: 'me', password: 'x', Password: null, auth: '' } } },
     { auths: { 'https://me@r.test/v1/': login('me'), 'other.test': { auth: '!' } }, AUTHS: {} },
-  ]) assert.equal(pullWith(config), { credentials: [login('me')], events: [] }, JSON.stringify(config));
+  ])
+    assert.equal(pullWith(config), { credentials: [login('me')], events: [] }, JSON.stringify(config));
 });
 
 test("an entry that can't be read gets an event, which quotes no secret", () => {

@@ -21,7 +21,10 @@ export function createVolumesWorld(ports = {}, kubelet = {}) {
   const calls = [];
   const events = [];
   const storage = createSimStorage({
-    schedule: (ms, work) => clock.setTimeout(work, ms), random, faults: () => faults, observe: (call) => calls.push(call),
+    schedule: (ms, work) => clock.setTimeout(work, ms),
+    random,
+    faults: () => faults,
+    observe: (call) => calls.push(call),
   });
   const replies = [];
   let entries = 0;
@@ -31,10 +34,13 @@ export function createVolumesWorld(ports = {}, kubelet = {}) {
   const recorder = { event: (_object, _type, reason, message) => events.push(`${reason}: ${message}`) };
   const services = {
     self: { name: 'node-1', capacity: { cpuMilli: 2_000, memoryBytes: 2 ** 30 }, kubelet },
-    clock, random, state: () => state, trace() {},
+    clock,
+    random,
+    state: () => state,
+    trace() {},
     nowMs: () => clock.now(),
     wallMs: () => Date.UTC(2026, 0, 1) + clock.now() + faults.wallSkewMs,
-    newUid: () => `00000000-0000-4000-8000-${String(uids += 1).padStart(12, '0')}`,
+    newUid: () => `00000000-0000-4000-8000-${String((uids += 1)).padStart(12, '0')}`,
     submit: (ops, _fence, done) =>
       clock.setTimeout(() => done(faults.quorum ? apply(ops) : { ok: false, refusal: { reason: 'Unavailable' } }), 1),
     runtime: (call, done) => done({ ok: true, mounts: call.container.mounts }),
@@ -61,11 +67,14 @@ export function createVolumesWorld(ports = {}, kubelet = {}) {
 
   /** Creates the object, or replaces the given fields of it. */
   function put(resource, name, fields = {}, namespace = 'default') {
-    const metadata = { name, ...namespace === '' ? {} : { namespace }, ...fields.metadata };
+    const metadata = { name, ...(namespace === '' ? {} : { namespace }), ...fields.metadata };
     const old = stored(resource, { metadata });
     const birth = { uid: services.newUid(), nowWallMs: services.wallMs() };
-    const outcome = apply([old === null ? createOp(resource, newborn({ apiVersion: 'v1', kind: 'Test', ...fields, metadata }, birth))
-      : updateOp(resource, old, { ...old, ...fields, metadata: { ...old.metadata, ...metadata } })]);
+    const outcome = apply([
+      old === null
+        ? createOp(resource, newborn({ apiVersion: 'v1', kind: 'Test', ...fields, metadata }, birth))
+        : updateOp(resource, old, { ...old, ...fields, metadata: { ...old.metadata, ...metadata } }),
+    ]);
     if (!outcome.ok) throw new Error(JSON.stringify(outcome));
     run();
     return stored(resource, { metadata });
@@ -83,16 +92,21 @@ export function createVolumesWorld(ports = {}, kubelet = {}) {
     const containers = [{ name: 'app', volumeMounts, ...container }];
     const pod = put(resources.pods, name, { spec: { nodeName: 'node-1', volumes, containers, ...spec } });
     const started = {
-      pod, ready: 0,
+      pod,
+      ready: 0,
       create(env = [], podIP = '10.244.0.2') {
         let result;
-        agents[0].createContainer(pod, podIP, { name: 'app', env }, (given) => { result = given; });
+        agents[0].createContainer(pod, podIP, { name: 'app', env }, (given) => {
+          result = given;
+        });
         run();
         return result.ok ? result.mounts : result.failure.message;
       },
       read: (path) => [...storage.files].find(([key]) => key.endsWith(`${pod.metadata.uid}/${path}`))?.[1],
     };
-    agents[0].setUp(pod, () => { started.ready += 1; });
+    agents[0].setUp(pod, () => {
+      started.ready += 1;
+    });
     run();
     return started;
   }
@@ -100,7 +114,17 @@ export function createVolumesWorld(ports = {}, kubelet = {}) {
   put(resources.namespaces, 'default', {}, '');
   restart();
   return {
-    services, recorder, storage, faults, calls, events, run, put, stored, restart, startPod,
+    services,
+    recorder,
+    storage,
+    faults,
+    calls,
+    events,
+    run,
+    put,
+    stored,
+    restart,
+    startPod,
     manager: () => agents[0],
     remove: (resource, object) => apply([deleteOp(resource, stored(resource, object))]),
   };

@@ -15,22 +15,32 @@ const config = { name: 'config', configMap: { name: 'app' } };
 const scratch = { name: 'scratch', emptyDir: {} };
 const data = { name: 'data', persistentVolumeClaim: { claimName: 'db' } };
 const tokenVolume = (name) => ({
-  name, projected: { sources: [{ serviceAccountToken: { path: 'token', audience: 'vault', expirationSeconds: 600 } }] },
+  name,
+  projected: { sources: [{ serviceAccountToken: { path: 'token', audience: 'vault', expirationSeconds: 600 } }] },
 });
-const newKeys = ({ put, services }) => put(tokenKeysResource, 'service-accounts', { keys: foundingKeys(services.newUid, 0).keys }, '');
+const newKeys = ({ put, services }) =>
+  put(tokenKeysResource, 'service-accounts', { keys: foundingKeys(services.newUid, 0).keys }, '');
 const localOn = (node) => ({ csi: { driver: localProvisioner, volumeHandle: 'pvc-1', volumeAttributes: { node } } });
 
 function bind({ put }, spec, annotations = {}) {
   const claim = put(storage.claims, 'db', { spec: { volumeName: 'pv' }, status: { phase: 'Bound' } });
   const claimRef = { namespace: 'default', name: 'db', uid: claim.metadata.uid };
-  const volume = put(storage.volumes, 'pv', { metadata: { finalizers: [localDataFinalizer], annotations }, spec: { claimRef, ...spec } }, '');
+  const volume = put(
+    storage.volumes,
+    'pv',
+    { metadata: { finalizers: [localDataFinalizer], annotations }, spec: { claimRef, ...spec } },
+    '',
+  );
   return { claim, volume };
 }
 
 test('a pod waits for its ConfigMap, follows it, and keeps the files when it is deleted', () => {
   const world = createVolumesWorld();
   const web = world.startPod([config]);
-  assert.equal([web.ready, world.events], [0, ['FailedMount: MountVolume.SetUp failed for volume "config" : configmap "app" not found']]);
+  assert.equal(
+    [web.ready, world.events],
+    [0, ['FailedMount: MountVolume.SetUp failed for volume "config" : configmap "app" not found']],
+  );
   world.put(resources.configMaps, 'app', { data: { a: '1' } });
   assert.equal([web.ready, web.read('config/a')], [1, '1']);
   const map = world.put(resources.configMaps, 'app', { data: {}, binaryData: { b: btoa('2') } });
@@ -38,7 +48,9 @@ test('a pod waits for its ConfigMap, follows it, and keeps the files when it is 
   world.remove(resources.configMaps, map);
   world.run(120);
   assert.equal([web.ready, web.read('config/a'), web.read('config/b'), world.calls.length], [1, undefined, '2', 2]);
-  assert.equal(web.create(), [{ source: `/pods/${web.pod.metadata.uid}/config`, target: '/config', readOnly: true, relabel: true }]);
+  assert.equal(web.create(), [
+    { source: `/pods/${web.pod.metadata.uid}/config`, target: '/config', readOnly: true, relabel: true },
+  ]);
 });
 
 test('the last change wins, however slow and unreliable the disk is', () => {
@@ -56,23 +68,49 @@ test('the last change wins, however slow and unreliable the disk is', () => {
 test('items pick keys, paths and modes; only an optional source may lack them', () => {
   const world = createVolumesWorld();
   world.put(resources.secrets, 'tls', { data: { key: 'aw==', crt: 'Yw==', other: '' } });
-  const items = [{ key: 'key', path: './a//key', mode: 0o400 }, { key: 'crt', path: 'crt' }, { key: 'toString', path: 'x' }];
+  const items = [
+    { key: 'key', path: './a//key', mode: 0o400 },
+    { key: 'crt', path: 'crt' },
+    { key: 'toString', path: 'x' },
+  ];
   const secret = { secretName: 'tls', defaultMode: 0o440, items };
-  world.startPod([{ name: 'lenient', secret: { ...secret, optional: true } }, { name: 'strict', secret }]);
+  world.startPod([
+    { name: 'lenient', secret: { ...secret, optional: true } },
+    { name: 'strict', secret },
+  ]);
   const [{ source }] = world.calls;
-  assert.equal([source.memory, source.files.map(({ path, mode }) => [path, mode])], [true, [['a/key', 0o400], ['crt', 0o440]]]);
+  assert.equal(
+    [source.memory, source.files.map(({ path, mode }) => [path, mode])],
+    [
+      true,
+      [
+        ['a/key', 0o400],
+        ['crt', 0o440],
+      ],
+    ],
+  );
   assert.match(world.events[0], '"strict" : references non-existent secret key: toString');
 });
 
 test('downward API files follow the labels', () => {
   const world = createVolumesWorld();
-  const web = world.startPod([{ name: 'info', downwardAPI: { items: [
-    { path: 'labels', fieldRef: { fieldPath: 'metadata.labels' } },
-    { path: 'zone', fieldRef: { fieldPath: "metadata.labels['zone']" } },
-    { path: 'cpu', resourceFieldRef: { containerName: 'app', resource: 'limits.cpu', divisor: '1m' } },
-  ] } }]);
+  const web = world.startPod([
+    {
+      name: 'info',
+      downwardAPI: {
+        items: [
+          { path: 'labels', fieldRef: { fieldPath: 'metadata.labels' } },
+          { path: 'zone', fieldRef: { fieldPath: "metadata.labels['zone']" } },
+          { path: 'cpu', resourceFieldRef: { containerName: 'app', resource: 'limits.cpu', divisor: '1m' } },
+        ],
+      },
+    },
+  ]);
   world.put(resources.pods, 'web', { metadata: { labels: { zone: 'east', app: 'web' } } });
-  assert.equal(['labels', 'zone', 'cpu'].map((name) => web.read(`info/${name}`)), ['app="web"\nzone="east"', 'east', '2000']);
+  assert.equal(
+    ['labels', 'zone', 'cpu'].map((name) => web.read(`info/${name}`)),
+    ['app="web"\nzone="east"', 'east', '2000'],
+  );
 });
 
 test('a token is bound to its pod, and renewed by age, key and clock without a quorum', () => {
@@ -83,7 +121,10 @@ test('a token is bound to its pod, and renewed by age, key and clock without a q
   const web = world.startPod([tokenVolume('vault')]);
   const token = () => parseToken(web.read('vault/token'));
   const first = token();
-  assert.equal([first.claims.aud, first.claims['kubernetes.io'].pod], [['vault'], { name: 'web', uid: web.pod.metadata.uid }]);
+  assert.equal(
+    [first.claims.aud, first.claims['kubernetes.io'].pod],
+    [['vault'], { name: 'web', uid: web.pod.metadata.uid }],
+  );
   world.run(470);
   assert.is(token().text, first.text);
   world.run(80);
@@ -108,7 +149,10 @@ test('a pod runs before its account exists, and gets a token only if the account
 
 test('without the port, only the automatic token is left out', () => {
   const world = createVolumesWorld({ volumes: undefined });
-  assert.equal([world.startPod([tokenVolume('kube-api-access-x')]).ready, world.startPod([scratch], {}, 'b').ready], [1, 0]);
+  assert.equal(
+    [world.startPod([tokenVolume('kube-api-access-x')]).ready, world.startPod([scratch], {}, 'b').ready],
+    [1, 0],
+  );
   assert.match(world.events[0], 'this peer has no volumes port');
 });
 
@@ -117,14 +161,25 @@ test('subPathExpr is expanded and checked; a volume that nothing mounts is not a
   const web = createVolumesWorld().startPod([scratch, config], { container: { volumeMounts } });
   assert.equal([web.ready, web.create()], [1, 'missing value for DIR']);
   assert.match(web.create([{ name: 'DIR', value: '..' }]), "must not contain '..'");
-  assert.equal(web.create([{ name: 'DIR', value: 'a' }]),
-    [{ source: `/pods/${web.pod.metadata.uid}/scratch/a/x`, target: '/logs', readOnly: false, relabel: true }]);
+  assert.equal(web.create([{ name: 'DIR', value: 'a' }]), [
+    { source: `/pods/${web.pod.metadata.uid}/scratch/a/x`, target: '/logs', readOnly: false, relabel: true },
+  ]);
 });
 
 test("/etc/hosts follows the pod's address, and a container may bring its own resolv.conf", () => {
-  const world = createVolumesWorld({ dns: { address: () => '10.244.0.1', hostFiles: () => ({ hosts: '', resolvConf: '' }) } });
-  const web = world.startPod([scratch], { container: { volumeMounts: [{ name: 'scratch', mountPath: '/etc/resolv.conf' }] } });
-  assert.equal(web.create().map(({ target, optional }) => [target, optional]), [['/etc/resolv.conf', undefined], ['/etc/hosts', true]]);
+  const world = createVolumesWorld({
+    dns: { address: () => '10.244.0.1', hostFiles: () => ({ hosts: '', resolvConf: '' }) },
+  });
+  const web = world.startPod([scratch], {
+    container: { volumeMounts: [{ name: 'scratch', mountPath: '/etc/resolv.conf' }] },
+  });
+  assert.equal(
+    web.create().map(({ target, optional }) => [target, optional]),
+    [
+      ['/etc/resolv.conf', undefined],
+      ['/etc/hosts', true],
+    ],
+  );
   web.create([], '10.244.0.9');
   assert.match(web.read('.etc/hosts'), '10.244.0.9\tweb');
 });
@@ -151,9 +206,11 @@ test('a claim is mounted only if its volume is its own and is on this node', () 
   assert.match(world.startPod([{ name: 'tmp', ephemeral: {} }]).create(), 'pod is not owner');
 });
 
-test("a claim is set up under the name that a kubelet gives it", () => {
+test('a claim is set up under the name that a kubelet gives it', () => {
   const cases = [
-    [localOn('node-1'), 'pv/mount'], [{ nfs: { server: 'nas', path: '/db' } }, 'pv'], [{ local: { path: '/mnt/ssd' } }, 'pv'],
+    [localOn('node-1'), 'pv/mount'],
+    [{ nfs: { server: 'nas', path: '/db' } }, 'pv'],
+    [{ local: { path: '/mnt/ssd' } }, 'pv'],
     [{ hostPath: { path: '/mnt/ssd' } }, undefined],
   ];
   for (const [spec, alias] of cases) {
@@ -174,7 +231,10 @@ test('a new volume is recorded before its pod starts, and is never created again
   assert.is(first.ready, 0);
   world.faults.quorum = true;
   world.run(2);
-  assert.equal([first.ready, world.stored(storage.volumes, volume).metadata.annotations['shoal.dev/data']], [1, 'created']);
+  assert.equal(
+    [first.ready, world.stored(storage.volumes, volume).metadata.annotations['shoal.dev/data']],
+    [1, 'created'],
+  );
 
   world.storage.files.delete('/volumes/pvc-1');
   assert.match(first.create(), "the volume's data is missing");
@@ -190,19 +250,34 @@ test('a new volume is recorded before its pod starts, and is never created again
 
 test("an earlier release's volume is new only to the pod that was waiting for it", () => {
   const volume = { metadata: { annotations: provisioned, creationTimestamp: '2026-01-02' } };
-  const pod = (creationTimestamp, containerID) => ({ metadata: { creationTimestamp }, status: { containerStatuses: [{ containerID }] } });
-  const cases = [[pod('2026-01-01'), 2], [pod('2026-01-01', 'docker://1'), 2], [pod('2026-01-03'), 2], [pod('2026-01-01'), 3]];
-  assert.equal(cases.map(([each, level]) => isUnused(volume, each, level)), [true, false, false, false]);
+  const pod = (creationTimestamp, containerID) => ({
+    metadata: { creationTimestamp },
+    status: { containerStatuses: [{ containerID }] },
+  });
+  const cases = [
+    [pod('2026-01-01'), 2],
+    [pod('2026-01-01', 'docker://1'), 2],
+    [pod('2026-01-03'), 2],
+    [pod('2026-01-01'), 3],
+  ];
+  assert.equal(
+    cases.map(([each, level]) => isUnused(volume, each, level)),
+    [true, false, false, false],
+  );
 });
 
 test('a claim that holds more than its size is named until it fits again', () => {
-  const world = createVolumesWorld(), state = world.services.state();
+  const world = createVolumesWorld(),
+    state = world.services.state();
   bind(world, { ...localOn('node-1'), capacity: { storage: '1Mi' } });
   world.startPod([data]);
   world.storage.files.set('/volumes/pvc-1/file', 'x'.repeat(3 * 2 ** 20));
   for (const seconds of [31, 1]) world.run(seconds);
   assert.match(claimProblems(state)[0].message, 'Claim default/db holds 3Mi on node-1, more than its size of 1Mi.');
-  assert.equal(list(state, resources.events).map(({ reason, involvedObject }) => [reason, involvedObject.name]), [['VolumeOverCapacity', 'db']]);
+  assert.equal(
+    list(state, resources.events).map(({ reason, involvedObject }) => [reason, involvedObject.name]),
+    [['VolumeOverCapacity', 'db']],
+  );
   world.storage.files.delete('/volumes/pvc-1/file');
   world.run(31);
   assert.equal(claimProblems(state), []);
@@ -217,11 +292,22 @@ test("a pod's generated files are bounded, unless the node lifts the limits", ()
     [[secret(3), secret(3, 'more')], small, undefined, 'more than its memory limit of 4Mi'],
     [[secret(60)], {}, undefined, 'would take 42Mi, and this node allows 32Mi'],
     [[{ name: 'config', configMap: { name: 'app', items: items(60) } }], {}, undefined, '--pod-volume-files-max'],
-    [[{ name: 'fields', downwardAPI: { items: items(9_000).map(({ path }) => ({ path, fieldRef: { fieldPath: 'metadata.name' } })) } }], {}, undefined, 'allows 32Mi'],
+    [
+      [
+        {
+          name: 'fields',
+          downwardAPI: { items: items(9_000).map(({ path }) => ({ path, fieldRef: { fieldPath: 'metadata.name' } })) },
+        },
+      ],
+      {},
+      undefined,
+      'allows 32Mi',
+    ],
     [[secret(6)], small, 0, null],
   ];
   for (const [volumes, spec, podVolumeFilesMax, refusal] of cases) {
-    const world = createVolumesWorld({}, { podVolumeFilesMax }), key = 'x'.repeat(700 * 1024);
+    const world = createVolumesWorld({}, { podVolumeFilesMax }),
+      key = 'x'.repeat(700 * 1024);
     world.put(resources.secrets, 'app', { data: { key: btoa(key) } });
     world.put(resources.configMaps, 'app', { data: { key } });
     assert.is(world.startPod(volumes, spec).ready, refusal === null ? 1 : 0);
@@ -233,11 +319,20 @@ test('whatever is mounted inside a volume of files gets a mount point there', ()
   const world = createVolumesWorld();
   world.put(resources.configMaps, 'app', { data: { key: 'value' } });
   const volumeMounts = [
-    { name: 'config', mountPath: '/c' }, { name: 'scratch', mountPath: '/c/d', subPath: 'd' }, { name: 'scratch', mountPath: '/c/e/f' },
-    { name: 'config', mountPath: '/c/d/key', subPath: 'key' }, { name: 'scratch', mountPath: '/cc' },
+    { name: 'config', mountPath: '/c' },
+    { name: 'scratch', mountPath: '/c/d', subPath: 'd' },
+    { name: 'scratch', mountPath: '/c/e/f' },
+    { name: 'config', mountPath: '/c/d/key', subPath: 'key' },
+    { name: 'scratch', mountPath: '/cc' },
   ];
   world.startPod([config, scratch], { container: { volumeMounts } }).create();
-  assert.equal(world.calls.filter(({ call }) => call === 'mount-point').map(({ path }) => path).sort(), ['d', 'e/f']);
+  assert.equal(
+    world.calls
+      .filter(({ call }) => call === 'mount-point')
+      .map(({ path }) => path)
+      .sort(),
+    ['d', 'e/f'],
+  );
 });
 
 test('the sweep removes what a failed tear-down or an earlier run left', () => {
@@ -250,7 +345,9 @@ test('the sweep removes what a failed tear-down or an earlier run left', () => {
   };
   assert.is(sweep().length, 3);
   world.faults.failure = 1_000;
-  world.manager().tearDown(failed, () => { world.faults.failure = 0; });
+  world.manager().tearDown(failed, () => {
+    world.faults.failure = 0;
+  });
   world.run();
   assert.equal([sweep().length, world.events], [2, ['FailedUnmount: input/output error']]);
   world.restart();

@@ -14,14 +14,18 @@ import { version } from '../../../../runtime/host/version.ts';
 import { createApiWorld } from './api-world.ts';
 
 const runtimeLabel = { 'shoal.dev/runtime': 'docker' };
-const oldNode = (metadata) =>
-  ({ metadata: { name: 'old', ...metadata }, status: { nodeInfo: { kubeProxyVersion: 'v1.36.0+shoal' } } });
+const oldNode = (metadata) => ({
+  metadata: { name: 'old', ...metadata },
+  status: { nodeInfo: { kubeProxyVersion: 'v1.36.0+shoal' } },
+});
 
 function cluster(level, node = oldNode({ labels: runtimeLabel })) {
-  const world = createApiWorld(), state = world.state();
-  const put = (resource, object) => world.write([
-    createOp(resource, newborn({ apiVersion: 'v1', kind: 'Any', ...object }, { uid: resource, nowWallMs: 0 })),
-  ]).outcome.objects[0];
+  const world = createApiWorld(),
+    state = world.state();
+  const put = (resource, object) =>
+    world.write([
+      createOp(resource, newborn({ apiVersion: 'v1', kind: 'Any', ...object }, { uid: resource, nowWallMs: 0 })),
+    ]).outcome.objects[0];
   if (level > 1) applyEntry(state, { index: 1, term: 0, kind: 'config', data: encodeMembers([], level) });
   put('core/namespaces', { metadata: { name: 'default' } });
   put('core/nodes', node);
@@ -51,7 +55,8 @@ test('a snapshot keeps the format of 0.1.0 until the level changes, and one of a
 });
 
 test('probes and CA rotation are refused only while a node would ignore them', () => {
-  const probed = { readinessProbe: { tcpSocket: { port: 80 } } }, early = cluster(1, oldNode());
+  const probed = { readinessProbe: { tcpSocket: { port: 80 } } },
+    early = cluster(1, oldNode());
   assert.is(cluster(1).createPod(probed), 'created');
   assert.is(early.createPod({}), 'created');
   assert.match(early.createPod(probed), 'release 0.1.0 on old would ignore readinessProbe');
@@ -71,9 +76,13 @@ test('the fields of 0.2.0 wait for level 2', () => {
 
 test('from level 2, a quota counts what a pod still holds', () => {
   const containers = (cpu) => [{ name: 'c', resources: { requests: { cpu } } }];
-  const sized = (asked, held) => ({ spec: { containers: containers(asked) }, status: { containerStatuses: containers(held) } });
+  const sized = (asked, held) => ({
+    spec: { containers: containers(asked) },
+    status: { containerStatuses: containers(held) },
+  });
   function usedAfterEachStep(level) {
-    const { world, state, put } = cluster(level), metadata = { namespace: 'default', name: 'x' };
+    const { world, state, put } = cluster(level),
+      metadata = { namespace: 'default', name: 'x' };
     put('core/resourcequotas', { metadata, status: { hard: { cpu: '2' }, used: { cpu: '0' } } });
     put('core/pods', { metadata, ...sized('2', '2') });
     return [sized('1', '2'), sized('1', '1'), sized('3', '1'), sized('1', '3')].map((change) => {

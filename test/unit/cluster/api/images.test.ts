@@ -13,16 +13,26 @@ import { place } from '../../../../cluster/state/indexes.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
 
-const admin = { name: 'admin', groups: ['system:masters'] }, app = repositoryPath('docker.io/library/app');
+const admin = { name: 'admin', groups: ['system:masters'] },
+  app = repositoryPath('docker.io/library/app');
 const [one, two] = ['1', '2'].map((digit) => `sha256:${digit.repeat(64)}`);
 const buildsOf = (digest) => [{ platform: 'linux/amd64', config: { digest, size: 1 }, layers: [] }];
 
 function world(level = 3) {
-  const state = { ...emptyContents('10.96.0.0/12'), level }, context = { nowWallMs: 0, uid: () => 'uid' };
+  const state = { ...emptyContents('10.96.0.0/12'), level },
+    context = { nowWallMs: 0, uid: () => 'uid' };
   const write = (ops) => ops.forEach(({ key, object = null }) => place(state, key, object));
-  const add = (resource, object) => place(state, keyOf(resource, object), newborn(object, { uid: 'uid', nowWallMs: 0 }));
+  const add = (resource, object) =>
+    place(state, keyOf(resource, object), newborn(object, { uid: 'uid', nowWallMs: 0 }));
   function ask(method, path, query = '', { body = {}, user = admin } = {}) {
-    const request = { method, path, query, user, headers: { 'content-type': 'application/json' }, body: Buffer.from(JSON.stringify(body)) };
+    const request = {
+      method,
+      path,
+      query,
+      user,
+      headers: { 'content-type': 'application/json' },
+      body: Buffer.from(JSON.stringify(body)),
+    };
     const result = handle(request, state, context);
     if (result.type === 'command') write(result.ops);
     return result.response?.status ?? 200;
@@ -32,35 +42,68 @@ function world(level = 3) {
     place(state, imageKey(digest), { ...get(state, imageKey(digest)), copies });
     return ask('POST', app, `digest=${digest}&tag=latest`);
   }
-  const runPod = (image) => add(resources.pods, { metadata: { namespace: 'default', name: 'p' }, spec: { containers: [{ image }] } });
-  const collect = (nowWallMs) => write(imageController.reconcile(state, 'images/untagged', { nowWallMs }).steps.flatMap(({ ops }) => ops));
+  const runPod = (image) =>
+    add(resources.pods, { metadata: { namespace: 'default', name: 'p' }, spec: { containers: [{ image }] } });
+  const collect = (nowWallMs) =>
+    write(imageController.reconcile(state, 'images/untagged', { nowWallMs }).steps.flatMap(({ ops }) => ops));
   for (const name of 'ab') add(resources.nodes, { metadata: { name, annotations: { 'shoal.dev/peer-id': name } } });
   return { state, add, ask, push, runPod, collect };
 }
 
 test('pushing needs its own right, which can name repositories and gives no access to data', () => {
-  const { add, ask } = world(), user = { name: 'ci', groups: [] }, upload = `blob=${one}&size=1`;
+  const { add, ask } = world(),
+    user = { name: 'ci', groups: [] },
+    upload = `blob=${one}&size=1`;
   assert.is(ask('POST', app, upload, { user }), 403);
-  const rules = [{ apiGroups: ['images.shoal.dev'], resources: ['images'], verbs: ['create'], resourceNames: ['docker.io/library/app'] }];
+  const rules = [
+    {
+      apiGroups: ['images.shoal.dev'],
+      resources: ['images'],
+      verbs: ['create'],
+      resourceNames: ['docker.io/library/app'],
+    },
+  ];
   add(resources.clusterRoles, { metadata: { name: 'r' }, rules });
-  add(resources.clusterRoleBindings, { metadata: { name: 'r' }, roleRef: { kind: 'ClusterRole', name: 'r' }, subjects: [{ kind: 'User', name: 'ci' }] });
+  add(resources.clusterRoleBindings, {
+    metadata: { name: 'r' },
+    roleRef: { kind: 'ClusterRole', name: 'r' },
+    subjects: [{ kind: 'User', name: 'ci' }],
+  });
   assert.is(ask('POST', app, upload, { user }), 200);
-  const others = [['POST', repositoryPath('docker.io/library/db')], ['DELETE', app], ['GET', `${imageApi}blobs/${one}`], ['GET', `${imageApi}exports/app`]];
-  assert.equal(others.map(([method, path]) => ask(method, path, '', { user })), [403, 403, 403, 403]);
+  const others = [
+    ['POST', repositoryPath('docker.io/library/db')],
+    ['DELETE', app],
+    ['GET', `${imageApi}blobs/${one}`],
+    ['GET', `${imageApi}exports/app`],
+  ];
+  assert.equal(
+    others.map(([method, path]) => ask(method, path, '', { user })),
+    [403, 403, 403, 403],
+  );
 });
 
 test('bad requests, and any push before the upgrade is finished, are refused', () => {
   const { ask } = world();
-  assert.equal([
-    ask('POST', repositoryPath('app'), 'missing'), ask('POST', repositoryPath('shoal.dev/hello'), 'missing'), ask('POST', app, `blob=${one}&size=-1`),
-    ask('POST', app, `digest=${one}&tag=a/b`), ask('POST', app, '', { body: { builds: buildsOf('sha256:../x') } }), world(2).ask('POST', app, 'missing'),
-  ], [400, 400, 400, 400, 400, 409]);
+  assert.equal(
+    [
+      ask('POST', repositoryPath('app'), 'missing'),
+      ask('POST', repositoryPath('shoal.dev/hello'), 'missing'),
+      ask('POST', app, `blob=${one}&size=-1`),
+      ask('POST', app, `digest=${one}&tag=a/b`),
+      ask('POST', app, '', { body: { builds: buildsOf('sha256:../x') } }),
+      world(2).ask('POST', app, 'missing'),
+    ],
+    [400, 400, 400, 400, 400, 409],
+  );
 });
 
 test('a tag moves only to an image with a copy, and the replaced image stays while a pod names its digest', () => {
   const { state, push, runPod, collect } = world();
   assert.equal([push(one), push(two, []), pushedImage(state, 'app').digest], [200, 409, one]);
-  assert.equal([push(two), pushedImage(state, 'docker.io/library/app:latest').digest, pushedImage(state, 'app:1')], [200, two, null]);
+  assert.equal(
+    [push(two), pushedImage(state, 'docker.io/library/app:latest').digest, pushedImage(state, 'app:1')],
+    [200, two, null],
+  );
   collect(3_599_000);
   runPod(`app@${one}`);
   collect(3_600_000);
@@ -78,7 +121,10 @@ test('an image that is short of copies is a problem, keeps its last node from le
   push(one, ['a', 'b']);
   assert.equal([imageProblems(state), lastImageCopyOn(state, 'a')], [[], null]);
   runPod('app');
-  assert.equal([ask('DELETE', app, 'tag=latest'), ask('DELETE', app, 'tag=latest&force'), get(state, imageKey(one))], [409, 200, null]);
+  assert.equal(
+    [ask('DELETE', app, 'tag=latest'), ask('DELETE', app, 'tag=latest&force'), get(state, imageKey(one))],
+    [409, 200, null],
+  );
 });
 
 test.run();

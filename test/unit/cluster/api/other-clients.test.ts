@@ -12,7 +12,10 @@ test('a deprecated watch path becomes a watch of the same objects', () => {
     return `${request.path}?${request.query}`;
   };
   assert.is(turned('GET', '/api/v1/watch/namespaces'), '/api/v1/namespaces?watch=1');
-  assert.is(turned('GET', '/apis/apps/v1/watch/namespaces/a/deployments/b', 'watch=0'), '/apis/apps/v1/namespaces/a/deployments/b?watch=1&watch=0');
+  assert.is(
+    turned('GET', '/apis/apps/v1/watch/namespaces/a/deployments/b', 'watch=0'),
+    '/apis/apps/v1/namespaces/a/deployments/b?watch=1&watch=0',
+  );
   for (const path of ['/api/v1/namespaces/watch/pods', '/api/v1/watch', '/api/v1/watch/', '/apis/apps/watch/v1']) {
     assert.is(turned('GET', path), `${path}?`);
   }
@@ -21,17 +24,31 @@ test('a deprecated watch path becomes a watch of the same objects', () => {
 
 test("a watch of the nodes' Leases begins with what a list shows, and follows renewals and nodes", () => {
   const world = createApiWorld();
-  const addNode = (name) => world.ask({
-    method: 'POST', path: '/api/v1/nodes',
-    headers: { 'content-type': 'application/json' },
-    body: Buffer.from(JSON.stringify({ apiVersion: 'v1', kind: 'Node', metadata: { name, annotations: { 'shoal.dev/peer-id': 'peer-1' } } })),
-  });
-  const events = (text) => text.trim().split('\n').map((line) => JSON.parse(line));
+  const addNode = (name) =>
+    world.ask({
+      method: 'POST',
+      path: '/api/v1/nodes',
+      headers: { 'content-type': 'application/json' },
+      body: Buffer.from(
+        JSON.stringify({
+          apiVersion: 'v1',
+          kind: 'Node',
+          metadata: { name, annotations: { 'shoal.dev/peer-id': 'peer-1' } },
+        }),
+      ),
+    });
+  const events = (text) =>
+    text
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
   const brief = (text) => events(text).map(({ type, object }) => `${type} ${object.metadata.name ?? ''}`.trim());
   addNode('a');
   const path = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
   const { watch } = world.ask({
-    method: 'GET', path, query: 'watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=1',
+    method: 'GET',
+    path,
+    query: 'watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=1',
   });
   const initial = [...watch.initial].join('');
   assert.equal(brief(initial), ['ADDED a', 'BOOKMARK']);

@@ -8,13 +8,19 @@ import { forgetChanges } from '../../../../cluster/state/watch.ts';
 import { createApiWorld, disturb } from './api-world.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';
-const nameOf = (n) => `map-${String(n).padStart(4, '0')}`, keyOf = (n) => `core/configmaps/default/${nameOf(n)}`;
+const nameOf = (n) => `map-${String(n).padStart(4, '0')}`,
+  keyOf = (n) => `core/configmaps/default/${nameOf(n)}`;
 
 test('the later pages of a large list show its revision for five minutes', () => {
-  const world = createApiWorld(), total = memoryLimits.pagedListObjectsMin + 10;
+  const world = createApiWorld(),
+    total = memoryLimits.pagedListObjectsMin + 10;
   function create(collection, name) {
     const body = new TextEncoder().encode(JSON.stringify({ metadata: { name } }));
-    assert.is(world.ask({ method: 'POST', path: collection, headers: { 'content-type': 'application/json' }, body }).response.status, 201);
+    assert.is(
+      world.ask({ method: 'POST', path: collection, headers: { 'content-type': 'application/json' }, body }).response
+        .status,
+      201,
+    );
   }
   create('/api/v1/namespaces', 'default');
   for (let n = 0; n < total; n += 1) create(path, nameOf(n));
@@ -33,8 +39,14 @@ test('the later pages of a large list show its revision for five minutes', () =>
   while (pages.at(-1).metadata.continue) pages.push(pageAfter(pages.at(-1)));
 
   const items = pages.flatMap((page) => page.items);
-  assert.equal(items.map(({ metadata }) => metadata.name), Array.from({ length: total }, (_, n) => nameOf(n)));
-  assert.equal(items.filter(({ metadata }) => metadata.labels !== undefined), []);
+  assert.equal(
+    items.map(({ metadata }) => metadata.name),
+    Array.from({ length: total }, (_, n) => nameOf(n)),
+  );
+  assert.equal(
+    items.filter(({ metadata }) => metadata.labels !== undefined),
+    [],
+  );
   assert.is(new Set(pages.map(({ metadata }) => metadata.resourceVersion)).size, 1);
   assert.equal(pageAfter(pages[0]), pages[1]);
 

@@ -10,9 +10,16 @@ import { createRandom } from '../../../../cluster/random.ts';
 const random = createRandom(14);
 const pick = (values) => values[random.below(values.length)];
 const scalars = {
-  'string': ['a', 'Größe ✓'], 'bool': [true], 'int32': [1, -2_000_000_000], 'int64': [300, -1, 2 ** 52], 'double': [0.5, -3],
-  'bytes': [btoa('\0\xff')], 'time': ['2026-02-03T04:05:06Z'], 'micro-time': ['2026-02-03T04:05:06.000789Z'],
-  'quantity': ['100Mi'], 'int-or-string': [8080, 0, '25%'],
+  string: ['a', 'Größe ✓'],
+  bool: [true],
+  int32: [1, -2_000_000_000],
+  int64: [300, -1, 2 ** 52],
+  double: [0.5, -3],
+  bytes: [btoa('\0\xff')],
+  time: ['2026-02-03T04:05:06Z'],
+  'micro-time': ['2026-02-03T04:05:06.000789Z'],
+  quantity: ['100Mi'],
+  'int-or-string': [8080, 0, '25%'],
 };
 
 function sample(type, depth) {
@@ -21,11 +28,17 @@ function sample(type, depth) {
   if (type.is !== 'definition') return [sample(type.of, depth), sample(type.of, depth)];
   const definition = definitionOf(type.name);
   const alternatives = {
-    JSONSchemaPropsOrBool: [true, false], JSONSchemaPropsOrArray: [[{ type: 'string' }]], JSONSchemaPropsOrStringArray: [['a']],
+    JSONSchemaPropsOrBool: [true, false],
+    JSONSchemaPropsOrArray: [[{ type: 'string' }]],
+    JSONSchemaPropsOrStringArray: [['a']],
   };
-  if (definition.as !== null) return pick([{ type: 'object' }, ...alternatives[definition.type] ?? []]);
-  return Object.assign({}, ...definition.fields.filter(({ number }) => number !== null && random.chance(3, 3 + depth * depth))
-    .map(({ name, type: of }) => (name === '...' ? sample(of, depth) : { [name]: sample(of, depth + 1) })));
+  if (definition.as !== null) return pick([{ type: 'object' }, ...(alternatives[definition.type] ?? [])]);
+  return Object.assign(
+    {},
+    ...definition.fields
+      .filter(({ number }) => number !== null && random.chance(3, 3 + depth * depth))
+      .map(({ name, type: of }) => (name === '...' ? sample(of, depth) : { [name]: sample(of, depth + 1) })),
+  );
 }
 
 function write(object) {
@@ -37,7 +50,9 @@ function write(object) {
 }
 
 test('every kind survives the round trip', () => {
-  const kinds = definitionNames().map(definitionOf).filter(({ place }) => place !== null);
+  const kinds = definitionNames()
+    .map(definitionOf)
+    .filter(({ place }) => place !== null);
   assert.ok(kinds.length > 50);
   for (const { name, group, version, type } of kinds) {
     const apiVersion = group === '' ? version : `${group}/${version}`;

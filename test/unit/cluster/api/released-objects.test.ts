@@ -11,13 +11,16 @@ import { statefulSet } from '../../../../cluster/api/resources/apps.ts';
 import { createKubeletWorld } from '../../actors/agents/kubelet-world.ts';
 import { createCluster } from '../../actors/leader/controllers/workload-world.ts';
 
-const lines = readFileSync(new URL('../../../data/objects-0.1.0.jsonl', import.meta.url), 'utf8').trim().split('\n');
+const lines = readFileSync(new URL('../../../data/objects-0.1.0.jsonl', import.meta.url), 'utf8')
+  .trim()
+  .split('\n');
 const records = lines.map((line) => JSON.parse(line));
 const named = (name) => records.find(({ key }) => key.endsWith(`/${name}`));
 
 function send(world, path, { method, type, body }) {
   const headers = { 'content-type': `application/${type}` };
-  return world.ask({ method, path, query: 'fieldManager=user', headers, body: Buffer.from(JSON.stringify(body)) }).response;
+  return world.ask({ method, path, query: 'fieldManager=user', headers, body: Buffer.from(JSON.stringify(body)) })
+    .response;
 }
 
 for (const { key, path, manifest, stored } of records) {
@@ -25,7 +28,7 @@ for (const { key, path, manifest, stored } of records) {
     labelled: { method: 'PATCH', type: 'merge-patch+json', body: { metadata: { labels: { a: 'b' } } } },
     'applied again': { method: 'PATCH', type: 'apply-patch+yaml', body: manifest },
     // A Job's manifest lacks the generated selector, which is immutable.
-    ...manifest.kind !== 'Job' && { replaced: { method: 'PUT', type: 'json', body: manifest } },
+    ...(manifest.kind !== 'Job' && { replaced: { method: 'PUT', type: 'json', body: manifest } }),
   };
   for (const [name, write] of Object.entries(writes)) {
     test(`${key} can be ${name}`, () => {
@@ -44,15 +47,26 @@ for (const { key, path, manifest, stored } of records) {
 }
 
 test('a new StatefulSet is refused for what an old one may keep', () => {
-  const fields = statefulSet.validate(named('invalid.now').stored, null).map(({ field }) => field).join();
-  for (const field of ['metadata.name', 'serviceName', 'maxUnavailable', 'volumes[1].name', 'volumeClaimTemplates[0]']) {
+  const fields = statefulSet
+    .validate(named('invalid.now').stored, null)
+    .map(({ field }) => field)
+    .join();
+  for (const field of [
+    'metadata.name',
+    'serviceName',
+    'maxUnavailable',
+    'volumes[1].name',
+    'volumeClaimTemplates[0]',
+  ]) {
     assert.match(fields, field);
   }
 });
 
 test('the leader acts on all of them, and an invalid one can be deleted', () => {
   const cluster = createCluster();
-  const ops = records.filter(({ stored }) => stored.kind !== 'Service').map(({ key, stored }) => ({ op: 'create', key, object: stored }));
+  const ops = records
+    .filter(({ stored }) => stored.kind !== 'Service')
+    .map(({ key, stored }) => ({ op: 'create', key, object: stored }));
   assert.ok(cluster.world.write(ops).ok);
   cluster.kubelet(3);
   assert.is(cluster.get('deployments', 'web').status.readyReplicas, 1);
@@ -64,7 +78,8 @@ test('the leader acts on all of them, and an invalid one can be deleted', () => 
 });
 
 test('a hook without a command fails its container, not the peer', () => {
-  const world = createKubeletWorld(), { key, stored } = named('empty-hooks');
+  const world = createKubeletWorld(),
+    { key, stored } = named('empty-hooks');
   world.startPeer();
   world.write([{ op: 'create', key, object: { ...stored, spec: { ...stored.spec, nodeName: 'n1' } } }]);
   world.run(5_000);

@@ -19,7 +19,9 @@ function randomValue(random, depth) {
 test('the size bound is never too small, and is infinite exactly for values that are too deep', () => {
   const random = createRandom(1);
   for (let n = 0; n < 2_000; n += 1) {
-    const value = randomValue(random, 5), text = JSON.stringify(value), bound = jsonBytesBound(value, 3);
+    const value = randomValue(random, 5),
+      text = JSON.stringify(value),
+      bound = jsonBytesBound(value, 3);
     assert.ok(bound >= Buffer.byteLength(text), text);
     assert.is(bound === Infinity, isDeeper(value, 3), text);
   }
@@ -32,7 +34,11 @@ test('a path splits the same way whatever was asked before it', () => {
 
 test('memoize keeps null results, skips long keys and forgets when it is full', () => {
   let calls = 0;
-  const compute = memoize(() => { calls += 1; return null; }), long = 'x'.repeat(300);
+  const compute = memoize(() => {
+      calls += 1;
+      return null;
+    }),
+    long = 'x'.repeat(300);
   for (const key of ['a', 'a', long, long]) compute(key);
   assert.is(calls, 3);
   for (let n = 0; n < 2_000; n += 1) compute(String(n));

@@ -10,30 +10,47 @@ import { createRandom } from '../../../../cluster/random.ts';
 import { electionTimeout } from '../../../../runtime/cli/election-flags.ts';
 import { member } from './log-cluster.ts';
 
-const [a, b, c] = [peerId('a'), peerId('b'), peerId('c')], one = term(1);
+const [a, b, c] = [peerId('a'), peerId('b'), peerId('c')],
+  one = term(1);
 
 /** Voter b, which last heard its leader a at time 0. */
 function follower(electionTimeoutMs?: number) {
   const snapshot = { index: index(1), term: one, members: [a, b, c].map((id) => member(id, true)) };
-  const log = createLog({ self: b, electionTimeoutMs }, { hard: { term: one, vote: null }, snapshot, entries: [] }, createRandom(1));
+  const log = createLog(
+    { self: b, electionTimeoutMs },
+    { hard: { term: one, vote: null }, snapshot, entries: [] },
+    createRandom(1),
+  );
   let dueMs = 0;
   function feed(event: LogEvent, atMs: number): readonly LogMessage[] {
     const effects = step(log, event, atMs);
     for (const effect of effects) if (effect.type === 'arm') dueMs = atMs + effect.ms;
     return effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []));
   }
-  const heartbeat = { type: 'append', term: one, prevIndex: index(1), prevTerm: one, commit: index(1), entries: [], round: 1 } as const;
+  const heartbeat = {
+    type: 'append',
+    term: one,
+    prevIndex: index(1),
+    prevTerm: one,
+    commit: index(1),
+    entries: [],
+    round: 1,
+  } as const;
   feed({ type: 'message', from: a, message: heartbeat }, 0);
   /** Returns when it asked for an election, if it did by then. */
   function runUntil(endMs: number): number | null {
-    for (let atMs = dueMs; atMs <= endMs; atMs = dueMs) if (feed({ type: 'timer', timer: 'election' }, atMs).length > 0) return atMs;
+    for (let atMs = dueMs; atMs <= endMs; atMs = dueMs)
+      if (feed({ type: 'timer', timer: 'election' }, atMs).length > 0) return atMs;
     return null;
   }
   return { log, feed, runUntil };
 }
 
-const ask = (type: 'pre-vote' | 'vote', from = c): LogEvent =>
-  ({ type: 'message', from, message: { type, term: term(2), lastIndex: index(1), lastTerm: one } });
+const ask = (type: 'pre-vote' | 'vote', from = c): LogEvent => ({
+  type: 'message',
+  from,
+  message: { type, term: term(2), lastIndex: index(1), lastTerm: one },
+});
 
 test('a silent leader gets the configured timeout, and one that is gone the shortest', () => {
   assert.is(follower().runUntil(60_000), 1_850);
@@ -82,7 +99,8 @@ test('delays raise the timeout up to a bound, and fade; outages do not count', (
 
 test('--election-timeout takes a duration within bounds', () => {
   assert.equal(['600ms', '1.8s', '1m'].map(electionTimeout), [600, 1_800, 60_000]);
-  for (const wrong of ['', '5', '599ms', '61s', '-1s', '1e3ms', '2h', ' 2s']) assert.throws(() => electionTimeout(wrong), /from 600ms to 60s/);
+  for (const wrong of ['', '5', '599ms', '61s', '-1s', '1e3ms', '2h', ' 2s'])
+    assert.throws(() => electionTimeout(wrong), /from 600ms to 60s/);
 });
 
 test.run();

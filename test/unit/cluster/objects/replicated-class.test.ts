@@ -17,7 +17,10 @@ test('bad parameters are refused by name', () => {
     assert.is(parseRedundancy({ copies }), `copies must be a whole number from 1 to 5, not "${copies}"`);
   }
   assert.is(parseRedundancy({ copies: '2', minCopies: '3' }), 'minCopies must be a whole number from 1 to 2, not "3"');
-  assert.is(parseRedundancy({ replicas: '3' }), 'unknown parameter "replicas"; the parameters are copies and minCopies');
+  assert.is(
+    parseRedundancy({ replicas: '3' }),
+    'unknown parameter "replicas"; the parameters are copies and minCopies',
+  );
 });
 
 test('a new cluster has no replicated volumes', () => assert.equal(allVolumeHealth(createState()), []));

@@ -16,8 +16,9 @@ const values = (input) => readYaml(input).map(({ value }) => value);
 
 test('scalars follow YAML 1.1, but dates and times stay strings', () => {
   const text = '[yes, Off, "yes", 0644, 0o17, 0x1F, -0b11, 089, 1_000, 1e3, .5, ~, 22:22, 2026-01-02, 1.2.3, 100m]';
-  assert.equal(values(text),
-    [[true, false, 'yes', 420, 15, 31, -3, 89, 1000, 1000, 0.5, null, '22:22', '2026-01-02', '1.2.3', '100m']]);
+  assert.equal(values(text), [
+    [true, false, 'yes', 420, 15, 31, -3, 89, 1000, 1000, 0.5, null, '22:22', '2026-01-02', '1.2.3', '100m'],
+  ]);
   assert.equal(values('{on: !!str 1, 2: !!binary aGk=, c: !!int "3", d: }'), [{ true: '1', 2: 'hi', c: 3, d: null }]);
 });
 
@@ -58,7 +59,27 @@ test('a body of 3,000 lines can be applied', () => {
 
 test('random strings survive a round trip, and random text gives documents or a located error', () => {
   const random = createRandom(1);
-  const pieces = ['yes', 'n', '0', '7', '_', '0x', '.', 'e', '-', '<<', ': ', '\n', '&a ', '*a', '[', ']', '~', '"', '\r'];
+  const pieces = [
+    'yes',
+    'n',
+    '0',
+    '7',
+    '_',
+    '0x',
+    '.',
+    'e',
+    '-',
+    '<<',
+    ': ',
+    '\n',
+    '&a ',
+    '*a',
+    '[',
+    ']',
+    '~',
+    '"',
+    '\r',
+  ];
   const draw = () => Array.from({ length: 1 + random.below(4) }, () => pieces[random.below(pieces.length)]).join('');
   for (let i = 0; i < 1000; i++) {
     const value = { [draw()]: [draw()] };

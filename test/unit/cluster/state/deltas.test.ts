@@ -20,7 +20,8 @@ import { createState } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { encodeCommand, encodeMembers } from '../../../../cluster/wire.ts';
 
-const random = createRandom(40), origin = peerId('peer-1');
+const random = createRandom(40),
+  origin = peerId('peer-1');
 const pick = <T>(items: readonly T[]): T => items[random.below(items.length)] as T;
 const times = <T>(length: number, make: () => T): T[] => Array.from({ length }, make);
 const copy = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
@@ -28,9 +29,12 @@ const names = ['a', 'b', 'c', '0', '7', 'length', 'constructor', '__proto__'];
 
 function someJson(depth: number): Json {
   switch (random.below(depth === 0 ? 1 : 4)) {
-    case 0: return pick([null, true, 0, 1, '', 'a']);
-    case 1: return times(random.below(4), () => someJson(depth - 1));
-    default: return Object.fromEntries(times(random.below(4), () => [pick(names), someJson(depth - 1)]));
+    case 0:
+      return pick([null, true, 0, 1, '', 'a']);
+    case 1:
+      return times(random.below(4), () => someJson(depth - 1));
+    default:
+      return Object.fromEntries(times(random.below(4), () => [pick(names), someJson(depth - 1)]));
   }
 }
 
@@ -47,7 +51,9 @@ function varied(value: Json): Json {
 
 test('a delta gives the exact JSON text of the new value, and leaves the old one alone', () => {
   for (const before of times(5_000, () => someJson(4))) {
-    const after = varied(before), text = JSON.stringify(before), delta = deltaOf(before, after);
+    const after = varied(before),
+      text = JSON.stringify(before),
+      delta = deltaOf(before, after);
     const result = delta === undefined ? before : applyDelta(before, copy(delta), 64);
     assert.is(JSON.stringify(result), JSON.stringify(after));
     assert.is(JSON.stringify(before), text);
@@ -57,13 +63,24 @@ test('a delta gives the exact JSON text of the new value, and leaves the old one
 test('deltas keep their stored form', () => {
   const before = { a: 1, list: [{ x: 1 }, { x: 2 }], gone: true, moved: { p: 1, q: 2 }, unset: 1 };
   const after = { a: 2, list: [{ x: 1 }, { x: 3 }, 4], moved: { q: 2, p: 1 }, unset: undefined, added: { b: [] } };
-  assert.is(JSON.stringify(deltaOf(before, after as unknown as Json)),
-    '{"a":2,"list":[{"1":{"x":3},"2":4},3],"moved":[{},["q","p"]],"added":[{"b":[]}],"gone":[],"unset":[]}');
+  assert.is(
+    JSON.stringify(deltaOf(before, after as unknown as Json)),
+    '{"a":2,"list":[{"1":{"x":3},"2":4},3],"moved":[{},["q","p"]],"added":[{"b":[]}],"gone":[],"unset":[]}',
+  );
 });
 
 test('a malformed delta gives nothing, and no delta throws or changes a prototype', () => {
-  const malformed = ['[]', '{"a":{"b":1}}', '{"list":[{},1e9]}', '{"list":[{"5":1},2]}', '[{},["x"]]', '{"__proto__":[{}]}', '{"a":[[[[[1]]]]]}'];
-  for (const text of malformed) assert.is(applyDelta({ a: 1, list: [1] }, JSON.parse(text) as Json, 4), undefined, text);
+  const malformed = [
+    '[]',
+    '{"a":{"b":1}}',
+    '{"list":[{},1e9]}',
+    '{"list":[{"5":1},2]}',
+    '[{},["x"]]',
+    '{"__proto__":[{}]}',
+    '{"a":[[[[[1]]]]]}',
+  ];
+  for (const text of malformed)
+    assert.is(applyDelta({ a: 1, list: [1] }, JSON.parse(text) as Json, 4), undefined, text);
   for (const delta of times(5_000, () => someJson(3))) {
     const result = applyDelta(someJson(3), delta, 64);
     if (result !== undefined) assert.is(JSON.stringify(copy(result)), JSON.stringify(result));
@@ -79,15 +96,25 @@ test('sharing parts never changes the JSON text of any object', () => {
   }
 });
 
-const meta = (name: string) => ({ name, uid: `uid-${name}`, resourceVersion: '', creationTimestamp: '2026-11-24T08:00:00Z' });
+const meta = (name: string) => ({
+  name,
+  uid: `uid-${name}`,
+  resourceVersion: '',
+  creationTimestamp: '2026-11-24T08:00:00Z',
+});
 const env = Array.from({ length: 50 }, (_, n) => ({ name: `E${n}`, value: 'value' }));
-const podNamed = (name: string): Pod => ({
-  apiVersion: 'v1', kind: 'Pod', metadata: { ...meta(name), namespace: 'n' },
-  spec: { containers: [{ name: 'main', image: 'web:1', env }] }, status: { phase: 'Pending' },
-}) as Pod;
+const podNamed = (name: string): Pod =>
+  ({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { ...meta(name), namespace: 'n' },
+    spec: { containers: [{ name: 'main', image: 'web:1', env }] },
+    status: { phase: 'Pending' },
+  }) as Pod;
 const keyOf = (name: string) => objectKey(resources.pods, 'n', name);
 const stored = (state: State, name: string): Pod => state.objects.get(keyOf(name)) as Pod;
-const encoded = (ops: readonly (Op | DeltaOp)[], sequence = 1) => encodeCommand({ id: { origin, incarnation: 1, sequence }, ops });
+const encoded = (ops: readonly (Op | DeltaOp)[], sequence = 1) =>
+  encodeCommand({ id: { origin, incarnation: 1, sequence }, ops });
 
 function commit(state: State, ops: readonly (Op | DeltaOp)[]): Outcome {
   const at = state.revision + 1;
@@ -104,7 +131,8 @@ function stateWithPods(level: number): State {
 
 test('a binding as a delta is a fraction of the pod, and gives the same state', () => {
   const [whole, compact] = times(2, () => stateWithPods(featureLevels.nodeHealth)) as [State, State];
-  const ops = [bindOp(stored(whole, 'a'), 'node-1', 0)], deltas = withDeltas(compact, ops);
+  const ops = [bindOp(stored(whole, 'a'), 'node-1', 0)],
+    deltas = withDeltas(compact, ops);
   assert.ok(encoded(deltas).length < encoded(ops).length / 6);
   assert.equal(withoutDeltas(compact, { id: { origin, incarnation: 1, sequence: 1 }, ops: deltas }).ops, ops);
   assert.equal(commit(compact, deltas), commit(whole, ops));
@@ -113,9 +141,14 @@ test('a binding as a delta is a fraction of the pod, and gives the same state', 
 });
 
 test('a delta is refused as its update would be, and a second write of its key stays whole', () => {
-  const state = stateWithPods(featureLevels.nodeHealth), pod = stored(state, 'a');
-  const ops = [bindOp(pod, 'node-1', 0)], deltas = withDeltas(state, ops);
-  assert.equal(withDeltas(state, [...ops, ...ops]).map(({ op }) => op), ['delta', 'update']);
+  const state = stateWithPods(featureLevels.nodeHealth),
+    pod = stored(state, 'a');
+  const ops = [bindOp(pod, 'node-1', 0)],
+    deltas = withDeltas(state, ops);
+  assert.equal(
+    withDeltas(state, [...ops, ...ops]).map(({ op }) => op),
+    ['delta', 'update'],
+  );
   const { status: _, ...bare } = pod;
   for (const change of [updateOp(resources.pods, pod, bare), { op: 'delete', key: keyOf('a') } as const]) {
     assert.ok(commit(state, [change]).ok);
@@ -131,7 +164,8 @@ test('a delta is refused as its update would be, and a second write of its key s
 });
 
 test('below feature level 3, deltas are neither written nor applied', () => {
-  const state = stateWithPods(featureLevels.podResize), ops = [bindOp(stored(state, 'a'), 'node-1', 0)];
+  const state = stateWithPods(featureLevels.podResize),
+    ops = [bindOp(stored(state, 'a'), 'node-1', 0)];
   assert.is(withDeltas(state, ops), ops);
   assert.not(commit(state, withDeltas(stateWithPods(featureLevels.nodeHealth), ops)).ok);
 });

@@ -12,21 +12,32 @@ import { parseSurvey } from '../../../../runtime/admin/ssh/survey.ts';
 import { createAuthority } from '../../../../runtime/api/http/certificates.ts';
 import { base64, withMachines } from './mock-machines.ts';
 
-const failure = (promise) => promise.then(() => 'no failure', ({ message }) => message);
+const failure = (promise) =>
+  promise.then(
+    () => 'no failure',
+    ({ message }) => message,
+  );
 const saved = ({ kubeconfig }) => parse(readFileSync(kubeconfig, 'utf8'));
 const steps = (...names) => names.flatMap((name) => [`${name} release`, `${name} service`]);
 
-test('one command a machine makes one cluster, and no token is on a command line or left behind', () => withMachines(async (world) => {
-  for (const name of ['a', 'b']) assert.is((await world.add([name])).unreachable, null);
-  await world.add(['c', 'd'], { worker: true });
-  assert.equal(world.log, steps('a', 'b', 'c', 'd'));
-  assert.equal(Object.values(world.machines).map(({ role }) => role), ['member', 'member', 'worker', 'worker']);
-  assert.is(world.scripts.filter((script) => script.includes('--token-file - 192.0.2.1:7443')).length, 3);
-  assert.not.match([...world.scripts, ...world.printed].join('\n'), 'abcdef.');
-  assert.is(world.tokens.size, 0);
-  assert.equal(saved(world).contexts.map(({ name }) => name), ['shoal', 'shoal/a', 'shoal/b']);
-  assert.is(saved(world).users[0].user['client-certificate-data'], base64('a'));
-}));
+test('one command a machine makes one cluster, and no token is on a command line or left behind', () =>
+  withMachines(async (world) => {
+    for (const name of ['a', 'b']) assert.is((await world.add([name])).unreachable, null);
+    await world.add(['c', 'd'], { worker: true });
+    assert.equal(world.log, steps('a', 'b', 'c', 'd'));
+    assert.equal(
+      Object.values(world.machines).map(({ role }) => role),
+      ['member', 'member', 'worker', 'worker'],
+    );
+    assert.is(world.scripts.filter((script) => script.includes('--token-file - 192.0.2.1:7443')).length, 3);
+    assert.not.match([...world.scripts, ...world.printed].join('\n'), 'abcdef.');
+    assert.is(world.tokens.size, 0);
+    assert.equal(
+      saved(world).contexts.map(({ name }) => name),
+      ['shoal', 'shoal/a', 'shoal/b'],
+    );
+    assert.is(saved(world).users[0].user['client-certificate-data'], base64('a'));
+  }));
 
 test('a run that is cut off at any step is completed by repeating it, and a further run changes nothing', async () => {
   const all = ['a packages', ...steps('a', 'b', 'c')];
@@ -41,104 +52,163 @@ test('a run that is cut off at any step is completed by repeating it, and a furt
       world.agrees = false;
       await world.add(['a', 'b', 'c']);
       assert.equal(world.log, all);
-      assert.is(world.scripts.filter((script) => script.includes('install --brief') && !script.includes('--token-file')).length,
-        step === 'a service' ? 2 : 1);
+      assert.is(
+        world.scripts.filter((script) => script.includes('install --brief') && !script.includes('--token-file')).length,
+        step === 'a service' ? 2 : 1,
+      );
     });
   }
 });
 
-test('nothing changes before every machine is checked and the user has agreed', () => withMachines(async (world) => {
-  Object.assign(world.machine('b'), { machine: 'aarch64', firewall: 'firewalld', has: ['apt-get', 'containerd', 'wireguard', 'tar', 'ip'] });
-  assert.match(await failure(world.add(['a', 'b'])), /^b: it needs shoal_0.3.0_arm64.deb; build that with `npm run release -- --arch arm64`/);
-  assert.match(await failure(world.add(['a', 'root@a'])), 'are the same machine');
-  assert.match(await failure(world.add(['a'], { worker: true })), 'a worker needs a cluster');
-  world.publish('shoal-0.3.0-linux-arm64.tar.gz', 'shoal_0.2.0_arm64.deb');
-  world.agrees = false;
-  assert.is(await failure(world.add(['a', 'b'])), 'declined');
-  assert.is(world.printed.at(-1), ['On b:', 'install nftables, iptables, conntrack, wireguard-tools, containernetworking-plugins',
-    `install Shoal 0.3.0 from ${world.dir}/shoal-0.3.0-linux-arm64.tar.gz`,
-    'allow Shoal\'s ports and its pods\' traffic in firewalld', 'join "shoal" as a member'].join('\n  - '));
-  assert.equal([world.log, existsSync(world.kubeconfig)], [[], false]);
-  world.agrees = true;
-  await world.add(['a', 'b']);
-  assert.is(world.machine('b').file, 'shoal-0.3.0-linux-arm64.tar.gz');
-}));
+test('nothing changes before every machine is checked and the user has agreed', () =>
+  withMachines(async (world) => {
+    Object.assign(world.machine('b'), {
+      machine: 'aarch64',
+      firewall: 'firewalld',
+      has: ['apt-get', 'containerd', 'wireguard', 'tar', 'ip'],
+    });
+    assert.match(
+      await failure(world.add(['a', 'b'])),
+      /^b: it needs shoal_0.3.0_arm64.deb; build that with `npm run release -- --arch arm64`/,
+    );
+    assert.match(await failure(world.add(['a', 'root@a'])), 'are the same machine');
+    assert.match(await failure(world.add(['a'], { worker: true })), 'a worker needs a cluster');
+    world.publish('shoal-0.3.0-linux-arm64.tar.gz', 'shoal_0.2.0_arm64.deb');
+    world.agrees = false;
+    assert.is(await failure(world.add(['a', 'b'])), 'declined');
+    assert.is(
+      world.printed.at(-1),
+      [
+        'On b:',
+        'install nftables, iptables, conntrack, wireguard-tools, containernetworking-plugins',
+        `install Shoal 0.3.0 from ${world.dir}/shoal-0.3.0-linux-arm64.tar.gz`,
+        "allow Shoal's ports and its pods' traffic in firewalld",
+        'join "shoal" as a member',
+      ].join('\n  - '),
+    );
+    assert.equal([world.log, existsSync(world.kubeconfig)], [[], false]);
+    world.agrees = true;
+    await world.add(['a', 'b']);
+    assert.is(world.machine('b').file, 'shoal-0.3.0-linux-arm64.tar.gz');
+  }));
 
-test('a file that fails its checksum is not sent', () => withMachines(async (world) => {
-  writeFileSync(join(world.dir, 'SHA256SUMS'), `\ufeff${'0'.repeat(64)}  shoal_0.3.0_amd64.deb\r\n`);
-  assert.match(await failure(world.add(['a'])), 'does not match its checksum');
-  assert.equal(world.log, []);
-}));
+test('a file that fails its checksum is not sent', () =>
+  withMachines(async (world) => {
+    writeFileSync(join(world.dir, 'SHA256SUMS'), `\ufeff${'0'.repeat(64)}  shoal_0.3.0_amd64.deb\r\n`);
+    assert.match(await failure(world.add(['a'])), 'does not match its checksum');
+    assert.equal(world.log, []);
+  }));
 
-test('an upgrade takes followers, then the leader, then workers, and stops at the first that stays unhealthy', () => withMachines(async (world) => {
-  await world.add(['a', 'b', 'c']);
-  await world.add(['w'], { worker: true });
-  world.publish('shoal_0.10.0_amd64.deb');
-  world.machine('c').breaksAt = '0.10.0';
-  world.log.length = 0;
-  assert.match(await failure(world.add(['w', 'a', 'b', 'c'])), /^c: it did not become healthy: c is unreachable.*\nNot changed: a, w\.$/);
-  assert.match(await failure(world.add(['a'])), 'not restarting it while another member is unhealthy: c is unreachable');
-  assert.equal(world.log.splice(0), steps('b', 'c'));
+test('an upgrade takes followers, then the leader, then workers, and stops at the first that stays unhealthy', () =>
+  withMachines(async (world) => {
+    await world.add(['a', 'b', 'c']);
+    await world.add(['w'], { worker: true });
+    world.publish('shoal_0.10.0_amd64.deb');
+    world.machine('c').breaksAt = '0.10.0';
+    world.log.length = 0;
+    assert.match(
+      await failure(world.add(['w', 'a', 'b', 'c'])),
+      /^c: it did not become healthy: c is unreachable.*\nNot changed: a, w\.$/,
+    );
+    assert.match(
+      await failure(world.add(['a'])),
+      'not restarting it while another member is unhealthy: c is unreachable',
+    );
+    assert.equal(world.log.splice(0), steps('b', 'c'));
 
-  world.publish('shoal_0.10.1_amd64.deb');
-  await world.add(['w', 'a', 'b', 'c']);
-  assert.equal(world.log, steps('c', 'b', 'a', 'w'));
-}));
+    world.publish('shoal_0.10.1_amd64.deb');
+    await world.add(['w', 'a', 'b', 'c']);
+    assert.equal(world.log, steps('c', 'b', 'a', 'w'));
+  }));
 
-test('an upgrade that was cut off before the restart is finished, and a newer machine is not downgraded', () => withMachines(async (world) => {
-  await world.add(['a']);
-  world.machine('a').version = '0.4.0';
-  await world.add(['a']);
-  assert.equal([world.log.slice(2), world.machine('a').running], [['a service'], '0.4.0']);
-}));
+test('an upgrade that was cut off before the restart is finished, and a newer machine is not downgraded', () =>
+  withMachines(async (world) => {
+    await world.add(['a']);
+    world.machine('a').version = '0.4.0';
+    await world.add(['a']);
+    assert.equal([world.log.slice(2), world.machine('a').running], [['a service'], '0.4.0']);
+  }));
 
-test('a machine with a release from before shoal add needs a newer one', () => withMachines(async (world) => {
-  Object.assign(world.machine('a'), { role: 'member', version: '0.2.0', running: '0.2.0' });
-  assert.match(await failure(world.add(['a'], { releases: [] })), 'npm run release');
-  await world.add(['a']);
-  assert.equal([world.log, saved(world)['current-context']], [steps('a'), 'shoal']);
-}));
+test('a machine with a release from before shoal add needs a newer one', () =>
+  withMachines(async (world) => {
+    Object.assign(world.machine('a'), { role: 'member', version: '0.2.0', running: '0.2.0' });
+    assert.match(await failure(world.add(['a'], { releases: [] })), 'npm run release');
+    await world.add(['a']);
+    assert.equal([world.log, saved(world)['current-context']], [steps('a'), 'shoal']);
+  }));
 
-test('a cluster is never created or mixed up by mistake', () => withMachines(async (world) => {
-  await world.add(['a']);
-  Object.assign(world.machine('x'), { role: 'member', version: '0.3.0', ca: base64((await createAuthority('other')).cert) });
-  assert.match(await failure(world.add(['a', 'x'])), 'members of different clusters');
-  assert.match(await failure(world.add(['x'])), 'a member of another cluster than "shoal"');
-  world.api.close();
-  assert.match(await failure(world.add(['b'])), /the cluster "shoal" in .* does not answer/);
-  assert.equal(world.log, steps('a'));
-  assert.match((await world.add(['a', 'b'])).unreachable, 'https://127.0.0.1:');
-  assert.equal(world.log, steps('a', 'b'));
-}));
+test('a cluster is never created or mixed up by mistake', () =>
+  withMachines(async (world) => {
+    await world.add(['a']);
+    Object.assign(world.machine('x'), {
+      role: 'member',
+      version: '0.3.0',
+      ca: base64((await createAuthority('other')).cert),
+    });
+    assert.match(await failure(world.add(['a', 'x'])), 'members of different clusters');
+    assert.match(await failure(world.add(['x'])), 'a member of another cluster than "shoal"');
+    world.api.close();
+    assert.match(await failure(world.add(['b'])), /the cluster "shoal" in .* does not answer/);
+    assert.equal(world.log, steps('a'));
+    assert.match((await world.add(['a', 'b'])).unreachable, 'https://127.0.0.1:');
+    assert.equal(world.log, steps('a', 'b'));
+  }));
 
 test('a member is healthy if it is alive, ready, caught up and runs the new version', () => {
   const members = ['a', 'ab'].map((name) => ({ name, liveness: 'alive', version: '1' }));
-  const status = { quorum: true, members, problems: [{ reason: 'NotReady', message: 'ab is not ready.' }, { reason: 'Pressure', message: 'a reports' }] };
-  assert.equal([problemOf(status, 'a', '1'), problemOf(status, 'a', '2'), problemOf({ ...status, quorum: false }, 'a')],
-    [null, 'a still reports version 1', 'the cluster has no quorum']);
+  const status = {
+    quorum: true,
+    members,
+    problems: [
+      { reason: 'NotReady', message: 'ab is not ready.' },
+      { reason: 'Pressure', message: 'a reports' },
+    ],
+  };
+  assert.equal(
+    [problemOf(status, 'a', '1'), problemOf(status, 'a', '2'), problemOf({ ...status, quorum: false }, 'a')],
+    [null, 'a still reports version 1', 'the cluster has no quorum'],
+  );
   assert.equal([obstacleTo(status, 'a'), obstacleTo(status, 'ab')], ['ab is not ready', null]);
 });
 
 test('a newcomer tries live members at their own addresses, and at those that this computer uses', () => {
-  const members = [['a', 'dead'], ['b', 'alive'], ['c', 'alive']]
-    .map(([name, liveness], index) => ({ name, liveness, addresses: [`10.0.0.${index + 1}:7000`] }));
-  assert.equal(joinCandidates({ name: 'c', members }, new Map([['c', 'c.example.com'], ['b', '127.0.0.1']])),
-    ['10.0.0.3:7000', 'c.example.com:7000', '10.0.0.2:7000']);
+  const members = [
+    ['a', 'dead'],
+    ['b', 'alive'],
+    ['c', 'alive'],
+  ].map(([name, liveness], index) => ({ name, liveness, addresses: [`10.0.0.${index + 1}:7000`] }));
+  assert.equal(
+    joinCandidates(
+      { name: 'c', members },
+      new Map([
+        ['c', 'c.example.com'],
+        ['b', '127.0.0.1'],
+      ]),
+    ),
+    ['10.0.0.3:7000', 'c.example.com:7000', '10.0.0.2:7000'],
+  );
 });
 
 test('a machine keeps the engine that it has, and gets Docker if it has none', () => {
-  const base = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar'], names = (has, runtime) => missingPackages(new Set([...base, ...has]), runtime)?.names;
+  const base = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar'],
+    names = (has, runtime) => missingPackages(new Set([...base, ...has]), runtime)?.names;
   assert.equal(names(['apt-get'], 'auto'), ['docker.io', 'wireguard-go']);
   assert.equal(names(['dnf', 'dockerd'], 'containerd'), ['containerd', 'containernetworking-plugins']);
   assert.equal([names(['containerd', 'cni'], 'auto'), names([], 'process')], [undefined, undefined]);
   assert.throws(() => names([], 'auto'), /neither apt-get nor dnf; install docker.io/);
 });
 
-test('a machine that can\'t run a release is refused with the reason', () => {
+test("a machine that can't run a release is refused with the reason", () => {
   const good = 'kernel=Linux\nmachine=aarch64\nlibc=glibc 2.28\nsystemd=yes';
   assert.is(parseSurvey(good).arch, 'arm64');
-  for (const [from, to, reason] of [['Linux', 'Darwin', /needs Linux/], ['aarch64', 'armv7l', /armv7l/], ['2.28', '2.9', /glibc 2.9/],
-    ['glibc 2.28', '', /another C library/], ['systemd=yes', '', /does not run systemd/]]) assert.throws(() => parseSurvey(good.replace(from, to)), reason);
+  for (const [from, to, reason] of [
+    ['Linux', 'Darwin', /needs Linux/],
+    ['aarch64', 'armv7l', /armv7l/],
+    ['2.28', '2.9', /glibc 2.9/],
+    ['glibc 2.28', '', /another C library/],
+    ['systemd=yes', '', /does not run systemd/],
+  ])
+    assert.throws(() => parseSurvey(good.replace(from, to)), reason);
 });
 
 test.run();

@@ -20,8 +20,15 @@ import { createSchedule } from '../../../../runtime/admin/backup/schedule.ts';
 import { createApiWorld } from '../../cluster/api/api-world.ts';
 
 const secret = Buffer.from('a passphrase for tests');
-const refusal = (promise) => promise.then(() => 'accepted', ({ message }) => message);
-const namesIn = (state) => everything(state).map(({ object }) => object.metadata.name).sort();
+const refusal = (promise) =>
+  promise.then(
+    () => 'accepted',
+    ({ message }) => message,
+  );
+const namesIn = (state) =>
+  everything(state)
+    .map(({ object }) => object.metadata.name)
+    .sort();
 let dir, path;
 
 test.before.each(() => {
@@ -43,23 +50,31 @@ function sample() {
 }
 
 test('a backup is of one revision, and leaves out the private keys', () => {
-  const { put, state } = sample(), { rest } = backupResponse(state, true);
+  const { put, state } = sample(),
+    { rest } = backupResponse(state, true);
   put('core/nodes', { name: 'later' });
   assert.equal(namesIn(decodeState(joined([...rest]))), ['kube-system', 'old']);
 });
 
 test('a file reads back, and any damage or another key is refused', async () => {
-  const snapshot = encodeState(sample().state), random = createRandom(1);
-  assert.equal(await writeBackup(path, secret, async () => [snapshot.subarray(0, 9), snapshot.subarray(9)]),
-    { revision: 3, objects: 3 });
+  const snapshot = encodeState(sample().state),
+    random = createRandom(1);
+  assert.equal(await writeBackup(path, secret, async () => [snapshot.subarray(0, 9), snapshot.subarray(9)]), {
+    revision: 3,
+    objects: 3,
+  });
   assert.is(statSync(path).mode & 0o777, 0o600);
   assert.equal(encodeState((await readBackup(path, secret)).state), snapshot);
   assert.match(await refusal(readBackup(path, Buffer.from('another'))), 'wrong key');
 
   const good = readFileSync(path);
   const flipped = (at) => good.with(at, good[at] ^ (1 << random.below(8)));
-  const damages = [flipped, (at) => good.subarray(0, at), (at) => Buffer.concat([good, good.subarray(at)]),
-    (at) => Buffer.concat([good.subarray(0, at), good.subarray(at + 1)])];
+  const damages = [
+    flipped,
+    (at) => good.subarray(0, at),
+    (at) => Buffer.concat([good, good.subarray(at)]),
+    (at) => Buffer.concat([good.subarray(0, at), good.subarray(at + 1)]),
+  ];
   for (let n = 0; n < 400; n += 1) {
     writeFileSync(path, damages[n % damages.length](random.below(good.length)));
     assert.match(await refusal(readBackup(path, secret)), 'damaged');
@@ -88,12 +103,21 @@ test('a failed backup leaves the previous one, and no other kind of file is repl
 });
 
 test('a key is the same however its text was saved', async () => {
-  const key = 'caf\u00e9 with a long passphrase', utf16 = () => Buffer.from(`\ufeff${key}\r\n`, 'utf16le');
+  const key = 'caf\u00e9 with a long passphrase',
+    utf16 = () => Buffer.from(`\ufeff${key}\r\n`, 'utf16le');
   const read = (content) => {
     writeFileSync(path, content);
     return readKeyFile(path);
   };
-  const forms = [key, `${key}\n`, `\ufeff${key}\r\n`, `# backups\n\n  ${key}\u00a0\n\n`, key.normalize('NFD'), utf16(), utf16().swap16()];
+  const forms = [
+    key,
+    `${key}\n`,
+    `\ufeff${key}\r\n`,
+    `# backups\n\n  ${key}\u00a0\n\n`,
+    key.normalize('NFD'),
+    utf16(),
+    utf16().swap16(),
+  ];
   for (const form of forms) assert.is(String(await read(form)), key);
   assert.equal(await read(Buffer.alloc(32, 0x80)), Buffer.alloc(32, 0x80));
   assert.match(await refusal(read('# nothing but a long comment\n')), 'at least 16');
@@ -101,13 +125,19 @@ test('a key is the same however its text was saved', async () => {
 });
 
 test('the schedule survives a restart, and prunes only its own files, after a success', async () => {
-  const at = (hour) => Date.UTC(2027, 0, 1, hour), file = (hour) => `a-20270101T0${hour}0000Z.backup`;
+  const at = (hour) => Date.UTC(2027, 0, 1, hour),
+    file = (hour) => `a-20270101T0${hour}0000Z.backup`;
   const foreign = 'b-20200101T000000Z.backup';
   let fails = false;
-  const start = () => createSchedule({
-    dir, prefix: 'a-', intervalMs: 7_200_000, keep: 2, log: () => undefined,
-    save: async (to) => (fails ? Promise.reject(new Error('full')) : writeFileSync(to, '')),
-  });
+  const start = () =>
+    createSchedule({
+      dir,
+      prefix: 'a-',
+      intervalMs: 7_200_000,
+      keep: 2,
+      log: () => undefined,
+      save: async (to) => (fails ? Promise.reject(new Error('full')) : writeFileSync(to, '')),
+    });
   for (const name of [foreign, `${file(0)}.1.partial`]) writeFileSync(join(dir, name), '');
   await start().check(at(0));
   const schedule = start();
@@ -115,14 +145,18 @@ test('the schedule survives a restart, and prunes only its own files, after a su
   fails = true;
   await schedule.check(at(4));
   assert.equal(readdirSync(dir), [file(0), file(2), foreign]);
-  assert.equal(schedule.metrics().map(({ samples }) => samples[0].value), [at(2) / 1000, 7_200, 1]);
+  assert.equal(
+    schedule.metrics().map(({ samples }) => samples[0].value),
+    [at(2) / 1000, 7_200, 1],
+  );
   fails = false;
   await schedule.check(at(5));
   assert.equal(readdirSync(dir), [file(2), file(5), foreign]);
 });
 
 test('a restore drops what belonged to the old machines, and schedules pods again', () => {
-  const { put, state } = sample(), namespace = 'kube-system';
+  const { put, state } = sample(),
+    namespace = 'kube-system';
   const token = secretFromToken({ id: 'abcdef', secret: '0123456789abcdef' }, 0);
   const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'job', uid: 'job', controller: true }];
   const pod = (metadata, phase = 'Running') =>
@@ -133,7 +167,8 @@ test('a restore drops what belonged to the old machines, and schedules pods agai
   pod({ name: 'finished', ownerReferences }, 'Succeeded');
   pod({ name: 'bare' });
   pod({ name: 'pinned', managedFields: [{ fieldsV1: { 'f:spec': { 'f:nodeName': {} } } }] });
-  const restored = restoredState(state, []), podNamed = (name) => restored.objects.get(`core/pods/${namespace}/${name}`);
+  const restored = restoredState(state, []),
+    podNamed = (name) => restored.objects.get(`core/pods/${namespace}/${name}`);
   assert.equal(namesIn(restored), ['bare', 'finished', 'kube-system', 'old', 'owned', 'password', 'pinned', 'restore']);
   assert.not(restored.objects.get('core/nodes//old'));
   assert.equal([podNamed('bare').spec, podNamed('bare').status.phase], [{ containers: [] }, 'Pending']);

@@ -10,18 +10,31 @@ import * as assert from 'uvu/assert';
 import { judgeDisk } from '../../../../runtime/admin/doctor/disk.ts';
 import { checkFirewall } from '../../../../runtime/admin/doctor/firewall.ts';
 import { checkWireguard } from '../../../../runtime/admin/doctor/pod-network.ts';
-import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from '../../../../runtime/admin/doctor/system.ts';
+import {
+  checkCgroups,
+  checkClock,
+  checkModules,
+  checkRouteManager,
+  checkTools,
+} from '../../../../runtime/admin/doctor/system.ts';
 import { shoalCommand } from '../../../e2e/cluster.ts';
 
 const host = (run, files = {}) => ({
-  run: async (...words) => run(words.join(' ')), read: (path) => files[path] ?? null, exists: (path) => path in files,
+  run: async (...words) => run(words.join(' ')),
+  read: (path) => files[path] ?? null,
+  exists: (path) => path in files,
 });
-const without = (word) => (command) => command.includes(word) ? null : '';
+const without = (word) => (command) => (command.includes(word) ? null : '');
 const needs = { tcpPorts: [7443, 6443], podRange: '10.244.0.0/16' };
-const table = (name, hook, policy, ...rules) => [
-  `table ${name} {`, '\tchain c {', `\t\ttype filter hook ${hook} priority filter; policy ${policy};`,
-  ...rules.map((rule) => `\t\t${rule}`), '\t}', '}',
-].join('\n');
+const table = (name, hook, policy, ...rules) =>
+  [
+    `table ${name} {`,
+    '\tchain c {',
+    `\t\ttype filter hook ${hook} priority filter; policy ${policy};`,
+    ...rules.map((rule) => `\t\t${rule}`),
+    '\t}',
+    '}',
+  ].join('\n');
 
 test('a firewall gets a fix in its own terms, for only what it lacks', async () => {
   const open = ['tcp dport { 22, 6000-8000 } accept', 'udp dport 8472 accept'];
@@ -29,24 +42,51 @@ test('a firewall gets a fix in its own terms, for only what it lacks', async () 
     [table('ip filter', 'forward', 'drop'), undefined],
     [table('ip6 filter', 'input', 'drop'), undefined],
     [table('inet filter', 'input', 'drop', ...open, 'ip saddr 10.244.0.0/16 accept'), undefined],
-    [table('inet filter', 'forward', 'drop'), 'accept traffic from and to 10.244.0.0/16 in its input and forward chains'],
-    [table('ip filter', 'input', 'drop', 'jump ufw-user-input', 'tcp dport 6443 accept', 'udp dport 7443 accept'),
-      'ufw allow 7443/tcp; ufw allow 8472/udp; ufw allow from 10.244.0.0/16'],
-    [table('inet firewalld', 'input', 'accept', ...open, 'reject with icmpx admin-prohibited'),
-      'firewall-cmd --permanent --zone=trusted --add-source=10.244.0.0/16; firewall-cmd --reload'],
-  ]) assert.is((await checkFirewall(host(() => ruleset), needs))[0].fix, fix, ruleset);
+    [
+      table('inet filter', 'forward', 'drop'),
+      'accept traffic from and to 10.244.0.0/16 in its input and forward chains',
+    ],
+    [
+      table('ip filter', 'input', 'drop', 'jump ufw-user-input', 'tcp dport 6443 accept', 'udp dport 7443 accept'),
+      'ufw allow 7443/tcp; ufw allow 8472/udp; ufw allow from 10.244.0.0/16',
+    ],
+    [
+      table('inet firewalld', 'input', 'accept', ...open, 'reject with icmpx admin-prohibited'),
+      'firewall-cmd --permanent --zone=trusted --add-source=10.244.0.0/16; firewall-cmd --reload',
+    ],
+  ])
+    assert.is(
+      (
+        await checkFirewall(
+          host(() => ruleset),
+          needs,
+        )
+      )[0].fix,
+      fix,
+      ruleset,
+    );
 
   const legacy = '-P INPUT DROP\n-A INPUT -p tcp -m multiport --dports 22,6443:7443 -j ACCEPT';
-  const [{ message }] = await checkFirewall(host(() => legacy, { '/proc/net/ip_tables_names': 'filter' }), needs);
+  const [{ message }] = await checkFirewall(
+    host(() => legacy, { '/proc/net/ip_tables_names': 'filter' }),
+    needs,
+  );
   assert.is(message, 'iptables-legacy drops by default and has no rule for 8472/udp, pod traffic (10.244.0.0/16)');
 });
 
-test('WireGuard comes from the kernel or from wireguard-go, and only the backend wireguard can\'t do without it', async () => {
+test("WireGuard comes from the kernel or from wireguard-go, and only the backend wireguard can't do without it", async () => {
   const neither = (command) => (command.includes('wireguard') ? null : '');
   for (const [run, backend, expected] of [
-    [without('modprobe'), 'wireguard', /^ok .*wireguard-go/], [without('wireguard-go'), undefined, /^ok .*kernel/],
-    [neither, 'adaptive', /^warn the kernel has no/], [without('wg'), 'wireguard', /^fail wg is missing/], [without('wg'), 'auto', /^$/],
-  ]) assert.match((await checkWireguard(host(run), backend)).map(({ status, message }) => `${status} ${message}`).join(), expected);
+    [without('modprobe'), 'wireguard', /^ok .*wireguard-go/],
+    [without('wireguard-go'), undefined, /^ok .*kernel/],
+    [neither, 'adaptive', /^warn the kernel has no/],
+    [without('wg'), 'wireguard', /^fail wg is missing/],
+    [without('wg'), 'auto', /^$/],
+  ])
+    assert.match(
+      (await checkWireguard(host(run), backend)).map(({ status, message }) => `${status} ${message}`).join(),
+      expected,
+    );
 });
 
 test('what the pod network needs is a failure, and what is optional or unknown is a warning', async () => {
@@ -55,26 +95,39 @@ test('what the pod network needs is a failure, and what is optional or unknown i
   assert.is((await checkModules(host(without('veth'), { '/sys/module/veth': '' }))).status, 'ok');
   assert.is((await checkModules(host(without('veth')))).status, 'warn');
   assert.is((await checkModules(host(without('vxlan'), indexed))).status, 'warn');
-  assert.equal((await checkTools(host(() => null))).map(({ status }) => status), ['fail', 'fail', 'warn']);
+  assert.equal(
+    (await checkTools(host(() => null))).map(({ status }) => status),
+    ['fail', 'fail', 'warn'],
+  );
   assert.is((await checkClock(host(() => 'no'))).status, 'warn');
   assert.is((await checkClock(host(() => 'yes'))).status, 'ok');
-  assert.match(checkCgroups(host(null, { '/sys/fs/cgroup/cgroup.controllers': 'cpuset pids\n' })).message, 'cpu, memory,');
+  assert.match(
+    checkCgroups(host(null, { '/sys/fs/cgroup/cgroup.controllers': 'cpuset pids\n' })).message,
+    'cpu, memory,',
+  );
 });
 
 test('systemd-networkd is reported unless its last setting spares the routes to pods', async () => {
   const status = async (config) => (await checkRouteManager(host(() => config)))[0]?.status;
-  assert.equal(await Promise.all([null, '#ManageForeignRoutes=no', 'ManageForeignRoutes=yes\nManageForeignRoutes = false'].map(status)),
-    [undefined, 'warn', 'ok']);
+  assert.equal(
+    await Promise.all(
+      [null, '#ManageForeignRoutes=no', 'ManageForeignRoutes=yes\nManageForeignRoutes = false'].map(status),
+    ),
+    [undefined, 'warn', 'ok'],
+  );
 });
 
 test('a disk must be durable and have room, and should be fast', () => {
   const status = (change, ms) => judgeDisk('/d', { type: 0xef53, bavail: 2 ** 20, bsize: 4096, ...change }, ms).status;
-  assert.equal([status({}, 1), status({}, 80), status({ bavail: 9 }, 1), status({ type: 0x01021994 }, 1)],
-    ['ok', 'warn', 'fail', 'fail']);
+  assert.equal(
+    [status({}, 1), status({}, 80), status({ bavail: 9 }, 1), status({ type: 0x01021994 }, 1)],
+    ['ok', 'warn', 'fail', 'fail'],
+  );
 });
 
 test('the command reads --config, reports a busy port as JSON, exits with 1 and leaves no files', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-doctor-')), server = createServer().listen(0, '127.0.0.1');
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-doctor-')),
+    server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const listen = `127.0.0.1:${server.address().port}`;
   writeFileSync(join(dir, 'c.yaml'), `dir: data\nruntime: process\nlisten: ${listen}\napi-host: 127.0.0.1`);

@@ -10,46 +10,74 @@ import { describePort, neededPorts } from '../../../../runtime/admin/firewall/ne
 import { createUfw } from '../../../../runtime/admin/firewall/ufw.ts';
 
 const settings = { listen: '0.0.0.0:7443', apiPort: 6443, runtime: 'docker' };
-const needs = (changes = {}, podRange = '10.244.0.0/16') =>
-  ({ ports: neededPorts({ ...settings, ...changes }, false).filter(({ protocol }) => protocol === 'tcp'), podRange });
+const needs = (changes = {}, podRange = '10.244.0.0/16') => ({
+  ports: neededPorts({ ...settings, ...changes }, false).filter(({ protocol }) => protocol === 'tcp'),
+  podRange,
+});
 
 /** Like ufw, it replaces a rule for the same traffic, whatever its action or comment. */
 function mockUfw(initial) {
-  const state = { rules: [...initial] }, traffic = (rule) => rule.replace(/^\w+ | comment .*/g, '');
+  const state = { rules: [...initial] },
+    traffic = (rule) => rule.replace(/^\w+ | comment .*/g, '');
   const ufw = createUfw(async (_, ...words) => {
-    const [verb] = words, text = words.join(' ').replace(/^delete /, '').replace(/comment (.*)/, 'comment \'$1\'');
+    const [verb] = words,
+      text = words
+        .join(' ')
+        .replace(/^delete /, '')
+        .replace(/comment (.*)/, "comment '$1'");
     if (verb === 'show') return ['Added user rules:', ...state.rules.map((rule) => `ufw ${rule}`)].join('\n');
-    if (verb === 'delete' || verb === 'allow') state.rules = state.rules.filter((rule) => traffic(rule) !== traffic(text));
+    if (verb === 'delete' || verb === 'allow')
+      state.rules = state.rules.filter((rule) => traffic(rule) !== traffic(text));
     if (verb === 'allow') state.rules.push(text);
     return '';
   });
   return { ufw, state };
 }
 
-test('the ports follow the peer\'s flags and the features that it has', () => {
-  assert.equal(neededPorts(settings, false).map(describePort),
-    ['7443/tcp (peers)', '6443/tcp (Kubernetes API)', '8472/udp (VXLAN)', '51871/udp (WireGuard)']);
-  assert.equal(neededPorts({ listen: '[::]:7000', apiPort: 443, runtime: 'process' }, true).map((port) => describePort(port).split(' ')[0]),
-    ['7000/tcp', '443/tcp', '8472/udp', '51871/udp', '8473/tcp', '8473/udp', '10810-10909/tcp']);
+test("the ports follow the peer's flags and the features that it has", () => {
+  assert.equal(neededPorts(settings, false).map(describePort), [
+    '7443/tcp (peers)',
+    '6443/tcp (Kubernetes API)',
+    '8472/udp (VXLAN)',
+    '51871/udp (WireGuard)',
+  ]);
+  assert.equal(
+    neededPorts({ listen: '[::]:7000', apiPort: 443, runtime: 'process' }, true).map(
+      (port) => describePort(port).split(' ')[0],
+    ),
+    ['7000/tcp', '443/tcp', '8472/udp', '51871/udp', '8473/tcp', '8473/udp', '10810-10909/tcp'],
+  );
 });
 
 test('ufw gets what it lacks, follows changes, and ends as it began', async () => {
-  const theirs = ['limit 22/tcp', 'allow 80/tcp comment \'web\'', 'allow out 7443/tcp', 'allow 6443/udp'], { ufw, state } = mockUfw(theirs);
+  const theirs = ['limit 22/tcp', "allow 80/tcp comment 'web'", 'allow out 7443/tcp', 'allow 6443/udp'],
+    { ufw, state } = mockUfw(theirs);
   const first = await ufw.plan(needs());
   assert.equal(first.opens, ['7443/tcp (peers)', '6443/tcp (Kubernetes API)', 'traffic from 10.244.0.0/16 (pods)']);
   assert.equal(state.rules, theirs);
   await first.apply();
   assert.equal((await ufw.plan(needs())).opens, []);
   await (await ufw.plan(needs({ apiPort: 8443 }, '10.9.0.0/16'))).apply();
-  assert.equal(state.rules.slice(theirs.length),
-    ['7443/tcp', '8443/tcp', 'from 10.9.0.0/16'].map((rule) => `allow ${rule} comment 'shoal install'`));
+  assert.equal(
+    state.rules.slice(theirs.length),
+    ['7443/tcp', '8443/tcp', 'from 10.9.0.0/16'].map((rule) => `allow ${rule} comment 'shoal install'`),
+  );
   assert.equal([await ufw.close(), await ufw.close(), state.rules], [true, false, theirs]);
 });
 
 test('a port that the operator has a rule for is neither widened nor taken over', async () => {
-  for (const rule of ['allow 6443/tcp', 'deny 6443', 'limit log 6443/tcp', 'allow 80,6443/tcp', 'allow 6443/tcp comment \'mine\'',
-    'allow from 192.0.2.0/24 to any port 6443 proto tcp', 'allow in on eth1 to any port 6443']) {
-    const theirs = [rule, 'allow from 10.244.0.0/16'], { ufw, state } = mockUfw(theirs), change = await ufw.plan(needs());
+  for (const rule of [
+    'allow 6443/tcp',
+    'deny 6443',
+    'limit log 6443/tcp',
+    'allow 80,6443/tcp',
+    "allow 6443/tcp comment 'mine'",
+    'allow from 192.0.2.0/24 to any port 6443 proto tcp',
+    'allow in on eth1 to any port 6443',
+  ]) {
+    const theirs = [rule, 'allow from 10.244.0.0/16'],
+      { ufw, state } = mockUfw(theirs),
+      change = await ufw.plan(needs());
     assert.equal(change.opens, ['7443/tcp (peers)'], rule);
     await change.apply();
     await ufw.close();
@@ -62,9 +90,10 @@ test('a machine without ufw has nothing to open or close', async () => {
   assert.equal([await ufw.isActive(), await ufw.close()], [false, false]);
 });
 
-test('firewalld gets two policies, is reloaded only for a change, and keeps the operator\'s', async () => {
+test("firewalld gets two policies, is reloaded only for a change, and keeps the operator's", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-firewalld-'));
-  let loaded = '', reloads = 0;
+  let loaded = '',
+    reloads = 0;
   const firewalld = createFirewalld(async (_, flag) => {
     if (flag === '--reload') [loaded, reloads] = [readdirSync(folder).join(' ').replaceAll('.xml', ''), reloads + 1];
     return loaded;

@@ -13,7 +13,10 @@ import { writeSettings } from '../../../../runtime/peer/settings.ts';
 
 test('paths stay paths in the unit, and it outwaits the grace period', () => {
   const unit = (dir) => unitText({ command: ['/bin/node', '/s.js'], dir, shutdownGraceMs: 600_000 });
-  assert.match(unit('/my data'), '\nExecStart=/bin/node /s.js start --config /etc/shoal/config.yaml --dir "/my data"\n');
+  assert.match(
+    unit('/my data'),
+    '\nExecStart=/bin/node /s.js start --config /etc/shoal/config.yaml --dir "/my data"\n',
+  );
   assert.match(unit('/d'), '\nTimeoutStopSec=645\n');
   assert.match(unit('/my data/é-1'), '\nWants=my\\x20data-\\xc3\\xa9\\x2d1-volumes.mount\nAfter=my\\x20data-');
   assert.equal([unit('/my data'), '[Unit]\n'].map(dataDirectoryOf), ['/my data', null]);
@@ -23,7 +26,8 @@ test('paths stay paths in the unit, and it outwaits the grace period', () => {
 });
 
 test('install joins once, and never creates or switches a cluster by mistake', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-install-')), tokenFile = join(dir, 'token');
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-install-')),
+    tokenFile = join(dir, 'token');
   const outcome = (address, flags) => joinTarget(address, { dir, ...flags }).catch(({ message }) => message);
   try {
     writeFileSync(tokenFile, '\ufeffsecret\r\n', 'utf16le');
@@ -47,7 +51,8 @@ test('critical pods get a part of the shutdown grace period', () => {
 });
 
 function logged(settings, isJournal = false) {
-  const lines = [], log = createLog('n', settings, { write: (line) => lines.push(line), isJournal });
+  const lines = [],
+    log = createLog('n', settings, { write: (line) => lines.push(line), isJournal });
   atLevel(log, 'debug')('a');
   log('b');
   log('warning: c');
@@ -59,7 +64,13 @@ test('the log filters by level, and writes text, journal priorities or JSON', ()
   assert.equal(logged({}), ['n: b', 'n: warning: c', 'n: d\ne']);
   assert.equal(logged({ logLevel: 'debug' }, true), ['<7>n: a', '<6>n: b', '<4>n: warning: c', '<3>n: d\n<3>e']);
   const records = logged({ logLevel: 'warn', logFormat: 'json' }).map((line) => JSON.parse(line));
-  assert.equal(records.map(({ level, node, msg }) => [level, node, msg]), [['warn', 'n', 'c'], ['error', 'n', 'd\ne']]);
+  assert.equal(
+    records.map(({ level, node, msg }) => [level, node, msg]),
+    [
+      ['warn', 'n', 'c'],
+      ['error', 'n', 'd\ne'],
+    ],
+  );
   assert.match(records[0].time, /^\d{4}-.*Z$/);
   assert.is(atLevel(console.log, 'warn'), console.log);
 });

@@ -13,23 +13,44 @@ export const base64 = (text) => Buffer.from(text).toString('base64');
 const tools = ['apt-get', 'nft', 'ip', 'iptables', 'conntrack', 'wg', 'wireguard', 'tar', 'dockerd'];
 
 export async function withMachines(use) {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-add-test-')), authority = await createAuthority('test');
-  const api = createServer(await issueServing(authority, 'api', ['kubernetes'], ['127.0.0.1']), (socket) => socket.end());
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-add-test-')),
+    authority = await createAuthority('test');
+  const api = createServer(await issueServing(authority, 'api', ['kubernetes'], ['127.0.0.1']), (socket) =>
+    socket.end(),
+  );
   await once(api.listen(0, '127.0.0.1'), 'listening');
   const world = {
-    dir, api, kubeconfig: join(dir, 'config'), machines: {}, log: [], scripts: [], printed: [], tokens: new Set(), failAt: null, agrees: true,
-    machine: (name) => world.machines[name] ??= { name, machine: 'x86_64', has: tools, ca: base64(authority.cert) },
+    dir,
+    api,
+    kubeconfig: join(dir, 'config'),
+    machines: {},
+    log: [],
+    scripts: [],
+    printed: [],
+    tokens: new Set(),
+    failAt: null,
+    agrees: true,
+    machine: (name) => (world.machines[name] ??= { name, machine: 'x86_64', has: tools, ca: base64(authority.cert) }),
     publish: (...names) => names.forEach((name) => writeFileSync(join(dir, name), name)),
-    add: (names, options = {}) => addMachines(names, {
-      cluster: 'shoal', kubeconfig: world.kubeconfig, worker: false, openFirewall: true, peerArguments: [], releases: findReleases(dir),
-      timing: { healthyTimeoutMs: 20, settleMs: 2, pollMs: 1 }, print: (line) => world.printed.push(line),
-      confirm: () => world.agrees ? Promise.resolve() : Promise.reject(new Error('declined')),
-      runLocally: async (args) => command(world, args.join(' ')),
-      connect: async (destination) => ({
-        destination, hostname: '127.0.0.1', run: (script, given) => run(world, world.machine(destination.split('@').at(-1)), script, given),
+    add: (names, options = {}) =>
+      addMachines(names, {
+        cluster: 'shoal',
+        kubeconfig: world.kubeconfig,
+        worker: false,
+        openFirewall: true,
+        peerArguments: [],
+        releases: findReleases(dir),
+        timing: { healthyTimeoutMs: 20, settleMs: 2, pollMs: 1 },
+        print: (line) => world.printed.push(line),
+        confirm: () => (world.agrees ? Promise.resolve() : Promise.reject(new Error('declined'))),
+        runLocally: async (args) => command(world, args.join(' ')),
+        connect: async (destination) => ({
+          destination,
+          hostname: '127.0.0.1',
+          run: (script, given) => run(world, world.machine(destination.split('@').at(-1)), script, given),
+        }),
+        ...options,
       }),
-      ...options,
-    }),
   };
   world.publish('shoal_0.3.0_amd64.deb');
   try {
@@ -49,7 +70,8 @@ async function run(world, machine, script, { input = [] } = {}) {
   const step = script.includes('install --brief') ? 'service' : script.includes('cat >') ? 'release' : 'packages';
   if (world.failAt === `${machine.name} ${step}`) throw new Error('the connection was lost');
   world.log.push(`${machine.name} ${step}`);
-  if (step === 'packages') machine.has = [...machine.has, ...tools, 'cni'].filter((name) => name !== 'dockerd' || script.includes('docker'));
+  if (step === 'packages')
+    machine.has = [...machine.has, ...tools, 'cni'].filter((name) => name !== 'dockerd' || script.includes('docker'));
   if (step === 'release') Object.assign(machine, { file: given, version: /\d+\.\d+\.\d+/.exec(given)[0] });
   if (step !== 'service') return '';
   if (script.includes('--token-file') && !world.tokens.has(given)) throw new Error('the token is not valid');
@@ -69,25 +91,55 @@ function command(world, words) {
   }
   if (words.includes('token delete abcdef ')) return String(world.tokens.clear());
   return JSON.stringify({
-    name: 'a', quorum: true, survives: 0,
-    members: withRole(world, 'member').map(({ name, running, isDown }, index) =>
-      ({ name, version: running, leader: index === 0, liveness: isDown ? 'dead' : 'alive', addresses: [`192.0.2.${index + 1}:7443`] })),
-    workers: withRole(world, 'worker').map(({ name, running, isDown }) => ({ name, version: running, liveness: 'alive', ready: !isDown })),
+    name: 'a',
+    quorum: true,
+    survives: 0,
+    members: withRole(world, 'member').map(({ name, running, isDown }, index) => ({
+      name,
+      version: running,
+      leader: index === 0,
+      liveness: isDown ? 'dead' : 'alive',
+      addresses: [`192.0.2.${index + 1}:7443`],
+    })),
+    workers: withRole(world, 'worker').map(({ name, running, isDown }) => ({
+      name,
+      version: running,
+      liveness: 'alive',
+      ready: !isDown,
+    })),
   });
 }
 
 function survey(world, { name, machine, has, version, role, ca, firewall, isOpen }) {
   const server = `https://127.0.0.1:${world.api.address()?.port ?? 1}`;
   const kubeconfig = {
-    'current-context': name, users: [{ user: { 'client-certificate-data': base64(name), 'client-key-data': base64('key') } }],
-    clusters: withRole(world, 'member').map((each) => ({ name: each.name, cluster: { server, 'certificate-authority-data': ca } })),
+    'current-context': name,
+    users: [{ user: { 'client-certificate-data': base64(name), 'client-key-data': base64('key') } }],
+    clusters: withRole(world, 'member').map((each) => ({
+      name: each.name,
+      cluster: { server, 'certificate-authority-data': ca },
+    })),
   };
-  const settings = { name, role, membership: 'member', hostIP: '127.0.0.1', runtime: has.includes('dockerd') ? 'docker' : 'containerd', join: null };
+  const settings = {
+    name,
+    role,
+    membership: 'member',
+    hostIP: '127.0.0.1',
+    runtime: has.includes('dockerd') ? 'docker' : 'containerd',
+    join: null,
+  };
   return [
-    'kernel=Linux', `machine=${machine}`, 'libc=glibc 2.36', 'systemd=yes', `identity=${name}`, 'dir=/var/lib/shoal', ...has.map((each) => `has=${each}`),
-    ...firewall ? [`firewall=${firewall}`] : [], ...isOpen ? ['opened=yes'] : [],
-    ...version ? ['shoal=/usr/lib/shoal/bin/shoal', `version=v${version}`] : [],
-    ...role ? ['serving=yes', `settings.json=${base64(JSON.stringify(settings))}`] : [],
-    ...role === 'member' ? [`kubeconfig=${base64(JSON.stringify(kubeconfig))}`] : [],
+    'kernel=Linux',
+    `machine=${machine}`,
+    'libc=glibc 2.36',
+    'systemd=yes',
+    `identity=${name}`,
+    'dir=/var/lib/shoal',
+    ...has.map((each) => `has=${each}`),
+    ...(firewall ? [`firewall=${firewall}`] : []),
+    ...(isOpen ? ['opened=yes'] : []),
+    ...(version ? ['shoal=/usr/lib/shoal/bin/shoal', `version=v${version}`] : []),
+    ...(role ? ['serving=yes', `settings.json=${base64(JSON.stringify(settings))}`] : []),
+    ...(role === 'member' ? [`kubeconfig=${base64(JSON.stringify(kubeconfig))}`] : []),
   ].join('\n');
 }

@@ -15,8 +15,12 @@ import { defaultSettings, writeSettings } from '../../../../runtime/peer/setting
 
 // A peer without root leaves the host's network alone.
 const { getuid } = process;
-test.before(() => { process.getuid = () => 1000; });
-test.after(() => { process.getuid = getuid; });
+test.before(() => {
+  process.getuid = () => 1000;
+});
+test.after(() => {
+  process.getuid = getuid;
+});
 
 const onLinux = process.platform === 'linux' ? test : test.skip;
 
@@ -30,7 +34,8 @@ onLinux('a running peer without the pod network does not count as abandoned', as
 
 for (const membership of ['left', 'given-up']) {
   test(`a former member (${membership}) keeps its identity until its containers are removed`, async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'shoal-removal-')), { env } = process;
+    const dir = mkdtempSync(join(tmpdir(), 'shoal-removal-')),
+      { env } = process;
     process.env = { ...env, DOCKER_HOST: `unix://${dir}/stopped.sock` };
     const rejoin = (runtime) => {
       const settings = { ...defaultSettings(), membership, ...runtime };
@@ -39,7 +44,10 @@ for (const membership of ['left', 'given-up']) {
     };
     try {
       await createNetworkIdentity(dir);
-      assert.match(await rejoin({ runtime: 'docker', engine: '28.0.0' }).catch(String), 'some pods could not be removed');
+      assert.match(
+        await rejoin({ runtime: 'docker', engine: '28.0.0' }).catch(String),
+        'some pods could not be removed',
+      );
       assert.ok(existsSync(join(dir, 'identity.key')));
       assert.is((await rejoin({ runtime: 'process' })).membership, 'none');
       assert.not(existsSync(join(dir, 'identity.key')));

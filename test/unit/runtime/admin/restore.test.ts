@@ -6,12 +6,19 @@ import { createRegistration } from '../../../../actors/agents/kubelet/registrati
 import { stateOf } from '../../../../cluster/state/state.ts';
 import { restoredState } from '../../../../runtime/admin/backup/restored-state.ts';
 import { describeBackup } from '../../../../runtime/cli/backup.ts';
-import { barePod, claimSpec, createCluster, withImage, workload } from '../../actors/leader/controllers/workload-world.ts';
+import {
+  barePod,
+  claimSpec,
+  createCluster,
+  withImage,
+  workload,
+} from '../../actors/leader/controllers/workload-world.ts';
 import { setReady } from '../../actors/leader/leader-world.ts';
 
 /** A peer registers its Node, as at its first start. */
 function join(cluster, name) {
-  const { services } = cluster.world, id = `new-${name}`;
+  const { services } = cluster.world,
+    id = `new-${name}`;
   cluster.world.run(5_000);
   cluster.world.setLiveness(id, 'alive');
   const registration = createRegistration({ ...services, self: { ...services.self, id, name } });
@@ -29,31 +36,52 @@ function restore(old, firstNode) {
 }
 
 const verify = ({ world }) => describeBackup('file', { createdAt: new Date(0), state: world.state });
-const running = (cluster) => cluster.all('pods').filter(({ status }) => status.phase === 'Running')
-  .map(({ spec }) => `${spec.nodeName} ${spec.containers[0].image}`).sort();
+const running = (cluster) =>
+  cluster
+    .all('pods')
+    .filter(({ status }) => status.phase === 'Running')
+    .map(({ spec }) => `${spec.nodeName} ${spec.containers[0].image}`)
+    .sort();
 
 test('pods that admission would refuse today run again', () => {
   const old = createCluster(1);
   old.create({ apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', metadata: { name: 'old' }, value: 5 });
-  old.create(workload('Deployment', 'web', {}, { priorityClassName: 'old' }), workload('DaemonSet', 'agent'), workload('StatefulSet', 'db'));
+  old.create(
+    workload('Deployment', 'web', {}, { priorityClassName: 'old' }),
+    workload('DaemonSet', 'agent'),
+    workload('StatefulSet', 'db'),
+  );
   old.kubelet();
   old.remove('priorityclasses', 'old');
   old.create({
-    apiVersion: 'admissionregistration.k8s.io/v1', kind: 'ValidatingWebhookConfiguration', metadata: { name: 'own' },
-    webhooks: [{
-      name: 'own.example.com', clientConfig: { service: { namespace: 'default', name: 'web' } }, sideEffects: 'None',
-      admissionReviewVersions: ['v1'], rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['pods'] }],
-    }],
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'own' },
+    webhooks: [
+      {
+        name: 'own.example.com',
+        clientConfig: { service: { namespace: 'default', name: 'web' } },
+        sideEffects: 'None',
+        admissionReviewVersions: ['v1'],
+        rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['pods'] }],
+      },
+    ],
   });
   for (const name of ['peer-1', 'renamed']) assert.equal(running(restore(old, name)), Array(3).fill(`${name} app:1`));
 });
 
-for (const [kind, spec] of [['StatefulSet', { replicas: 3 }], ['StatefulSet', { replicas: 3, podManagementPolicy: 'Parallel' }], ['Deployment', { replicas: 3 }]]) {
+for (const [kind, spec] of [
+  ['StatefulSet', { replicas: 3 }],
+  ['StatefulSet', { replicas: 3, podManagementPolicy: 'Parallel' }],
+  ['Deployment', { replicas: 3 }],
+]) {
   test(`a ${kind} with ${JSON.stringify(spec)} whose update had halted keeps its old pods`, () => {
     const old = createCluster(1);
     old.create(workload(kind, 'db', spec));
     old.kubelet(4);
-    old.patch(`${kind.toLowerCase()}s`, 'db', { spec: { template: { spec: { ...withImage('broken').spec.template.spec, nodeSelector: { no: 'node' } } } } });
+    old.patch(`${kind.toLowerCase()}s`, 'db', {
+      spec: { template: { spec: { ...withImage('broken').spec.template.spec, nodeSelector: { no: 'node' } } } },
+    });
     old.kubelet(3);
     assert.is(running(old).length, kind === 'Deployment' ? 3 : 2);
     assert.equal(running(restore(old, 'peer-1')), running(old));
@@ -66,9 +94,15 @@ test("a DaemonSet's update stays halted while the node with the broken pod is mi
   old.kubelet();
   old.patch('ds', 'agent', withImage('broken'));
   old.kubelet();
-  setReady(old.world, old.all('pods').find(({ spec }) => spec.containers[0].image === 'broken'), false);
+  setReady(
+    old.world,
+    old.all('pods').find(({ spec }) => spec.containers[0].image === 'broken'),
+    false,
+  );
   old.world.lead().stop();
-  const healthy = old.all('pods').find(({ spec, metadata }) => spec.containers[0].image === 'app:1' && !metadata.deletionTimestamp).spec.nodeName;
+  const healthy = old
+    .all('pods')
+    .find(({ spec, metadata }) => spec.containers[0].image === 'app:1' && !metadata.deletionTimestamp).spec.nodeName;
   const cluster = restore(old, healthy);
   assert.equal(running(cluster), [`${healthy} app:1`]);
   cluster.patch('ds', 'agent', withImage('app:2'));
@@ -77,9 +111,13 @@ test("a DaemonSet's update stays halted while the node with the broken pod is mi
 });
 
 test('a node that returns gets its labels and taints back, once, and its pods', () => {
-  const old = createCluster(2), taints = [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }];
+  const old = createCluster(2),
+    taints = [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }];
   old.patch('nodes', 'peer-2', { metadata: { labels: { role: 'db' } } });
-  old.create(workload('StatefulSet', 'db', {}, { nodeSelector: { role: 'db' } }), workload('Deployment', 'pinned', {}, { nodeName: 'peer-2' }));
+  old.create(
+    workload('StatefulSet', 'db', {}, { nodeSelector: { role: 'db' } }),
+    workload('Deployment', 'pinned', {}, { nodeName: 'peer-2' }),
+  );
   old.kubelet();
   old.patch('nodes', 'peer-2', { spec: { taints, unschedulable: true } });
   assert.match(verify(old), /NODE +LABELS +TAINTS\n *peer-2 +role=db +dedicated=db:NoSchedule/);
@@ -88,7 +126,10 @@ test('a node that returns gets its labels and taints back, once, and its pods', 
   const cluster = restore(restore(old, 'peer-1'), 'peer-1');
   assert.equal(running(cluster), []);
   join(cluster, 'peer-2');
-  assert.equal([cluster.get('nodes', 'peer-2').metadata.labels.role, cluster.get('nodes', 'peer-2').spec.taints], ['db', taints]);
+  assert.equal(
+    [cluster.get('nodes', 'peer-2').metadata.labels.role, cluster.get('nodes', 'peer-2').spec.taints],
+    ['db', taints],
+  );
   assert.equal(running(cluster), ['peer-2 app:1', 'peer-2 app:1']);
   cluster.remove('nodes', 'peer-2');
   join(cluster, 'peer-2');
@@ -105,19 +146,30 @@ test('replicas start on the first node, and spread as the others join', () => {
     join(cluster, name);
     cluster.kubelet(24);
   }
-  assert.equal(running(cluster).map((text) => text[0]).join(''), 'aabbcc');
+  assert.equal(
+    running(cluster)
+      .map((text) => text[0])
+      .join(''),
+    'aabbcc',
+  );
   cluster.assertQuiet();
 });
 
 test("a deleted claim that a pod still uses, and what a Node owned, are kept; verify names what can't start", () => {
-  const old = createCluster(1), { uid } = old.get('nodes', 'peer-1').metadata;
+  const old = createCluster(1),
+    { uid } = old.get('nodes', 'peer-1').metadata;
   old.create(
     { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' }, spec: claimSpec() },
-    { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'owned', ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name: 'peer-1', uid }] } },
+    {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'owned', ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name: 'peer-1', uid }] },
+    },
     barePod('db', {
       volumes: [
         { name: 'data', persistentVolumeClaim: { claimName: 'data' } },
-        { name: 'a', configMap: { name: 'gone' } }, { name: 'b', secret: { secretName: 'spare', optional: true } },
+        { name: 'a', configMap: { name: 'gone' } },
+        { name: 'b', secret: { secretName: 'spare', optional: true } },
       ],
     }),
   );
@@ -125,7 +177,10 @@ test("a deleted claim that a pod still uses, and what a Node owned, are kept; ve
   old.remove('persistentvolumeclaims', 'data');
   assert.match(verify(old), /default\/db +ConfigMap gone\n.*being deleted.*\n *CLAIM\n *default\/data$/);
   const cluster = restore(old, 'peer-1');
-  assert.equal([running(cluster), cluster.get('persistentvolumeclaims', 'data').status.phase], [['peer-1 app:1'], 'Bound']);
+  assert.equal(
+    [running(cluster), cluster.get('persistentvolumeclaims', 'data').status.phase],
+    [['peer-1 app:1'], 'Bound'],
+  );
   assert.ok(cluster.get('secrets', 'owned'));
 });
 

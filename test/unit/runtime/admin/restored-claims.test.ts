@@ -21,37 +21,73 @@ const claimsIn = (state) => list(state, 'core/persistentvolumeclaims');
 /** Two replicas, of which only the first has its contents saved. */
 function backedUp() {
   const cluster = createCluster(1);
-  cluster.create(workload('StatefulSet', 'db', { replicas: 2, volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec() }] }));
+  cluster.create(
+    workload('StatefulSet', 'db', {
+      replicas: 2,
+      volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec() }],
+    }),
+  );
   cluster.kubelet(4);
-  const { state } = cluster.world, [{ metadata: { namespace, name, uid } }] = claimsIn(state);
+  const { state } = cluster.world,
+    [
+      {
+        metadata: { namespace, name, uid },
+      },
+    ] = claimsIn(state);
   const claims = [{ namespace, name, uid, snapshot, consistency: 'point-in-time', pausedMs: 0 }];
   return { state, contents: { location: repository.location, repositoryId: repository.id, claims } };
 }
 
 const restore = (state, contents) =>
-  stateOf(restoredState(state, [], 'renamed', restoredClaims(state, { contents: contents && { ...contents, repository }, allowsEmpty: false })));
+  stateOf(
+    restoredState(
+      state,
+      [],
+      'renamed',
+      restoredClaims(state, { contents: contents && { ...contents, repository }, allowsEmpty: false }),
+    ),
+  );
 
 test('a saved claim gets a new volume and holds its pod back, and the others stay bound', () => {
-  const { state, contents } = backedUp(), restored = restore(state, contents), [saved, other] = claimsIn(restored);
+  const { state, contents } = backedUp(),
+    restored = restore(state, contents),
+    [saved, other] = claimsIn(restored);
   assert.is.not(saved.metadata.uid, contents.claims[0].uid);
   assert.equal([saved.spec.volumeName, other.status.phase], [undefined, 'Bound']);
-  assert.equal(list(restored, 'core/persistentvolumes').map(({ metadata }) => metadata.name), [other.spec.volumeName]);
-  assert.equal(list(restored, 'core/pods').map((pod) => awaitedRestore(restored, pod)),
-    ['claim default/data-db-0 is being restored from a backup', null]);
+  assert.equal(
+    list(restored, 'core/persistentvolumes').map(({ metadata }) => metadata.name),
+    [other.spec.volumeName],
+  );
+  assert.equal(
+    list(restored, 'core/pods').map((pod) => awaitedRestore(restored, pod)),
+    ['claim default/data-db-0 is being restored from a backup', null],
+  );
 });
 
 test('a backup taken before a restore has finished carries it on', () => {
-  const { state, contents } = backedUp(), again = restore(restore(state, contents), null);
-  assert.equal(allTasks(again).map((task) => [task.claim.uid, task.snapshot]), [[claimsIn(again)[0].metadata.uid, snapshot]]);
+  const { state, contents } = backedUp(),
+    again = restore(restore(state, contents), null);
+  assert.equal(
+    allTasks(again).map((task) => [task.claim.uid, task.snapshot]),
+    [[claimsIn(again)[0].metadata.uid, snapshot]],
+  );
 });
 
 test('only a backup with contents has the new format', async () => {
-  const { state, contents } = backedUp(), dir = mkdtempSync(join(tmpdir(), 'shoal-backup-')), path = join(dir, 'file');
+  const { state, contents } = backedUp(),
+    dir = mkdtempSync(join(tmpdir(), 'shoal-backup-')),
+    path = join(dir, 'file');
   try {
-    for (const [given, format] of [[undefined, 1], [contents, 2]]) {
+    for (const [given, format] of [
+      [undefined, 1],
+      [contents, 2],
+    ]) {
       await writeBackup(path, Buffer.from('a key'), async () => [encodeState(state)], given);
       const backup = await readBackup(path, Buffer.from('a key'));
-      assert.equal([readFileSync(path, 'latin1').slice(0, 14), backup.contents, backup.state.revision], [`shoal-backup ${format}`, given, state.revision]);
+      assert.equal(
+        [readFileSync(path, 'latin1').slice(0, 14), backup.contents, backup.state.revision],
+        [`shoal-backup ${format}`, given, state.revision],
+      );
     }
   } finally {
     rmSync(dir, { recursive: true });

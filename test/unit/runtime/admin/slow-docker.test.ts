@@ -15,7 +15,9 @@ import { findEngine } from '../../../../runtime/engines/docker/discovery.ts';
 const fresh = { runtime: 'auto', engine: null, membership: 'none' };
 
 async function withEngine(respond, use) {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-slow-')), socket = join(dir, 'docker.sock'), before = process.env.DOCKER_HOST;
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-slow-')),
+    socket = join(dir, 'docker.sock'),
+    before = process.env.DOCKER_HOST;
   const server = createServer(respond);
   if (respond !== null) await once(server.listen(socket), 'listening');
   process.env.DOCKER_HOST = `unix://${socket}`;
@@ -30,25 +32,41 @@ async function withEngine(respond, use) {
   }
 }
 
-test('an engine that takes the connection and stays silent is reported as slow', () => withEngine(() => undefined, async (socket) => {
-  assert.equal(await findEngine([socket], 50), { problem: 'Docker did not answer in time', isSlow: true });
-}));
+test('an engine that takes the connection and stays silent is reported as slow', () =>
+  withEngine(
+    () => undefined,
+    async (socket) => {
+      assert.equal(await findEngine([socket], 50), { problem: 'Docker did not answer in time', isSlow: true });
+    },
+  ));
 
-test('install, doctor and dev stop for such an engine', () => withEngine(({ socket }) => socket.destroy(), async (_, dir) => {
-  assert.match((await chooseRuntime(fresh)).problem, 'Docker did not answer in time');
-  assert.is((await checkEngine(dir, fresh)).status, 'fail');
-  assert.match(await resolveRuntime('auto').catch(({ message }) => message), 'Docker did not answer in time');
-  assert.equal(await chooseRuntime({ ...fresh, runtime: 'process' }), { runtime: 'process' });
-}));
+test('install, doctor and dev stop for such an engine', () =>
+  withEngine(
+    ({ socket }) => socket.destroy(),
+    async (_, dir) => {
+      assert.match((await chooseRuntime(fresh)).problem, 'Docker did not answer in time');
+      assert.is((await checkEngine(dir, fresh)).status, 'fail');
+      assert.match(await resolveRuntime('auto').catch(({ message }) => message), 'Docker did not answer in time');
+      assert.equal(await chooseRuntime({ ...fresh, runtime: 'process' }), { runtime: 'process' });
+    },
+  ));
 
-test('install settles on the engine that it finds', () => withEngine((_, response) => response.end('{"Version":"28.0.0"}'), async () => {
-  assert.equal(await chooseRuntime(fresh), { runtime: 'docker' });
-  assert.equal(await chooseRuntime({ ...fresh, membership: 'member' }), { runtime: 'auto' });
-}));
+test('install settles on the engine that it finds', () =>
+  withEngine(
+    (_, response) => response.end('{"Version":"28.0.0"}'),
+    async () => {
+      assert.equal(await chooseRuntime(fresh), { runtime: 'docker' });
+      assert.equal(await chooseRuntime({ ...fresh, membership: 'member' }), { runtime: 'auto' });
+    },
+  ));
 
-test('without an engine, install stops, and dev says why it uses processes', () => withEngine(null, async (_, dir) => {
-  assert.match((await chooseRuntime({ ...fresh, runtimeEndpoint: join(dir, 'containerd.sock') })).problem, '--runtime');
-  assert.match((await resolveRuntime('auto')).notice, 'no Docker socket was found');
-}));
+test('without an engine, install stops, and dev says why it uses processes', () =>
+  withEngine(null, async (_, dir) => {
+    assert.match(
+      (await chooseRuntime({ ...fresh, runtimeEndpoint: join(dir, 'containerd.sock') })).problem,
+      '--runtime',
+    );
+    assert.match((await resolveRuntime('auto')).notice, 'no Docker socket was found');
+  }));
 
 test.run();

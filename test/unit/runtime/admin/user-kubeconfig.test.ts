@@ -13,8 +13,11 @@ import { findKubeconfigs } from '../../../../runtime/client/kubeconfig-files.ts'
 
 const ca = Buffer.from((await createAuthority('test')).cert).toString('base64');
 const entries = (...nodes) => ({
-  ca, user: { cert: 'Y2VydA==', key: 'a2V5' },
-  servers: new Map(['shoal', ...nodes.map((node) => `shoal/${node}`)].map((name) => [name, { url: 'https://192.0.2.1:6443' }])),
+  ca,
+  user: { cert: 'Y2VydA==', key: 'a2V5' },
+  servers: new Map(
+    ['shoal', ...nodes.map((node) => `shoal/${node}`)].map((name) => [name, { url: 'https://192.0.2.1:6443' }]),
+  ),
 });
 const theirs = `# My clusters
 apiVersion: v1
@@ -44,36 +47,54 @@ test.before.each(() => {
 });
 test.after.each(() => rmSync(dir, { recursive: true }));
 
-test('every line of the user\'s stays, and so do their current context and their link', () => {
+test("every line of the user's stays, and so do their current context and their link", () => {
   writeFileSync(join(dir, 'real'), theirs);
   symlinkSync('real', path);
   assert.is(saveCluster(path, 'shoal', entries('a')), false);
-  const text = readFileSync(path, 'utf8'), kept = text.replace(/^- name: "shoal.*\n( .*\n)+/gm, '');
+  const text = readFileSync(path, 'utf8'),
+    kept = text.replace(/^- name: "shoal.*\n( .*\n)+/gm, '');
   assert.equal([kept, lstatSync(path).isSymbolicLink(), statSync(path).mode & 0o777], [theirs, true, 0o600]);
   saveCluster(path, 'shoal', entries('a'));
   assert.is(readFileSync(path, 'utf8'), text);
 });
 
 test('a file works as people and programs save it', () => {
-  const emptied = 'apiVersion: v1\nclusters: null\ncontexts: []\ncurrent-context: ""\nkind: Config\npreferences: {}\nusers:\n';
+  const emptied =
+    'apiVersion: v1\nclusters: null\ncontexts: []\ncurrent-context: ""\nkind: Config\npreferences: {}\nusers:\n';
   for (const [saved, names] of [
-    ['', []], ['# nothing\n', []], [emptied, []], [JSON.stringify(parse(theirs), null, '\t'), ['work']], [`---\n${theirs}`, ['work']],
-    [`\ufeff${theirs.replaceAll('\n', '\r\n')}`, ['work']], [Buffer.from(`\ufeff${theirs}`, 'utf16le'), ['work']],
+    ['', []],
+    ['# nothing\n', []],
+    [emptied, []],
+    [JSON.stringify(parse(theirs), null, '\t'), ['work']],
+    [`---\n${theirs}`, ['work']],
+    [`\ufeff${theirs.replaceAll('\n', '\r\n')}`, ['work']],
+    [Buffer.from(`\ufeff${theirs}`, 'utf16le'), ['work']],
   ]) {
     writeFileSync(path, saved);
     assert.is(saveCluster(path, 'shoal', entries()), names.length === 0);
     const config = parse(readFileSync(path, 'utf8'));
     assert.equal([config.kind, config.contexts.map(({ name }) => name)], ['Config', [...names, 'shoal']]);
-    if (names.length > 0) assert.equal([config.clusters[0], config.users[0]], [parse(theirs).clusters[0], parse(theirs).users[0]]);
+    if (names.length > 0)
+      assert.equal([config.clusters[0], config.users[0]], [parse(theirs).clusters[0], parse(theirs).users[0]]);
   }
 });
 
 test('a file that is broken, or uses the name for something else, is not touched', () => {
-  for (const saved of ['clusters: [', 'a: 1\n---\nb: 2', theirs.replaceAll('admin', 'shoal'), theirs.replaceAll(/: work\b/g, ': shoal'),
-    theirs.replace('- name: work\n', '- name: shoal\n'), theirs.replace('name: admin', 'name: shoal'),
-    theirs.replace('name: work\n  context:\n    cluster: work', 'name: shoal\n  context:\n    cluster: elsewhere')]) {
+  for (const saved of [
+    'clusters: [',
+    'a: 1\n---\nb: 2',
+    theirs.replaceAll('admin', 'shoal'),
+    theirs.replaceAll(/: work\b/g, ': shoal'),
+    theirs.replace('- name: work\n', '- name: shoal\n'),
+    theirs.replace('name: admin', 'name: shoal'),
+    theirs.replace('name: work\n  context:\n    cluster: work', 'name: shoal\n  context:\n    cluster: elsewhere'),
+  ]) {
     writeFileSync(path, saved);
-    assert.throws(() => saveCluster(path, 'shoal', entries()), (error) => error.message.includes(path), saved);
+    assert.throws(
+      () => saveCluster(path, 'shoal', entries()),
+      (error) => error.message.includes(path),
+      saved,
+    );
     assert.is(readFileSync(path, 'utf8'), saved);
   }
 });
@@ -86,13 +107,20 @@ test('members that have left are dropped, and what the user has added stays', ()
   writeFileSync(path, JSON.stringify({ ...config, 'current-context': 'shoal/b' }));
   saveCluster(path, 'shoal', { ...entries('a'), user: null });
   const { contexts, clusters, users, 'current-context': current } = parse(readFileSync(path, 'utf8'));
-  assert.equal([contexts, clusters].map((list) => list.map(({ name }) => name)), [['shoal', 'shoal/a', 'mine'], ['shoal', 'shoal/a', 'shoal/c']]);
+  assert.equal(
+    [contexts, clusters].map((list) => list.map(({ name }) => name)),
+    [
+      ['shoal', 'shoal/a', 'mine'],
+      ['shoal', 'shoal/a', 'shoal/c'],
+    ],
+  );
   assert.equal([contexts[0].context.namespace, users, current], ['apps', config.users, 'shoal']);
   assert.is(readSavedCluster(path, 'other'), null);
 });
 
 test('of several files, the one with the cluster is used, and never one that a peer rewrites', () => {
-  const other = join(dir, 'other'), dev = join(dir, 'dev', 'kubeconfig');
+  const other = join(dir, 'other'),
+    dev = join(dir, 'dev', 'kubeconfig');
   mkdirSync(join(dir, 'dev', 'peer-1'), { recursive: true });
   writeFileSync(other, theirs);
   assert.is(kubeconfigPath('shoal', { KUBECONFIG: `${path}:${other}` }), other);
@@ -101,8 +129,11 @@ test('of several files, the one with the cluster is used, and never one that a p
   assert.is(kubeconfigPath('shoal', { KUBECONFIG: dev }), join(homedir(), '.kube', 'config'));
 });
 
-test('Shoal\'s commands fall back to ~/.kube/config only for a context of Shoal', () => {
-  const { env } = process, config = join(dir, '.kube', 'config'), before = { HOME: env.HOME, KUBECONFIG: env.KUBECONFIG ?? '' }, cwd = process.cwd();
+test("Shoal's commands fall back to ~/.kube/config only for a context of Shoal", () => {
+  const { env } = process,
+    config = join(dir, '.kube', 'config'),
+    before = { HOME: env.HOME, KUBECONFIG: env.KUBECONFIG ?? '' },
+    cwd = process.cwd();
   mkdirSync(join(dir, '.kube'));
   writeFileSync(config, theirs);
   saveCluster(config, 'shoal', entries());
@@ -118,10 +149,16 @@ test('Shoal\'s commands fall back to ~/.kube/config only for a context of Shoal'
 });
 
 test('a member that is out of reach at its own address is reached where ssh found it', async () => {
-  const urls = new Map([['a', 'https://10.0.0.1:6443'], ['b', 'https://10.0.0.2:6443']]);
-  const members = [{ hostname: 'a.example.com', access: { ca, name: 'a', urls } }], bySsh = { url: 'https://a.example.com:6443', tlsName: 'kubernetes' };
-  assert.equal(Object.fromEntries(await chooseServers('shoal', members, null, async ({ url }) => url.includes('example'))),
-    { shoal: bySsh, 'shoal/a': bySsh, 'shoal/b': { url: urls.get('b') } });
+  const urls = new Map([
+    ['a', 'https://10.0.0.1:6443'],
+    ['b', 'https://10.0.0.2:6443'],
+  ]);
+  const members = [{ hostname: 'a.example.com', access: { ca, name: 'a', urls } }],
+    bySsh = { url: 'https://a.example.com:6443', tlsName: 'kubernetes' };
+  assert.equal(
+    Object.fromEntries(await chooseServers('shoal', members, null, async ({ url }) => url.includes('example'))),
+    { shoal: bySsh, 'shoal/a': bySsh, 'shoal/b': { url: urls.get('b') } },
+  );
   const saved = { servers: new Map([['shoal', { url: urls.get('b') }]]) };
   assert.equal((await chooseServers('shoal', members, saved, async () => true)).get('shoal'), { url: urls.get('b') });
 });

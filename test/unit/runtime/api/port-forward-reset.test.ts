@@ -11,7 +11,13 @@ test('a connection that the pod resets ends without an error', async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const socket = await reach('127.0.0.1', server.address().port);
   const end = await new Promise((resolve) => {
-    const flow = connectionFlow('flow', socket, 1_024, (event) => event.type === 'flow-end' && resolve(event.end), () => {});
+    const flow = connectionFlow(
+      'flow',
+      socket,
+      1_024,
+      (event) => event.type === 'flow-end' && resolve(event.end),
+      () => {},
+    );
     flow.input({ type: 'data', data: Buffer.from('a line\n') });
   });
   server.close();

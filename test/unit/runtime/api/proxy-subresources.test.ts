@@ -22,7 +22,8 @@ import { createApiWorld } from '../../cluster/api/api-world.ts';
 import { serveClients } from './serving-bench.ts';
 
 const world = createApiWorld();
-const namespace = '/api/v1/namespaces/default', pod = `${namespace}/pods/web/proxy`;
+const namespace = '/api/v1/namespaces/default',
+  pod = `${namespace}/pods/web/proxy`;
 const service = `${namespace}/services/web:http/proxy`;
 let api, plain, secure, session, onRequest;
 
@@ -41,8 +42,17 @@ function addService(name, endpoints) {
   write('POST', `${namespace}/services`, { metadata: { name }, spec: { ports: [{ name: 'http', port: 80 }] } });
   // Written as the controller would: the API refuses endpoints on loopback.
   const object = {
-    apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', addressType: 'IPv4', endpoints,
-    metadata: { name, namespace: 'default', uid: name, creationTimestamp: '2026-01-01T00:00:00Z', labels: { 'kubernetes.io/service-name': name } },
+    apiVersion: 'discovery.k8s.io/v1',
+    kind: 'EndpointSlice',
+    addressType: 'IPv4',
+    endpoints,
+    metadata: {
+      name,
+      namespace: 'default',
+      uid: name,
+      creationTimestamp: '2026-01-01T00:00:00Z',
+      labels: { 'kubernetes.io/service-name': name },
+    },
     ports: [{ name: 'http', port: plain.address().port }],
   };
   assert.ok(world.write([createOp(resources.endpointSlices, object)]).outcome.ok);
@@ -59,14 +69,21 @@ test.before(async () => {
   await Promise.all([once(plain, 'listening'), once(secure, 'listening')]);
   session = connect(`https://127.0.0.1:${api.port}`, { ca: api.ca.cert, ...api.admin });
   write('POST', '/api/v1/namespaces', { metadata: { name: 'default' } });
-  addPod('web', '127.0.0.1', [{ containerPort: plain.address().port }, { name: 'tls', containerPort: secure.address().port }]);
+  addPod('web', '127.0.0.1', [
+    { containerPort: plain.address().port },
+    { name: 'tls', containerPort: secure.address().port },
+  ]);
   addService('web', [{ addresses: ['127.0.0.1'], targetRef: { kind: 'Pod', name: 'web' } }]);
-  write('POST', '/api/v1/nodes', { metadata: { name: 'n' }, status: { addresses: [{ type: 'InternalIP', address: '127.0.0.1' }] } });
+  write('POST', '/api/v1/nodes', {
+    metadata: { name: 'n' },
+    status: { addresses: [{ type: 'InternalIP', address: '127.0.0.1' }] },
+  });
 });
 
 test.before.each(() => {
   onRequest = async (incoming, response) => {
-    const { method, url, headers } = incoming, bytes = (await buffer(incoming)).length;
+    const { method, url, headers } = incoming,
+      bytes = (await buffer(incoming)).length;
     response.setHeader('x-seen', JSON.stringify({ method, url, headers, bytes })).end('hello');
   };
 });
@@ -99,7 +116,8 @@ const methods = ['DELETE', 'GET', 'HEAD', 'OPTIONS', 'PATCH', 'POST', 'PUT'];
 test('[sig-network] Proxy version v1 A set of valid responses are returned for both pod and service ProxyWithPath', async () => {
   for (const prefix of [pod, service]) {
     for (const method of methods) {
-      const url = '/a%2Fb//c/?watch=1&resourceVersion=999', headers = { accept: 'text/html' };
+      const url = '/a%2Fb//c/?watch=1&resourceVersion=999',
+        headers = { accept: 'text/html' };
       const { status, body, seen } = await fetched(`${prefix}${url}`, { method, headers });
       assert.equal([status, body, seen.method, seen.url], [200, method === 'HEAD' ? '' : 'hello', method, url]);
     }
@@ -147,22 +165,42 @@ test('a target may name a scheme and a port', async () => {
 const decision = (path, more = {}) => world.ask({ method: 'GET', path, ...more }).response?.status ?? 'forwarded';
 
 test('unsafe addresses and endpoints without a ready pod are refused', () => {
-  const unsafe = ['', 'localhost', '127.0.0.1', '0177.0.0.1', '0.0.0.0', '169.254.0.1', '224.0.0.1', '::1', '1.2.3.256'];
-  assert.equal([...unsafe, '10.244.0.2'].filter((host) => isProxyable(host, false)), ['10.244.0.2']);
+  const unsafe = [
+    '',
+    'localhost',
+    '127.0.0.1',
+    '0177.0.0.1',
+    '0.0.0.0',
+    '169.254.0.1',
+    '224.0.0.1',
+    '::1',
+    '1.2.3.256',
+  ];
+  assert.equal(
+    [...unsafe, '10.244.0.2'].filter((host) => isProxyable(host, false)),
+    ['10.244.0.2'],
+  );
   addPod('forged', '224.0.0.1');
   assert.is(decision(`${namespace}/pods/forged/proxy/`), 400);
   addService('forged', [
-    { addresses: ['127.0.0.1'] }, { addresses: ['127.0.0.2'], targetRef: { name: 'web' } },
+    { addresses: ['127.0.0.1'] },
+    { addresses: ['127.0.0.2'], targetRef: { name: 'web' } },
     { addresses: ['127.0.0.1'], targetRef: { name: 'web' }, conditions: { ready: false } },
   ]);
   assert.is(decision(`${namespace}/services/forged:80/proxy/`), 503);
 });
 
 test('RBAC decides by subresource and verb', () => {
-  const user = { name: 'reader', groups: [] }, rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
-  const metadata = { name: 'reader' }, rules = [{ apiGroups: [''], resources: ['pods/proxy', 'services'], verbs: ['get'] }];
+  const user = { name: 'reader', groups: [] },
+    rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
+  const metadata = { name: 'reader' },
+    rules = [{ apiGroups: [''], resources: ['pods/proxy', 'services'], verbs: ['get'] }];
   write('POST', `${rbac}/roles`, { metadata, rules });
-  write('POST', `${rbac}/rolebindings`, { metadata, roleRef: { kind: 'Role', ...metadata }, subjects: [{ kind: 'User', ...metadata }] });
+  write('POST', `${rbac}/rolebindings`, {
+    metadata,
+    roleRef: { kind: 'Role', ...metadata },
+    subjects: [{ kind: 'User', ...metadata }],
+  });
   assert.is(decision(`${pod}/x`, { user }), 'forwarded');
   assert.is(decision(`${pod}/x`, { user, method: 'POST' }), 403);
   assert.is(decision(`${service}/x`, { user }), 403);
@@ -172,10 +210,16 @@ for (const send of [http1, http2]) {
   test(`${send.name}: a large body is forwarded, and credentials are not`, async () => {
     const body = Buffer.alloc(limits.requestBodyBytesMax + 1);
     const headers = {
-      'authorization': 'Bearer secret', 'impersonate-user': 'secret', 'impersonate-group': 'system:masters', 'x-own': 'kept',
+      authorization: 'Bearer secret',
+      'impersonate-user': 'secret',
+      'impersonate-group': 'system:masters',
+      'x-own': 'kept',
     };
     const { seen } = await fetched(`${pod}/up`, { method: 'PUT', body, headers }, send);
-    assert.equal([seen.bytes, seen.headers['x-own'], seen.headers['x-forwarded-uri']], [body.length, 'kept', `${pod}/up`]);
+    assert.equal(
+      [seen.bytes, seen.headers['x-own'], seen.headers['x-forwarded-uri']],
+      [body.length, 'kept', `${pod}/up`],
+    );
     assert.not.match(JSON.stringify(seen), /secret|masters/);
   });
 
@@ -192,13 +236,15 @@ for (const send of [http1, http2]) {
   });
 
   test(`${send.name}: redirects and links lead through the proxy, and cookies stay apart`, async () => {
-    onRequest = (_, response) => response.writeHead(302, { 'location': '/login', 'set-cookie': ['a=1', 'b=2'] }).end();
+    onRequest = (_, response) => response.writeHead(302, { location: '/login', 'set-cookie': ['a=1', 'b=2'] }).end();
     const { headers } = await fetched(`${pod}/`, {}, send);
     assert.equal([headers.location, headers['set-cookie']], [`${pod}/login`, ['a=1', 'b=2']]);
     assert.match(headers['content-security-policy'], 'sandbox');
     await until('the status for the audit log', () => api.events.some(({ status }) => status === 302), 30_000);
-    onRequest = (_, response) => response.writeHead(200, { 'content-type': 'text/html', 'content-encoding': 'gzip' })
-      .end(gzipSync('<a href="/é">é</a>'));
+    onRequest = (_, response) =>
+      response
+        .writeHead(200, { 'content-type': 'text/html', 'content-encoding': 'gzip' })
+        .end(gzipSync('<a href="/é">é</a>'));
     assert.is((await fetched(`${pod}/`, {}, send)).body, `<a href="${pod}/é">é</a>`);
   });
 }
@@ -219,12 +265,17 @@ test('a declined upgrade is an ordinary response, and an accepted one is a tunne
 });
 
 test('only links change, however a page is split into chunks', async () => {
-  const page = (prefix, backend) => `<!doctype html><A HREF=${prefix}/a title="/t">é < 1</A><img src='${prefix}/b?c&amp;d'/>
+  const page = (
+    prefix,
+    backend,
+  ) => `<!doctype html><A HREF=${prefix}/a title="/t">é < 1</A><img src='${prefix}/b?c&amp;d'/>
     <!-- <a href="/c"> --><script src="${backend}/s">"<a href='/js'>"</script ><a href="https://api${prefix}/e">
     <a href="rel"><a href="//other/f"><a href="/p/done"><a href=""><a href><div href="/g"><a href="/unfinished`;
   const input = Buffer.from(page('', 'http://pod:80'));
   for (let size = 1; size <= input.length; size++) {
-    const chunks = Array.from({ length: Math.ceil(input.length / size) }, (_, i) => input.subarray(i * size, (i + 1) * size));
+    const chunks = Array.from({ length: Math.ceil(input.length / size) }, (_, i) =>
+      input.subarray(i * size, (i + 1) * size),
+    );
     const rewriter = htmlRewriter({ prefix: '/p', backendHost: 'pod:80', clientHost: 'api' });
     assert.is(await text(Readable.from(chunks).pipe(rewriter)), page('/p', '/p'), `chunks of ${size}`);
   }

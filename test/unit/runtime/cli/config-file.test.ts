@@ -10,15 +10,19 @@ import { evictionHard, systemReserved } from '../../../../runtime/cli/resource-f
 import { withArguments } from '../../../../runtime/cli/service-config.ts';
 
 /** One flag of each shape. */
-const flags = () => new Command()
-  .option('--name <name>').option('--dir <dir>').option('--policy <name|file>').option('--fast')
-  .option('--api-port <port>', '', port, 6443)
-  .option('--api-host <host...>', '', apiHosts)
-  .option('--tls-san <name>', 'repeatable', tlsSans)
-  .option('--node-labels <key=value,...>', '', nodeLabels)
-  .option('--system-reserved <list>', '', systemReserved)
-  .option('--eviction-hard <list>', '', evictionHard)
-  .addOption(new Option('--runtime <name>').choices(['auto', 'docker']));
+const flags = () =>
+  new Command()
+    .option('--name <name>')
+    .option('--dir <dir>')
+    .option('--policy <name|file>')
+    .option('--fast')
+    .option('--api-port <port>', '', port, 6443)
+    .option('--api-host <host...>', '', apiHosts)
+    .option('--tls-san <name>', 'repeatable', tlsSans)
+    .option('--node-labels <key=value,...>', '', nodeLabels)
+    .option('--system-reserved <list>', '', systemReserved)
+    .option('--eviction-hard <list>', '', evictionHard)
+    .addOption(new Option('--runtime <name>').choices(['auto', 'docker']));
 
 const { options } = flags();
 const parse = (text) => parseConfig(text, '/etc/c.yaml', options);
@@ -48,8 +52,11 @@ test('a key means what its flag means', () => {
 });
 
 test('the command line wins over the file, and the file over defaults', () => {
-  assert.equal(values('api-port: 1\nname: a\ntls-san: a', '--name=b', '--tls-san=b'),
-    { apiPort: 1, name: 'b', tlsSan: ['b'] });
+  assert.equal(values('api-port: 1\nname: a\ntls-san: a', '--name=b', '--tls-san=b'), {
+    apiPort: 1,
+    name: 'b',
+    tlsSan: ['b'],
+  });
 });
 
 test('errors name the file, the line and the nearest key', () => {
@@ -62,7 +69,12 @@ test('errors name the file, the line and the nearest key', () => {
     ['\u00A0fast: yes', 'unknown key "\u00A0fast"; the nearest is "fast" (this line has a no-break space; retype it)'],
     ['name: b', 'Map keys must be unique'],
     ['---\nname: b', 'expected one YAML document; remove this separator'],
-  ]) assert.throws(() => parse(`name: a\n${line}`), ({ message }) => message === `/etc/c.yaml:2: ${expected}`, line);
+  ])
+    assert.throws(
+      () => parse(`name: a\n${line}`),
+      ({ message }) => message === `/etc/c.yaml:2: ${expected}`,
+      line,
+    );
 });
 
 const pieces = [...'"\'#:-[]{},&*!|>?~%\\\t\n é', ': ', 'null', 'no', '010', '---', '*n', '!!binary '];
@@ -71,7 +83,8 @@ const noise = (random) => Array.from({ length: random.below(4) }, () => pieces[r
 test('a damaged file is read, or refused with its line', () => {
   const random = createRandom(1);
   for (let round = 0; round < 1_000; round += 1) {
-    const [valid] = equivalents[random.below(equivalents.length)], at = random.below(valid.length);
+    const [valid] = equivalents[random.below(equivalents.length)],
+      at = random.below(valid.length);
     const text = valid.slice(0, at) + noise(random) + valid.slice(at + random.below(3));
     try {
       parse(text);
@@ -83,10 +96,18 @@ test('a damaged file is read, or refused with its line', () => {
 });
 
 test('arguments that are written to a file read back the same, and its comments stay', () => {
-  const random = createRandom(2), option = (name) => options.find((each) => each.name() === name);
+  const random = createRandom(2),
+    option = (name) => options.find((each) => each.name() === name);
   for (let round = 0; round < 300; round += 1) {
-    const name = noise(random).trim(), before = `# why\napi-port: 1\n${round % 2 ? 'name: a\ntls-san: x' : ''}`;
-    const text = withArguments(parse(before), new Map([[option('name'), [name]], [option('tls-san'), ['a', 'b']]]));
+    const name = noise(random).trim(),
+      before = `# why\napi-port: 1\n${round % 2 ? 'name: a\ntls-san: x' : ''}`;
+    const text = withArguments(
+      parse(before),
+      new Map([
+        [option('name'), [name]],
+        [option('tls-san'), ['a', 'b']],
+      ]),
+    );
     assert.equal(values(text), { apiPort: 1, name, tlsSan: ['a', 'b'] }, text);
     assert.match(text, '# why');
   }

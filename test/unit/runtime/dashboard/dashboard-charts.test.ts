@@ -15,11 +15,14 @@ const boxesIn = (box) => [box, ...box.children.flatMap(boxesIn)];
 
 test('every state, and every transition to another state, is drawn once and without overlap', () => {
   for (const machine of [podMachine, containerMachine, nodeMachine(() => {})]) {
-    const chart = chartOf(machine.root), boxes = boxesIn(layOut(chart, () => true));
+    const chart = chartOf(machine.root),
+      boxes = boxesIn(layOut(chart, () => true));
     assert.is(boxes.filter(({ state }) => !state.path.endsWith('(any)')).length, machine.idMap.size);
     const sorted = (transitions) => transitions.map((each) => JSON.stringify(each)).sort();
-    assert.equal(sorted(boxes.flatMap(({ edges }) => edges).flatMap(({ transitions }) => transitions)),
-      sorted(transitionsIn(chart).filter(({ source, target }) => !contains(target, source))));
+    assert.equal(
+      sorted(boxes.flatMap(({ edges }) => edges).flatMap(({ transitions }) => transitions)),
+      sorted(transitionsIn(chart).filter(({ source, target }) => !contains(target, source))),
+    );
     const isBefore = (a, b) => a.x + a.width <= b.x || a.y + a.height <= b.y;
     for (const { children } of boxes) {
       assert.ok(children.every((a) => children.every((b) => a === b || isBefore(a, b) || isBefore(b, a))));
@@ -42,19 +45,40 @@ test('the timeline skips replayed membership, times outages, and is bounded', ()
   timeline.members(members('abc'));
   timeline.caughtUp();
   const steps = [
-    ['leader', 'b', 1], ['liveness', 'b', 'suspect'], ['leader', null, 1], ['liveness', 'b', 'dead'],
-    ['liveness', 'c', 'dead'], ['liveness', 'b', 'alive'], ['leader', 'a', 2], ['members', members('abd')],
+    ['leader', 'b', 1],
+    ['liveness', 'b', 'suspect'],
+    ['leader', null, 1],
+    ['liveness', 'b', 'dead'],
+    ['liveness', 'c', 'dead'],
+    ['liveness', 'b', 'alive'],
+    ['leader', 'a', 2],
+    ['members', members('abd')],
   ];
   for (const [method, ...args] of steps) {
     nowMs += 1;
     timeline[method](...args);
   }
-  assert.equal(timeline.entries().map(({ kind, node, afterMs }) => [kind, node, afterMs].filter(Boolean).join(' ')), [
-    'started a', 'elected b', 'suspect b', 'leader-lost b', 'dead b', 'dead c', 'quorum-lost', 'alive b 4',
-    'quorum-restored 1', 'elected a', 'joined d', 'left c',
-  ]);
-  assert.equal(spansOf(timeline.entries(), 9).map(({ node, kind, fromMs, toMs }) => `${node} ${kind} ${fromMs}-${toMs}`),
-    ['b elected 1-3', 'b suspect 2-4', 'b dead 4-6', 'c dead 5-8', ' quorum-lost 5-6', 'a elected 7-9']);
+  assert.equal(
+    timeline.entries().map(({ kind, node, afterMs }) => [kind, node, afterMs].filter(Boolean).join(' ')),
+    [
+      'started a',
+      'elected b',
+      'suspect b',
+      'leader-lost b',
+      'dead b',
+      'dead c',
+      'quorum-lost',
+      'alive b 4',
+      'quorum-restored 1',
+      'elected a',
+      'joined d',
+      'left c',
+    ],
+  );
+  assert.equal(
+    spansOf(timeline.entries(), 9).map(({ node, kind, fromMs, toMs }) => `${node} ${kind} ${fromMs}-${toMs}`),
+    ['b elected 1-3', 'b suspect 2-4', 'b dead 4-6', 'c dead 5-8', ' quorum-lost 5-6', 'a elected 7-9'],
+  );
 
   for (let term = 3; term <= 2000; term++) timeline.leader('a', term);
   assert.equal([timeline.entries().length, timeline.entries().at(-1).term], [dashboardLimits.timelineEntriesMax, 2000]);

@@ -11,7 +11,8 @@ import { createRehearsals } from '../../../../runtime/dashboard/rehearsals.ts';
 import { createSessions } from '../../../../runtime/dashboard/sessions.ts';
 import { createUpstream, overviewPath } from '../../../../runtime/dashboard/upstream.ts';
 
-const forwarded = [], printed = [];
+const forwarded = [],
+  printed = [];
 const bearer = (secret) => ({ authorization: `Bearer ${secret}` });
 const codeOf = (link) => link.split('#code=')[1];
 let gateway, session;
@@ -48,14 +49,24 @@ test('a new link goes to the terminal, not to whoever asks for it', async () => 
 
 test('other host names and origins are refused, even with a session', async () => {
   const foreign = [
-    { host: 'rebound.test' }, { host: 'localhost.rebound.test' }, { origin: 'http://127.0.0.1:1' }, { origin: 'null' },
+    { host: 'rebound.test' },
+    { host: 'localhost.rebound.test' },
+    { origin: 'http://127.0.0.1:1' },
+    { origin: 'null' },
   ];
   for (const headers of foreign) {
-    for (const [method, path] of [['GET', '/'], ['GET', overviewPath], ['POST', '/local/rehearsal']]) {
+    for (const [method, path] of [
+      ['GET', '/'],
+      ['GET', overviewPath],
+      ['POST', '/local/rehearsal'],
+    ]) {
       assert.is((await send(method, path, { ...session, ...headers })).status, 403);
     }
   }
-  assert.is((await send('GET', overviewPath, { ...session, host: 'localhost:9', origin: 'http://localhost:9' })).status, 200);
+  assert.is(
+    (await send('GET', overviewPath, { ...session, host: 'localhost:9', origin: 'http://localhost:9' })).status,
+    200,
+  );
 });
 
 test('only the reads that the page needs are forwarded, and never as HTML', async () => {
@@ -83,7 +94,9 @@ test('links expire, and the oldest sessions make room for new ones', () => {
 
 test('a peer that hangs and one without a dashboard are passed over', async () => {
   const handlers = [
-    () => {}, (_, response) => response.writeHead(404).end(), (_, response) => response.end('{"servers":[]}'),
+    () => {},
+    (_, response) => response.writeHead(404).end(),
+    (_, response) => response.end('{"servers":[]}'),
   ];
   const peers = handlers.map((handler) => createServer(handler).listen(0, '127.0.0.1').unref());
   await Promise.all(peers.map((peer) => once(peer, 'listening')));

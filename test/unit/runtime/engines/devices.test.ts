@@ -14,8 +14,14 @@ import { serve, serveGrpc } from '../../../../runtime/host/grpc/server.ts';
 import { openKubeletRoot } from '../../../../runtime/host/kubelet-dirs.ts';
 import { defaultSettings, writeSettings } from '../../../../runtime/peer/settings.ts';
 
-const test = suite('devices'), gpu = 'example.com/gpu';
-let dir, root, port, events, closers, ops = 0;
+const test = suite('devices'),
+  gpu = 'example.com/gpu';
+let dir,
+  root,
+  port,
+  events,
+  closers,
+  ops = 0;
 
 async function startPeer(cdiDirs = [join(dir, 'cdi')]) {
   port?.close();
@@ -41,28 +47,44 @@ async function until(what, look) {
   throw new Error(`timed out waiting for ${what}`);
 }
 
-const offers = (total, healthy) => until(`${healthy} of ${total} devices`, () =>
-  JSON.stringify(events.findLast(({ op }) => op === undefined)?.event.inventory[gpu]) === JSON.stringify({ total, healthy }));
+const offers = (total, healthy) =>
+  until(
+    `${healthy} of ${total} devices`,
+    () =>
+      JSON.stringify(events.findLast(({ op }) => op === undefined)?.event.inventory[gpu]) ===
+      JSON.stringify({ total, healthy }),
+  );
 
 async function register(request) {
   const client = connectGrpc(join(root, 'device-plugins/kubelet.sock'));
-  return client.call(registration, 'Register', { version: 'v1beta1', endpoint: 'gpu.sock', resource: gpu, ...request }, 60_000)
-    .then(() => 'ok', ({ message }) => message).finally(client.close);
+  return client
+    .call(registration, 'Register', { version: 'v1beta1', endpoint: 'gpu.sock', resource: gpu, ...request }, 60_000)
+    .then(
+      () => 'ok',
+      ({ message }) => message,
+    )
+    .finally(client.close);
 }
 
 async function startPlugin(health, { answer = {}, prefers } = {}) {
-  const calls = [], listeners = [];
-  const send = (to) => to({ devices: Object.entries(health).map(([id, isUp]) => ({ id, health: isUp ? 'Healthy' : 'Unhealthy' })) });
-  const stop = await serveGrpc(join(root, 'device-plugins/gpu.sock'), [serve(devicePlugin, {
-    GetDevicePluginOptions: () => ({ needsPreStart: true, hasPreferences: prefers !== undefined }),
-    ListAndWatch: (_, to) => void (listeners.push(to) && send(to)),
-    GetPreferredAllocation: () => ({ containers: [{ ids: prefers }] }),
-    Allocate({ containers: [{ ids }] }) {
-      calls.push(`allocate ${ids}`);
-      return { containers: [{ env: { GPUS: ids.join() }, devices: ids.map((id) => ({ source: `/dev/${id}` })), ...answer }] };
-    },
-    PreStartContainer: ({ ids }) => (calls.push(`start ${ids}`), {}),
-  })]);
+  const calls = [],
+    listeners = [];
+  const send = (to) =>
+    to({ devices: Object.entries(health).map(([id, isUp]) => ({ id, health: isUp ? 'Healthy' : 'Unhealthy' })) });
+  const stop = await serveGrpc(join(root, 'device-plugins/gpu.sock'), [
+    serve(devicePlugin, {
+      GetDevicePluginOptions: () => ({ needsPreStart: true, hasPreferences: prefers !== undefined }),
+      ListAndWatch: (_, to) => void (listeners.push(to) && send(to)),
+      GetPreferredAllocation: () => ({ containers: [{ ids: prefers }] }),
+      Allocate({ containers: [{ ids }] }) {
+        calls.push(`allocate ${ids}`);
+        return {
+          containers: [{ env: { GPUS: ids.join() }, devices: ids.map((id) => ({ source: `/dev/${id}` })), ...answer }],
+        };
+      },
+      PreStartContainer: ({ ids }) => (calls.push(`start ${ids}`), {}),
+    }),
+  ]);
   closers.push(stop);
   assert.is(await register(), 'ok');
   await offers(Object.keys(health).length, Object.values(health).filter(Boolean).length);
@@ -70,7 +92,7 @@ async function startPlugin(health, { answer = {}, prefers } = {}) {
 }
 
 async function access(pod, livePods, more = {}) {
-  const op = `op-${ops += 1}`;
+  const op = `op-${(ops += 1)}`;
   port.allocate(op, { pod, container: 'main', counts: { [gpu]: 1 }, successorOf: [], livePods, ...more });
   const { event } = await until(op, () => events.find((each) => each.op === op));
   return event.message ?? event.access;
@@ -80,7 +102,8 @@ const allocate = (...request) => access(...request).then((reply) => reply.env?.[
 const none = `can't allocate ${gpu}: requested: 1, healthy and free: 0`;
 
 test('a healthy device goes to one pod at a time, also across a restart of the peer', async () => {
-  const plugin = await startPlugin({ a: true, b: true, c: false }), live = ['p', 'q', 'r'];
+  const plugin = await startPlugin({ a: true, b: true, c: false }),
+    live = ['p', 'q', 'r'];
   assert.equal(await Promise.all(live.map((pod) => allocate(pod, live))), ['a', 'b', none]);
   plugin.change({ c: true, a: false });
   await offers(3, 2);
@@ -92,7 +115,10 @@ test('a healthy device goes to one pod at a time, also across a restart of the p
   await startPeer();
   assert.not(fs.existsSync(join(root, 'device-plugins/gpu.sock')), 'which tells the plugin to register again');
   await offers(3, 0);
-  assert.equal([await allocate('q', live), await allocate('r', live)], ['b', `can't allocate ${gpu}: its device plugin is not running on this node`]);
+  assert.equal(
+    [await allocate('q', live), await allocate('r', live)],
+    ['b', `can't allocate ${gpu}: its device plugin is not running on this node`],
+  );
   plugin.stop();
   const second = await startPlugin({ a: true, b: true });
   assert.equal([await allocate('r', live), await allocate('r', ['q', 'r'])], [none, 'a']);
@@ -109,27 +135,43 @@ test("a container takes over its init container's devices, and otherwise gets th
 
 test('a wrong registration is refused with the reason', async () => {
   assert.match(await register({ version: 'v1alpha' }), 'is not supported');
-  for (const resource of ['cpu', 'kubernetes.io/gpu', 'a b/c', '']) assert.match(await register({ resource }), 'is invalid');
+  for (const resource of ['cpu', 'kubernetes.io/gpu', 'a b/c', ''])
+    assert.match(await register({ resource }), 'is invalid');
   assert.match(await register({ endpoint: '../gpu.sock' }), 'must be the name of a socket');
 });
 
 test('CDI devices go to an engine by name, or are looked up for one without CDI', async () => {
-  const answer = { env: {}, devices: [], cdiDevices: [{ name: `${gpu}=0` }], annotations: { 'cdi.k8s.io/x': `${gpu}=0`, other: 'kept' } };
+  const answer = {
+    env: {},
+    devices: [],
+    cdiDevices: [{ name: `${gpu}=0` }],
+    annotations: { 'cdi.k8s.io/x': `${gpu}=0`, other: 'kept' },
+  };
   await startPlugin({ a: true }, { answer });
   assert.match(await access('p', []), `has the CDI device ${gpu}=0`);
   fs.mkdirSync(join(dir, 'cdi'));
   fs.writeFileSync(join(dir, 'cdi/broken.json'), '{');
-  fs.writeFileSync(join(dir, 'cdi/gpu.yaml'), `\uFEFFkind: ${gpu}\r
+  fs.writeFileSync(
+    join(dir, 'cdi/gpu.yaml'),
+    `\uFEFFkind: ${gpu}\r
 containerEdits: { env: [MODE=a=b], mounts: [{ hostPath: /opt/lib, containerPath: /lib/gpu, options: [ro, bind] }] }\r
 devices:\r
 - { name: 0, containerEdits: { deviceNodes: [{ path: /dev/gpu, hostPath: /dev/gpu0 }] } }\r
 - { name: 1, containerEdits: { hooks: [{ hookName: createContainer, path: /bin/true }] } }\r
-`);
+`,
+  );
   assert.equal(await access('p', []), {
-    env: [{ name: 'MODE', value: 'a=b' }], mounts: [{ source: '/opt/lib', target: '/lib/gpu', readOnly: true }],
-    devices: [{ source: '/dev/gpu0', target: '/dev/gpu', permissions: 'rwm' }], annotations: { other: 'kept' }, cdiDevices: [],
+    env: [{ name: 'MODE', value: 'a=b' }],
+    mounts: [{ source: '/opt/lib', target: '/lib/gpu', readOnly: true }],
+    devices: [{ source: '/dev/gpu0', target: '/dev/gpu', permissions: 'rwm' }],
+    annotations: { other: 'kept' },
+    cdiDevices: [],
   });
-  const refusal = (name) => resolveCdi([name], [join(dir, 'cdi')]).then(() => '', ({ message }) => message);
+  const refusal = (name) =>
+    resolveCdi([name], [join(dir, 'cdi')]).then(
+      () => '',
+      ({ message }) => message,
+    );
   assert.match(await refusal(`${gpu}=1`), 'needs hooks, which takes an engine with CDI');
   assert.match(await refusal(`${gpu}=2`), 'broken.json: ');
   await startPeer(null);

@@ -11,7 +11,9 @@ import { containerState } from '../../../../runtime/engines/containerd/messages.
 
 /** Runs a peer until it has asked containerd so many times to reopen the log. Resolves to the file's size at each call. */
 async function reopenings(logPath, count) {
-  const sizes = [], asked = Promise.withResolvers(), timer = setTimeout(asked.resolve, 10_000);
+  const sizes = [],
+    asked = Promise.withResolvers(),
+    timer = setTimeout(asked.resolve, 10_000);
   const logs = new LogFiles({
     async call() {
       if (sizes.push(fs.statSync(logPath, { throwIfNoEntry: false })?.size) === count) asked.resolve();
@@ -26,7 +28,8 @@ async function reopenings(logPath, count) {
 }
 
 test('a collector finds the new log at once, and a rotation that stopped halfway is finished', async () => {
-  const dir = fs.mkdtempSync(join(tmpdir(), 'shoal-logs-')), path = join(dir, '0.log');
+  const dir = fs.mkdtempSync(join(tmpdir(), 'shoal-logs-')),
+    path = join(dir, '0.log');
   try {
     fs.writeFileSync(path, Buffer.alloc(limits.containerLogBytesMax));
     assert.equal(await reopenings(path, 2), [0, 0]);

@@ -22,28 +22,37 @@ function rotateWith(text, programDir, onFallback) {
   const { ino } = fs.statSync(path);
   rotateLog(path, programDir, onFallback);
   assert.is(fs.statSync(`${path}.1`).ino, ino, 'the writer keeps its file');
-  assert.equal([`${path}.1`, path].map((file) => fs.readFileSync(file, 'utf8')), [text, '']);
+  assert.equal(
+    [`${path}.1`, path].map((file) => fs.readFileSync(file, 'utf8')),
+    [text, ''],
+  );
 }
 
-(process.platform === 'linux' ? test : test.skip)('there is a file under the name of the log at every moment', async () => {
-  const stop = new Int32Array(new SharedArrayBuffer(4));
-  const collector = new Worker(`
+(process.platform === 'linux' ? test : test.skip)(
+  'there is a file under the name of the log at every moment',
+  async () => {
+    const stop = new Int32Array(new SharedArrayBuffer(4));
+    const collector = new Worker(
+      `
     const { parentPort, workerData: { path, stop } } = require('node:worker_threads'), { existsSync } = require('node:fs');
     let misses = 0;
     parentPort.postMessage('looking');
     while (Atomics.load(stop, 0) === 0) if (!existsSync(path)) misses += 1;
     parentPort.postMessage(misses);
-  `, { eval: true, workerData: { path, stop } });
-  await once(collector, 'message');
-  try {
-    for (let i = 0; i < 100; i++) rotateWith(`line ${i}\n`, join(dir, 'runtime'));
-  } finally {
-    Atomics.store(stop, 0, 1);
-  }
-  assert.equal(await once(collector, 'message'), [0]);
-});
+  `,
+      { eval: true, workerData: { path, stop } },
+    );
+    await once(collector, 'message');
+    try {
+      for (let i = 0; i < 100; i++) rotateWith(`line ${i}\n`, join(dir, 'runtime'));
+    } finally {
+      Atomics.store(stop, 0, 1);
+    }
+    assert.equal(await once(collector, 'message'), [0]);
+  },
+);
 
-test('a log is still rotated if the program that swaps files can\'t be written or run', () => {
+test("a log is still rotated if the program that swaps files can't be written or run", () => {
   fs.writeFileSync(join(dir, 'file'), '');
   rotateWith('first\n', join(dir, 'file'));
   rotateWith('second\n', dir);
@@ -53,12 +62,15 @@ test('a log is still rotated if the program that swaps files can\'t be written o
 });
 
 (process.platform === 'linux' ? test : test.skip)('the first rotation in two steps is logged, with its cause', () => {
-  const lines = [], onFallback = warnOfFallback((line) => lines.push(line));
+  const lines = [],
+    onFallback = warnOfFallback((line) => lines.push(line));
   rotateWith('first\n', dir, onFallback);
   assert.equal(lines, []);
   fs.chmodSync(join(dir, 'exchange'), 0o644);
   for (const text of ['second\n', 'third\n']) rotateWith(text, dir, onFallback);
-  assert.equal(lines, [`warning: container logs are rotated in two steps, so a log collector may miss lines: can't run ${dir}/exchange (EACCES)`]);
+  assert.equal(lines, [
+    `warning: container logs are rotated in two steps, so a log collector may miss lines: can't run ${dir}/exchange (EACCES)`,
+  ]);
 });
 
 test.run();

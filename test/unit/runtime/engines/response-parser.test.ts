@@ -8,9 +8,10 @@ import { createResponseParser } from '../../../../runtime/engines/probes/respons
 
 /** The status code, whether the response was complete before the connection closed, and any error. */
 function parse(text: string, pieceBytes: () => number = () => 65_536): string {
-  const parser = createResponseParser(), bytes = Buffer.from(text, 'latin1');
+  const parser = createResponseParser(),
+    bytes = Buffer.from(text, 'latin1');
   try {
-    for (let at = 0; at < bytes.length;) parser.push(bytes.subarray(at, at += pieceBytes()));
+    for (let at = 0; at < bytes.length;) parser.push(bytes.subarray(at, (at += pieceBytes())));
     const how = parser.isDone() ? 'complete' : 'closed';
     parser.end();
     assert.ok(parser.isDone());
@@ -21,7 +22,8 @@ function parse(text: string, pieceBytes: () => number = () => 65_536): string {
   }
 }
 
-const ok = 'HTTP/1.1 200 OK\r\n', chunks = '2\r\nok\r\n0\r\n\r\n';
+const ok = 'HTTP/1.1 200 OK\r\n',
+  chunks = '2\r\nok\r\n0\r\n\r\n';
 const cases: readonly (readonly [response: string, result: string | RegExp])[] = [
   ['HTTP/1.1 200 OK\nContent-Type: text/plain\n\nok', '200 closed'],
   ['HTTP/1.0 200\n\n', '200 closed'],
@@ -34,7 +36,10 @@ const cases: readonly (readonly [response: string, result: string | RegExp])[] =
   ['HTTP/1.0 200 OK\r\nTransfer-Encoding: gzip\r\n\r\nok', '200 closed'],
   [`${ok}Cookie: ${'x'.repeat(17_000)}\r\nContent-Length: 0\r\n\r\n`, '200 complete'],
   [`${ok}Content-Length: 999999\r\n\r\n${'x'.repeat(10_240)}`, '200 complete'],
-  ['HTTP/1.1 100 Continue\n\nHTTP/1.1 103 Early Hints\nLink: a\n\nHTTP/1.1 204 No Content\nContent-Length: 5\n\n', '204 complete'],
+  [
+    'HTTP/1.1 100 Continue\n\nHTTP/1.1 103 Early Hints\nLink: a\n\nHTTP/1.1 204 No Content\nContent-Length: 5\n\n',
+    '204 complete',
+  ],
   ['HTTP/1.1 101 Switching Protocols\r\n\r\n', '101 complete'],
   ['', 'no head: unexpected EOF'],
   ['HTTP/1.1 200 OK\n', 'no head: unexpected EOF'],
@@ -53,7 +58,10 @@ const cases: readonly (readonly [response: string, result: string | RegExp])[] =
 test('responses are judged as Go judges them', () => {
   for (const [response, expected] of cases) {
     const result = parse(response);
-    assert.ok(typeof expected === 'string' ? result === expected : expected.test(result), `${response.slice(0, 80)}: ${result}`);
+    assert.ok(
+      typeof expected === 'string' ? result === expected : expected.test(result),
+      `${response.slice(0, 80)}: ${result}`,
+    );
   }
 });
 
@@ -62,16 +70,22 @@ test('headers without end are refused', () => {
 });
 
 function damage(random: Random, text: string): string {
-  const at = random.below(text.length + 1), insert = ['', '\n', '\r', ' ', ':', '0', 'f', '\0', '\xff'][random.below(9)];
+  const at = random.below(text.length + 1),
+    insert = ['', '\n', '\r', ' ', ':', '0', 'f', '\0', '\xff'][random.below(9)];
   return text.slice(0, at) + insert + text.slice(at + random.below(3));
 }
 
 test('a damaged response gets the same verdict wherever it is split', () => {
-  const random = createRandom(1), short = cases.filter(([response]) => response.length < 200);
+  const random = createRandom(1),
+    short = cases.filter(([response]) => response.length < 200);
   for (let round = 0; round < 3_000; round += 1) {
     let [response] = short[random.below(short.length)];
     for (let edits = random.below(3); edits > 0; edits -= 1) response = damage(random, response);
-    assert.is(parse(response, () => 1 + random.below(6)), parse(response), JSON.stringify(response));
+    assert.is(
+      parse(response, () => 1 + random.below(6)),
+      parse(response),
+      JSON.stringify(response),
+    );
   }
 });
 

@@ -9,15 +9,28 @@ test('starts run in order within their slots, also after failures', async () => 
   const queue = createStartQueue(2, 3_600_000);
   const begun = [];
   let running = 0;
-  const results = await Promise.allSettled([0, 1, 2, 3, 4].map((n) => queue(async () => {
-    begun.push([n, running += 1]);
-    await setImmediate();
-    running -= 1;
-    if (n < 2) throw new Error('failed');
-    return n;
-  })));
-  assert.equal(begun, [[0, 1], [1, 2], [2, 2], [3, 2], [4, 2]]);
-  assert.equal(results.map(({ value, reason }) => value ?? reason.message), ['failed', 'failed', 2, 3, 4]);
+  const results = await Promise.allSettled(
+    [0, 1, 2, 3, 4].map((n) =>
+      queue(async () => {
+        begun.push([n, (running += 1)]);
+        await setImmediate();
+        running -= 1;
+        if (n < 2) throw new Error('failed');
+        return n;
+      }),
+    ),
+  );
+  assert.equal(begun, [
+    [0, 1],
+    [1, 2],
+    [2, 2],
+    [3, 2],
+    [4, 2],
+  ]);
+  assert.equal(
+    results.map(({ value, reason }) => value ?? reason.message),
+    ['failed', 'failed', 2, 3, 4],
+  );
 });
 
 test('a start that hangs lets the next one begin', async () => {

@@ -9,7 +9,8 @@ import * as assert from 'uvu/assert';
 import { run, runTool } from '../../../../runtime/host/command.ts';
 
 test('a slow tool does not hold up other commands', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-command-')), pipe = join(dir, 'pipe');
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-command-')),
+    pipe = join(dir, 'pipe');
   try {
     execFileSync('mkfifo', [pipe]);
     const waiting = runTool('cat', [pipe]);
@@ -21,7 +22,11 @@ test('a slow tool does not hold up other commands', async () => {
 });
 
 test('a tool that fails, is missing or hangs is reported, and the next one runs', async () => {
-  assert.equal(await runTool('sh', ['-c', 'echo state; exit 3']), { ok: false, output: 'state', error: 'sh exited with code 3' });
+  assert.equal(await runTool('sh', ['-c', 'echo state; exit 3']), {
+    ok: false,
+    output: 'state',
+    error: 'sh exited with code 3',
+  });
   assert.match((await runTool('no-such-program', [])).error, 'not found');
   assert.match((await runTool('printf', ['a\nb'])).error, 'line break');
   assert.equal(await runTool('sleep', ['60'], 50), { ok: false, output: '', error: 'timed out' });

@@ -34,10 +34,15 @@ function put(path, text = '') {
 }
 
 const filesIn = (path) => fs.readdirSync(join(host, path), { recursive: true }).sort();
-const failure = (work) => work.then(() => 'no error', (error) => error.message);
+const failure = (work) =>
+  work.then(
+    () => 'no error',
+    (error) => error.message,
+  );
 
 test('the first peer takes the free defaults and keeps them; a second one uses its own directory and says so', async () => {
-  const first = peer('first'), second = peer('second');
+  const first = peer('first'),
+    second = peer('second');
   for (let start = 0; start < 2; start++) {
     assert.is(await openKubeletRoot(first), defaults.kubeletRootDir);
     assert.equal(await openLogDirs(first), { pods: defaults.podLogsDir, containers: join(host, 'log/containers') });
@@ -46,32 +51,44 @@ test('the first peer takes the free defaults and keeps them; a second one uses i
   assert.equal(lines, []);
   assert.is(await openKubeletRoot(second), join(host, 'second/kubelet'));
   assert.is((await openLogDirs(second)).pods, join(host, 'second/kubelet/logs/pods'));
-  assert.match(lines[0], `${defaults.kubeletRootDir} belongs to the peer in ${first.dir}, so this peer uses ${second.dir}/kubelet;`);
+  assert.match(
+    lines[0],
+    `${defaults.kubeletRootDir} belongs to the peer in ${first.dir}, so this peer uses ${second.dir}/kubelet;`,
+  );
   assert.match(lines[1], '--pod-logs-dir');
 
   assert.ok(await releaseKubeletDirs(second.dir, second.log));
   assert.ok(fs.existsSync(join(host, 'lib/kubelet/plugins/driver/state')));
   put('log/pods/notes.txt');
   assert.ok(await releaseKubeletDirs(first.dir, first.log));
-  assert.equal([filesIn('lib'), filesIn('log'), filesIn('second')], [[], ['pods', 'pods/notes.txt'], ['settings.json']]);
+  assert.equal(
+    [filesIn('lib'), filesIn('log'), filesIn('second')],
+    [[], ['pods', 'pods/notes.txt'], ['settings.json']],
+  );
 });
 
 test("a kubelet's directories are left alone, and refused if a flag names them", async () => {
   put('lib/kubelet/config.yaml');
   put('log/containers/web_default_main-1.log');
-  const options = peer('peer'), before = [filesIn('lib'), filesIn('log')];
+  const options = peer('peer'),
+    before = [filesIn('lib'), filesIn('log')];
   assert.is(await openKubeletRoot(options), join(host, 'peer/kubelet'));
   assert.is((await openLogDirs(options)).containers, join(host, 'peer/kubelet/logs/containers'));
-  assert.is(await failure(openKubeletRoot({ ...options, settings: defaults })),
-    `${defaults.kubeletRootDir} is in use by another program (it holds config.yaml); choose another --kubelet-root-dir`);
-  assert.match(await failure(openLogDirs({ ...options, settings: { podLogsDir: join(host, 'lib/kubelet/config.yaml') } })),
-    /can't be used \(ENOTDIR.*choose another --pod-logs-dir/);
+  assert.is(
+    await failure(openKubeletRoot({ ...options, settings: defaults })),
+    `${defaults.kubeletRootDir} is in use by another program (it holds config.yaml); choose another --kubelet-root-dir`,
+  );
+  assert.match(
+    await failure(openLogDirs({ ...options, settings: { podLogsDir: join(host, 'lib/kubelet/config.yaml') } })),
+    /can't be used \(ENOTDIR.*choose another --pod-logs-dir/,
+  );
   await releaseKubeletDirs(options.dir, options.log);
   assert.equal([filesIn('lib'), filesIn('log')], before);
 });
 
 test("folders that plugins' volumes created count as free, and a root that the engine can't see doesn't", async () => {
-  for (const folder of ['device-plugins', 'plugins/driver', 'pods']) fs.mkdirSync(join(defaults.kubeletRootDir, folder), { recursive: true });
+  for (const folder of ['device-plugins', 'plugins/driver', 'pods'])
+    fs.mkdirSync(join(defaults.kubeletRootDir, folder), { recursive: true });
   const options = peer('peer');
   assert.is(await openKubeletRoot(options), defaults.kubeletRootDir);
   assert.is(await openKubeletRoot(options, async () => false), join(host, 'peer/kubelet'));
@@ -79,11 +96,17 @@ test("folders that plugins' volumes created count as free, and a root that the e
 });
 
 test("new pods' volumes go into the root, running pods' stay, and a CSI volume outlasts the tear-down", async () => {
-  const options = peer('peer'), path = await openKubeletRoot(options), [old, young] = [randomUUID(), randomUUID()];
-  const call = (kubeletRoot, request) => new Promise((resolve) =>
-    createVolumes({ ...options, kubeletRoot, deliver: ({ event }) => resolve(event) }).call('op', request));
-  const setUp = async (root, pod) => (await call(root, { call: 'set-up', pod, name: 'data', source: { kind: 'empty', memory: false } })).path;
-  const root = { path, holdsVolumes: true }, inRoot = `lib/kubelet/pods/${young}/volumes`;
+  const options = peer('peer'),
+    path = await openKubeletRoot(options),
+    [old, young] = [randomUUID(), randomUUID()];
+  const call = (kubeletRoot, request) =>
+    new Promise((resolve) =>
+      createVolumes({ ...options, kubeletRoot, deliver: ({ event }) => resolve(event) }).call('op', request),
+    );
+  const setUp = async (root, pod) =>
+    (await call(root, { call: 'set-up', pod, name: 'data', source: { kind: 'empty', memory: false } })).path;
+  const root = { path, holdsVolumes: true },
+    inRoot = `lib/kubelet/pods/${young}/volumes`;
   const places = [join(host, `peer/pods/${old}/volumes/data`), join(host, inRoot, 'kubernetes.io~empty-dir/data')];
   assert.equal([await setUp(undefined, old), await setUp(root, young)], places);
   assert.equal([await setUp(root, old), await setUp(undefined, young)], places);
@@ -95,22 +118,31 @@ test("new pods' volumes go into the root, running pods' stay, and a CSI volume o
 });
 
 test("a backup agent finds a claim under its volume's name, and the tear-down spares the data", async () => {
-  const options = peer('peer'), kubeletRoot = { path: await openKubeletRoot(options), holdsVolumes: true }, pod = randomUUID();
-  const call = (request) => new Promise((resolve) =>
-    createVolumes({ ...options, kubeletRoot, deliver: ({ event }) => resolve(event) }).call('op', request));
+  const options = peer('peer'),
+    kubeletRoot = { path: await openKubeletRoot(options), holdsVolumes: true },
+    pod = randomUUID();
+  const call = (request) =>
+    new Promise((resolve) =>
+      createVolumes({ ...options, kubeletRoot, deliver: ({ event }) => resolve(event) }).call('op', request),
+    );
   for (const disk of ['old', 'new', 'new']) {
     put(`${disk}/rows`, disk);
     const source = { kind: 'host', path: join(host, disk), type: 'Directory' };
     assert.ok((await call({ call: 'set-up', pod, name: 'data', source, alias: 'pvc-1/mount' })).ok);
     const found = fs.globSync(join(kubeletRoot.path, 'pods', pod, 'volumes/*/pvc-1/mount'));
-    assert.equal(found.map((path) => fs.readFileSync(join(path, 'rows'), 'utf8')), [disk]);
+    assert.equal(
+      found.map((path) => fs.readFileSync(join(path, 'rows'), 'utf8')),
+      [disk],
+    );
   }
   assert.ok((await call({ call: 'tear-down', pod })).ok);
   assert.equal([filesIn('lib/kubelet/pods'), filesIn('new')], [[], ['rows']]);
 });
 
 test('logs have the names that collectors read, even with the longest names, and go with their containers', async () => {
-  const options = peer('peer'), dirs = await openLogDirs(options), logs = createPodLogs(dirs, options.log);
+  const options = peer('peer'),
+    dirs = await openLogDirs(options),
+    logs = createPodLogs(dirs, options.log);
   const container = (id, name, pod) => ({ id: id.repeat(64), name, attempt: 2, pod: { ...pod, uid: randomUUID() } });
   const web = container('a', 'main', { namespace: 'shop', name: 'web' });
   const long = container('b', 'c'.repeat(63), { namespace: 'n'.repeat(63), name: 'p'.repeat(253) });
@@ -124,11 +156,15 @@ test('logs have the names that collectors read, even with the longest names, and
   logs.sweep([]);
   assert.is(filesIn('log/containers').length, 3, 'a list may lack a new container');
 
-  for (const folder of Object.values(dirs)) for (const name of fs.readdirSync(folder)) fs.lutimesSync(join(folder, name), 1, 1);
+  for (const folder of Object.values(dirs))
+    for (const name of fs.readdirSync(folder)) fs.lutimesSync(join(folder, name), 1, 1);
   createPodLogs(dirs, options.log).sweep([web]);
   assert.is(filesIn('log/containers').length, 2);
   logs.withdraw(web.id);
-  assert.equal([filesIn('log/pods'), filesIn('log/containers'), filesIn('engine'), lines], [['.shoal-owner'], ['.shoal-owner'], ['web.json'], []]);
+  assert.equal(
+    [filesIn('log/pods'), filesIn('log/containers'), filesIn('engine'), lines],
+    [['.shoal-owner'], ['.shoal-owner'], ['web.json'], []],
+  );
 });
 
 test.run();

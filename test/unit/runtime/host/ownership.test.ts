@@ -23,9 +23,15 @@ const { getuid } = process;
 let dir;
 
 // A peer without root leaves the host's network alone.
-test.before(() => { process.getuid = () => 1000; });
-test.after(() => { process.getuid = getuid; });
-test.before.each(() => { dir = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'shoal-ownership-'))); });
+test.before(() => {
+  process.getuid = () => 1000;
+});
+test.after(() => {
+  process.getuid = getuid;
+});
+test.before.each(() => {
+  dir = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'shoal-ownership-')));
+});
 test.after.each(() => fs.rmSync(dir, { recursive: true }));
 
 function put(...paths) {
@@ -35,8 +41,12 @@ function put(...paths) {
   }
 }
 
-const files = () => fs.readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
-  .map((entry) => relative(dir, join(entry.parentPath, entry.name))).sort();
+const files = () =>
+  fs
+    .readdirSync(dir, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(dir, join(entry.parentPath, entry.name)))
+    .sort();
 const openLog = async (options) => (await openDisk(dir, () => {}, { segmentBytes: 2 ** 16, ...options })).close();
 
 async function createPeer(more = {}) {
@@ -48,8 +58,19 @@ async function createPeer(more = {}) {
 }
 
 const taken = [
-  'pods/web.yaml', 'tls/site.key', 'log/app.log', 'log', 'log.new/x', 'runtime/tool', 'kubeconfig', 'settings.json', 'identity.key',
-  'disk.key', 'pid', 'lock', `pods/${uid}/etc/hosts`,
+  'pods/web.yaml',
+  'tls/site.key',
+  'log/app.log',
+  'log',
+  'log.new/x',
+  'runtime/tool',
+  'kubeconfig',
+  'settings.json',
+  'identity.key',
+  'disk.key',
+  'pid',
+  'lock',
+  `pods/${uid}/etc/hosts`,
 ];
 for (const path of taken) {
   test(`no peer moves in beside ${path}, and reset leaves it`, async () => {
@@ -74,9 +95,20 @@ test('a new peer accepts volumes, empty folders, other names and the files that 
 });
 
 const added = [
-  'pods/web.yaml', 'pods/prod/volumes/pv.yaml', `pods/${uid}/notes`, 'tls/site.key', 'tls/ca.key.new', 'log/app.log', 'log/spare-parts',
-  'log/my.snapshot.tmp', 'log.old/000000000001.log', 'runtime/tool', 'runtime/containers/list.txt', 'settings.json.new',
-  'kubeconfig.new', 'volumes/photos/a.jpg',
+  'pods/web.yaml',
+  'pods/prod/volumes/pv.yaml',
+  `pods/${uid}/notes`,
+  'tls/site.key',
+  'tls/ca.key.new',
+  'log/app.log',
+  'log/spare-parts',
+  'log/my.snapshot.tmp',
+  'log.old/000000000001.log',
+  'runtime/tool',
+  'runtime/containers/list.txt',
+  'settings.json.new',
+  'kubeconfig.new',
+  'volumes/photos/a.jpg',
 ].sort();
 
 test('files that are added later outlive a restart, the clean-up of pods, a new key and reset', async () => {
@@ -89,7 +121,10 @@ test('files that are added later outlive a restart, the clean-up of pods, a new 
   const disk = await openDisk(dir, () => {}, { segmentBytes: 2 ** 16 });
   disk.port.saveFact('name', 'value');
   await disk.close();
-  fs.writeFileSync(`${dir}/disk.key`, `${Buffer.alloc(32, 1).toString('base64')}\n${fs.readFileSync(`${dir}/disk.key`)}`);
+  fs.writeFileSync(
+    `${dir}/disk.key`,
+    `${Buffer.alloc(32, 1).toString('base64')}\n${fs.readFileSync(`${dir}/disk.key`)}`,
+  );
   await openLog();
   const lines = [];
   await removePeer(dir, true, (line) => lines.push(line));

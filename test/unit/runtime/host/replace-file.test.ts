@@ -8,7 +8,8 @@ import * as assert from 'uvu/assert';
 import { replacingInBackground } from '../../../../runtime/host/replace-file.ts';
 
 test('the caller never waits for the disk, the latest text wins, and a failed write is made up for', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-replace-')), path = join(dir, 'later', 'file');
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-replace-')),
+    path = join(dir, 'later', 'file');
   const save = replacingInBackground(path);
   try {
     await save('fails, because the folder is missing');

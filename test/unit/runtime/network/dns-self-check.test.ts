@@ -9,10 +9,13 @@ import { startSelfCheck } from '../../../../runtime/network/dns/self-check.ts';
 import { until } from '../../../e2e/cluster.ts';
 
 test('fails when queries are dropped or another server answers them, and recovers', async () => {
-  const server = createSocket('udp4').bind(0, '127.0.0.1'), closer = new AbortController();
+  const server = createSocket('udp4').bind(0, '127.0.0.1'),
+    closer = new AbortController();
   await once(server, 'listening');
-  const { port } = server.address(), check = startSelfCheck('127.0.0.1', port, closer.signal, 20);
-  let mode = 'dropped', queries = 0;
+  const { port } = server.address(),
+    check = startSelfCheck('127.0.0.1', port, closer.signal, 20);
+  let mode = 'dropped',
+    queries = 0;
   server.on('message', (query, client) => {
     queries += 1;
     if (mode === 'ours') check.asked(packet.decode(query).questions?.[0]?.name ?? '');

@@ -9,7 +9,11 @@ import { difference } from '../../../../runtime/network/nftables/table.ts';
 import { usableRoutes } from '../../../../runtime/network/traffic/usable.ts';
 
 const route = (n, ...ports) => ({
-  name: `default/s${n}:80`, protocol: 'TCP', clusterIP: `10.96.0.${n}`, port: 80, nodePort: 0,
+  name: `default/s${n}:80`,
+  protocol: 'TCP',
+  clusterIP: `10.96.0.${n}`,
+  port: 80,
+  nodePort: 0,
   backends: ports.map((port) => ({ ip: '10.244.0.2', port })),
 });
 const three = [route(1, 1), route(2, 1), route(3, 1)];
@@ -19,8 +23,10 @@ function tableOf(given, nodes = []) {
   return ruleset({ bridge: 'b', subnet: null, onLoopback: false, hasTunnel: false, nodes, routes, pods: [] });
 }
 
-const commandsFor = (...after) => difference('t', tableOf(three), tableOf(...after))
-  .filter((command) => !command.includes('ct mark')).map((command) => command.replace(/svc-\w+/, 'svc'));
+const commandsFor = (...after) =>
+  difference('t', tableOf(three), tableOf(...after))
+    .filter((command) => !command.includes('ct mark'))
+    .map((command) => command.replace(/svc-\w+/, 'svc'));
 
 test('an endpoint change rewrites one chain, with a rule for each endpoint or a map for many', () => {
   assert.equal(commandsFor(three.with(1, route(2, 7, 8))), [
@@ -46,8 +52,11 @@ test('Services come and go element by element', () => {
 });
 
 test('a Service that loses its last endpoint leaves the map', () => {
-  assert.equal(commandsFor(three.with(1, route(2))),
-    ['delete element t services { 10.96.0.2 . tcp . 80 }', 'flush chain t svc', 'delete chain t svc']);
+  assert.equal(commandsFor(three.with(1, route(2))), [
+    'delete element t services { 10.96.0.2 . tcp . 80 }',
+    'flush chain t svc',
+    'delete chain t svc',
+  ]);
 });
 
 test('a new node adds its address, and no Service is rendered again', () => {
@@ -60,15 +69,28 @@ test('a new node adds its address, and no Service is rendered again', () => {
 test('a join adds only elements, however many nodes there are', () => {
   const node = (n) => ({ name: `n${n}`, address: `10.0.0.${n}`, subnet: parseSubnet(`10.244.${n}.0/24`) });
   function table(...numbers) {
-    const nodes = numbers.map(node), mac = (n) => `02:00:00:00:00:0${n}`;
-    const senders = nodes.map(({ address, subnet }, at) => ({ subnet, nextHop: { address, mac: mac(numbers[at]) }, macs: [mac(numbers[at])] }));
+    const nodes = numbers.map(node),
+      mac = (n) => `02:00:00:00:00:0${n}`;
+    const senders = nodes.map(({ address, subnet }, at) => ({
+      subnet,
+      nextHop: { address, mac: mac(numbers[at]) },
+      macs: [mac(numbers[at])],
+    }));
     return ruleset({ bridge: 'b', subnet: null, nodes, senders, access: defaultNetworkAccess, routes: [], pods: [] });
   }
-  assert.equal(difference('t', table(1, 2, 4), table(1, 2, 3, 4)).map((command) => command.replace('add element t ', '')), [
-    'all-pods { 10.244.3.0/24 }', 'gateways { 10.244.3.1 }', 'nodes { 10.0.0.3 }', 'next-hops { 10.0.0.3 }',
-    'checked-hops { 10.0.0.3 }', 'hop-macs { 10.0.0.3 . 02:00:00:00:00:03 }', 'checked-subnets-24 { 10.244.3.0 }',
-    'subnet-macs-24 { 10.244.3.0 . 02:00:00:00:00:03 }',
-  ]);
+  assert.equal(
+    difference('t', table(1, 2, 4), table(1, 2, 3, 4)).map((command) => command.replace('add element t ', '')),
+    [
+      'all-pods { 10.244.3.0/24 }',
+      'gateways { 10.244.3.1 }',
+      'nodes { 10.0.0.3 }',
+      'next-hops { 10.0.0.3 }',
+      'checked-hops { 10.0.0.3 }',
+      'hop-macs { 10.0.0.3 . 02:00:00:00:00:03 }',
+      'checked-subnets-24 { 10.244.3.0 }',
+      'subnet-macs-24 { 10.244.3.0 . 02:00:00:00:00:03 }',
+    ],
+  );
   assert.ok(difference('t', table(1, 2), table(1)).every((command) => command.startsWith('delete element')));
   assert.ok(difference('t', table(1, 2), table(1, 3)).includes('flush set t all-pods'));
 });

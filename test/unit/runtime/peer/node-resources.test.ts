@@ -22,7 +22,8 @@ import { builtinImages } from '../../../../runtime/engines/images/archive.ts';
 import { claimBase } from '../../../../runtime/engines/process/cgroup-base.ts';
 import { versionTwo } from '../../../../runtime/engines/process/cgroup.ts';
 
-const gib = 2 ** 30, dir = mkdtempSync(join(tmpdir(), 'shoal-node-'));
+const gib = 2 ** 30,
+  dir = mkdtempSync(join(tmpdir(), 'shoal-node-'));
 const read = (path) => readFileSync(join(dir, path), 'utf8');
 test.after(() => rmSync(dir, { recursive: true }));
 
@@ -43,9 +44,12 @@ test('the reserve comes out of the host, not out of a smaller --cpu or --memory'
 });
 
 test('resource flags give finite numbers or a usage error', () => {
-  assert.equal(evictionHard('memory.available<1Gi,nodefs.available<2.5%'),
-    { 'memory.available': { amount: gib }, 'nodefs.available': { percent: 2.5 } });
-  const random = createRandom(1), parts = ['1', '0', '9e', '.', '-', '%', 'Gi', ',', '<', ' ', 'x'];
+  assert.equal(evictionHard('memory.available<1Gi,nodefs.available<2.5%'), {
+    'memory.available': { amount: gib },
+    'nodefs.available': { percent: 2.5 },
+  });
+  const random = createRandom(1),
+    parts = ['1', '0', '9e', '.', '-', '%', 'Gi', ',', '<', ' ', 'x'];
   for (let i = 0; i < 2000; i++) {
     const text = `pid.available<${Array.from({ length: random.below(5) }, () => parts[random.below(parts.length)]).join('')}`;
     try {
@@ -59,7 +63,12 @@ test('resource flags give finite numbers or a usage error', () => {
 
 test('taints follow the pressure conditions', () => {
   const seen = (spec, active) =>
-    nodeAsSeen({ metadata: { name: 'a' }, spec, status: { conditions: pressureConditions(active) } }, 'ready', { ready: true }, 0).spec;
+    nodeAsSeen(
+      { metadata: { name: 'a' }, spec, status: { conditions: pressureConditions(active) } },
+      'ready',
+      { ready: true },
+      0,
+    ).spec;
   const tainted = seen({}, ['DiskPressure']);
   assert.equal(tainted, { taints: [{ key: 'node.kubernetes.io/disk-pressure', effect: 'NoSchedule' }] });
   assert.equal(seen(tainted, []), {});
@@ -78,12 +87,19 @@ test('OOM scores follow the QoS class', () => {
   const score = (qosClass, memory) =>
     oomScoreAdj({ spec: {}, status: { qosClass } }, { name: 'a', resources: { requests: { memory } } }, 8 * gib);
   assert.equal([score('Guaranteed', '1Gi'), score('BestEffort', '0')], [-997, 1000]);
-  assert.equal(['0', '2Gi', '8Gi'].map((memory) => score('Burstable', memory)), [999, 750, 3]);
+  assert.equal(
+    ['0', '2Gi', '8Gi'].map((memory) => score('Burstable', memory)),
+    [999, 750, 3],
+  );
 });
 
 test('a runtime gets only the pods that it can and may run', () => {
-  const fits = (runtime, image, level = 'privileged', securityContext = {}) => runtimeMismatch(
-    runtime, { spec: { securityContext, containers: [{ image }] } }, { 'pod-security.kubernetes.io/enforce': level }) === null;
+  const fits = (runtime, image, level = 'privileged', securityContext = {}) =>
+    runtimeMismatch(
+      runtime,
+      { spec: { securityContext, containers: [{ image }] } },
+      { 'pod-security.kubernetes.io/enforce': level },
+    ) === null;
   for (const { name } of [...builtinImages, { name: 'shoal.dev/host:1' }]) assert.ok(fits('process', name), name);
   for (const level of ['baseline', 'restricted', 'misspelt']) assert.not(fits('process', 'shoal.dev/hello:1', level));
   assert.not(fits('process', 'nginx'));
@@ -93,7 +109,8 @@ test('a runtime gets only the pods that it can and may run', () => {
 });
 
 test("on a mock cgroup v2 tree, pods go under the peer's own group", () => {
-  const root = join(dir, 'tree'), warnings = [];
+  const root = join(dir, 'tree'),
+    warnings = [];
   const base = (own, hasSystemd) => claimBase({ root, own, hasSystemd }, (line) => warnings.push(line));
   assert.is(base('/system.slice/shoal.service/peer', true), join(root, 'system.slice/shoal.service'));
   write('tree/cgroup.type', 'domain');
@@ -117,12 +134,17 @@ test('on a mock cgroup v2 tree, an OOM kill takes the whole container and CPU we
 });
 
 test('the engine of the current Docker context is found, and a failure says why', async () => {
-  const socket = join(dir, 'engine.sock'), missing = join(dir, 'missing.sock');
+  const socket = join(dir, 'engine.sock'),
+    missing = join(dir, 'missing.sock');
   write('.docker/config.json', '{"currentContext": "colima"}');
-  write(`.docker/contexts/meta/${createHash('sha256').update('colima').digest('hex')}/meta.json`,
-    JSON.stringify({ Endpoints: { docker: { Host: `unix://${socket}` } } }));
+  write(
+    `.docker/contexts/meta/${createHash('sha256').update('colima').digest('hex')}/meta.json`,
+    JSON.stringify({ Endpoints: { docker: { Host: `unix://${socket}` } } }),
+  );
   assert.is(otherSockets({}, dir)[0], socket);
-  const engine = createServer((_request, response) => response.setHeader('connection', 'close').end('{"Version": "29.0.0"}'));
+  const engine = createServer((_request, response) =>
+    response.setHeader('connection', 'close').end('{"Version": "29.0.0"}'),
+  );
   await once(engine.listen(socket), 'listening');
   assert.equal(await findEngine([missing, socket]), { version: '29.0.0', socket });
   assert.equal(await findEngine([missing]), { problem: 'no Docker socket was found' });

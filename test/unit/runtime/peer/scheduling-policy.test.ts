@@ -17,7 +17,8 @@ test('weights, built-in policies and disabled filters change placements', () => 
   };
   assert.is(choice({}), 'peer-1');
   assert.is(choice({ weights: { LeastAllocated: -1, BalancedAllocation: 0 } }), 'peer-2');
-  for (const name of ['best-fit', 'packing', 'dot-product']) assert.is(choice(builtInPolicies.get(name), asking('1')), 'peer-2');
+  for (const name of ['best-fit', 'packing', 'dot-product'])
+    assert.is(choice(builtInPolicies.get(name), asking('1')), 'peer-2');
   const packing = builtInPolicies.get('packing');
   assert.is(choice(packing, apart(term('heavy'))), 'peer-1');
   assert.is(choice({ ...packing, disabledFilters: ['PodAntiAffinity'] }, apart(term('heavy'))), 'peer-2');
@@ -25,7 +26,10 @@ test('weights, built-in policies and disabled filters change placements', () => 
 
 test('a rejection is shown on the pod, preempts nobody in vain, and is retried after a change', () => {
   const reason = (node) => (node.labels.has('audited') ? null : 'node(s) were not audited');
-  for (const policy of [{ filter: (_, node) => reason(node) }, { evaluate: (_, all) => all.map((n) => reason(n) ?? 0) }]) {
+  for (const policy of [
+    { filter: (_, node) => reason(node) },
+    { evaluate: (_, all) => all.map((n) => reason(n) ?? 0) },
+  ]) {
     const { world, add, pod, place, where } = cluster('ab', policy);
     add('low', { nodeName: 'peer-1', ...asking('4') });
     assert.is(place('p', { priority: 5 }), '0/2 nodes are available: 1 Insufficient cpu, 1 node(s) were not audited.');
@@ -36,7 +40,13 @@ test('a rejection is shown on the pod, preempts nobody in vain, and is retried a
 });
 
 test('a policy that fails leaves that pod Pending and the scheduler running', () => {
-  const answers = { nan: () => NaN, bad: () => { throw new Error('oops'); }, good: () => 1 };
+  const answers = {
+    nan: () => NaN,
+    bad: () => {
+      throw new Error('oops');
+    },
+    good: () => 1,
+  };
   const { place, pod } = cluster('a', { score: (candidate) => answers[candidate.pod.metadata.name]() });
   assert.is(place('nan'), 'the scheduling policy failed: the score for peer-1 is NaN; return a finite number');
   assert.is(place('bad'), 'the scheduling policy failed: oops');
@@ -70,7 +80,8 @@ test('the example places alike in a peer, as a simulated module and in Python', 
 
 test('a program that is missing, exits, chatters or hangs fails the run', async () => {
   const cases = [
-    [['./no-such-program'], /cannot run/], [['sh', '-c', 'exit 3'], /ended with status 3/],
+    [['./no-such-program'], /cannot run/],
+    [['sh', '-c', 'exit 3'], /ended with status 3/],
     [['sh', '-c', 'read x; echo hello'], /read "hello"; write logs to stderr/],
     [['sh', '-c', 'read x; echo {}'], /one score or reason for each of 1 nodes/],
   ];

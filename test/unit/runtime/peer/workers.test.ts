@@ -32,26 +32,37 @@ import { loadIdentity } from '../../../../runtime/replication/libp2p/identity.ts
 
 function stateWith(...entries: [string, object][]) {
   const made = { ...emptyContents('10.96.0.0/12') };
-  for (const [key, object] of entries) place(made, key, { ...object, metadata: { uid: key, name: key.split('/').at(-1), ...object.metadata } });
+  for (const [key, object] of entries)
+    place(made, key, { ...object, metadata: { uid: key, name: key.split('/').at(-1), ...object.metadata } });
   return stateOf(made);
 }
 
 const token = 'abcdef.0123456789abcdef';
 
 test('the token decides the role, and a promotion keeps only the identity', async () => {
-  for (const text of [`${token}.workers`, `${token}.worker.worker`, '.worker', `worker.${token}`]) assert.is(readJoinToken(text), null, text);
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-worker-')), flags = { dir, name: 'one', nodeIp: '127.0.0.1' }, address = '127.0.0.1:7443';
+  for (const text of [`${token}.workers`, `${token}.worker.worker`, '.worker', `worker.${token}`])
+    assert.is(readJoinToken(text), null, text);
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-worker-')),
+    flags = { dir, name: 'one', nodeIp: '127.0.0.1' },
+    address = '127.0.0.1:7443';
   try {
-    const asWorker = { address, token: `${token}.worker\r\n` }, settings = await merged(flags, asWorker);
+    const asWorker = { address, token: `${token}.worker\r\n` },
+      settings = await merged(flags, asWorker);
     assert.equal([settings.role, settings.join], ['worker', { address, token }]);
     assert.is((await merged(flags, { address, token })).role, undefined);
-    assert.match(await merged({ ...flags, nodeLabels: { 'node-role.kubernetes.io/db': '', team: 'a' } }, asWorker).catch(String),
-      "can't give itself the labels node-role.kubernetes.io/db;");
+    assert.match(
+      await merged({ ...flags, nodeLabels: { 'node-role.kubernetes.io/db': '', team: 'a' } }, asWorker).catch(String),
+      "can't give itself the labels node-role.kubernetes.io/db;",
+    );
 
     const identity = await loadIdentity(dir, settings);
     writeSettings(dir, { ...settings, join: null, membership: 'member', promotion: { address, token } });
     writeOwnFile(dir, 'worker.kubeconfig', '');
-    assert.is((await merged(flags, { address, token })).role, 'worker', "a member's token doesn't change a worker that has joined");
+    assert.is(
+      (await merged(flags, { address, token })).role,
+      'worker',
+      "a member's token doesn't change a worker that has joined",
+    );
     completePromotion(dir, await merged(flags, null));
     const { role, promotion, membership, join: through } = readSettings(dir);
     assert.equal([role, promotion, membership, through], [undefined, undefined, 'none', { address, token }]);
@@ -63,20 +74,40 @@ test('the token decides the role, and a promotion keeps only the identity', asyn
 });
 
 test('a serving certificate names only an address that the worker calls from, and never one of the API', async () => {
-  const authority = await createAuthority('test'), { resource, object } = authorityObject(authority);
-  const state = stateWith([keyOf(resource, object), object]), worker = { peer: 'id', metadata: { name: 'kubernetes' } };
-  const keyOn = (namedCurve: string): string => generateKeyPairSync('ec', { namedCurve }).publicKey.export({ type: 'spki', format: 'der' }).toString('base64');
+  const authority = await createAuthority('test'),
+    { resource, object } = authorityObject(authority);
+  const state = stateWith([keyOf(resource, object), object]),
+    worker = { peer: 'id', metadata: { name: 'kubernetes' } };
+  const keyOn = (namedCurve: string): string =>
+    generateKeyPairSync('ec', { namedCurve }).publicKey.export({ type: 'spki', format: 'der' }).toString('base64');
   const issue = (request: unknown, from = '192.0.2.7') =>
-    createWorkerIssuer({ remoteHost: () => from, apiAddresses: () => ['192.0.2.1'] })(state, worker, JSON.stringify(request), { nowWallMs: Date.now(), seed: 'test' });
-  const certificates = (address: string, from: string) => JSON.parse(issue({ publicKey: keyOn('P-256'), address }, from).text);
-  const names = (address: string, from = address) => new X509Certificate(certificates(address, from).serving).subjectAltName;
+    createWorkerIssuer({ remoteHost: () => from, apiAddresses: () => ['192.0.2.1'] })(
+      state,
+      worker,
+      JSON.stringify(request),
+      { nowWallMs: Date.now(), seed: 'test' },
+    );
+  const certificates = (address: string, from: string) =>
+    JSON.parse(issue({ publicKey: keyOn('P-256'), address }, from).text);
+  const names = (address: string, from = address) =>
+    new X509Certificate(certificates(address, from).serving).subjectAltName;
   assert.is(names('192.0.2.7'), 'IP Address:192.0.2.7');
-  assert.equal([names('192.0.2.8', '192.0.2.7'), names('192.0.2.1'), names('10.96.0.1'), names('127.0.0.1')], Array(4).fill(undefined));
+  assert.equal(
+    [names('192.0.2.8', '192.0.2.7'), names('192.0.2.1'), names('10.96.0.1'), names('127.0.0.1')],
+    Array(4).fill(undefined),
+  );
   const client = new X509Certificate(certificates('192.0.2.7', '192.0.2.7').client);
   assert.is(client.subject, 'CN=system:shoal:worker:kubernetes\nO=system:shoal:workers\nOU=shoal:peer:id');
   assert.ok(client.verify(new X509Certificate(authority.cert).publicKey));
   const address = '192.0.2.7';
-  for (const request of [null, 7, {}, { publicKey: 'AAAA', address }, { publicKey: keyOn('P-384'), address }, { publicKey: keyOn('P-256'), address: [address] }]) {
+  for (const request of [
+    null,
+    7,
+    {},
+    { publicKey: 'AAAA', address },
+    { publicKey: keyOn('P-384'), address },
+    { publicKey: keyOn('P-256'), address: [address] },
+  ]) {
     assert.is(issue(request).ok, false, JSON.stringify(request));
   }
 });
@@ -84,19 +115,39 @@ test('a serving certificate names only an address that the worker calls from, an
 test("a worker's certificate gets the images of its own pods, and no others", () => {
   const digest = (digit: string): string => `sha256:${digit.repeat(64)}`;
   const pushed = (name: string, id: string, layer: string): [string, object][] => [
-    [imageKey(digest(id)), { digest: digest(id), builds: [{ config: { digest: digest(id), size: 1 }, layers: [{ digest: digest(layer), size: 1 }] }] }],
+    [
+      imageKey(digest(id)),
+      {
+        digest: digest(id),
+        builds: [{ config: { digest: digest(id), size: 1 }, layers: [{ digest: digest(layer), size: 1 }] }],
+      },
+    ],
     [tagKey(`docker.io/library/${name}:latest`), { digest: digest(id) }],
   ];
   const pod = (image: string, nodeName: string): [string, object] => {
     const object = { metadata: { name: image, namespace: 'default' }, spec: { nodeName, containers: [{ image }] } };
     return [keyOf(resources.pods, object), object];
   };
-  const state = stateWith(...pushed('mine', '1', '2'), ...pushed('theirs', '3', '4'), pod('mine', 'one'), pod('theirs', 'two'));
+  const state = stateWith(
+    ...pushed('mine', '1', '2'),
+    ...pushed('theirs', '3', '4'),
+    pod('mine', 'one'),
+    pod('theirs', 'two'),
+  );
   const may = (path: string, method = 'GET', groups = ['system:shoal:workers']): boolean =>
     authorize(attributesOf({ method, path }, new Map()), { name: 'system:shoal:worker:one', groups }, state).allowed;
-  const store = '/apis/images.shoal.dev/v1', named = (name: string): string => encodeURIComponent(`docker.io/library/${name}:latest`);
-  for (const path of [`${store}/blobs/${digest('2')}`, `${store}/exports/${named('mine')}`, '/api/v1/nodes/one']) assert.ok(may(path), path);
-  for (const path of [`${store}/blobs/${digest('4')}`, `${store}/exports/${named('theirs')}`, `${store}/images`, '/api/v1/nodes', '/api/v1/nodes/one/proxy', '/api/v1/pods']) {
+  const store = '/apis/images.shoal.dev/v1',
+    named = (name: string): string => encodeURIComponent(`docker.io/library/${name}:latest`);
+  for (const path of [`${store}/blobs/${digest('2')}`, `${store}/exports/${named('mine')}`, '/api/v1/nodes/one'])
+    assert.ok(may(path), path);
+  for (const path of [
+    `${store}/blobs/${digest('4')}`,
+    `${store}/exports/${named('theirs')}`,
+    `${store}/images`,
+    '/api/v1/nodes',
+    '/api/v1/nodes/one/proxy',
+    '/api/v1/pods',
+  ]) {
     assert.not.ok(may(path), path);
   }
   assert.not.ok(may('/api/v1/nodes/one', 'PATCH'));
@@ -104,28 +155,46 @@ test("a worker's certificate gets the images of its own pods, and no others", ()
 });
 
 test('the kubelet port remembers only what a member has allowed, and bounds its reviews', async () => {
-  let asked = 0, isDown = false;
+  let asked = 0,
+    isDown = false;
   const check = delegatedAccess(() => ({
     async json(_, path, { spec }) {
       asked += 1;
       if (isDown) throw new Error('no peer answers');
-      return { status: path.endsWith('tokenreviews') ? { authenticated: spec.token !== 'forged', user: { username: spec.token, groups: [] } }
-        : { allowed: spec.user === 'prometheus' && spec.resourceAttributes.subresource === 'metrics' } };
+      return {
+        status: path.endsWith('tokenreviews')
+          ? { authenticated: spec.token !== 'forged', user: { username: spec.token, groups: [] } }
+          : { allowed: spec.user === 'prometheus' && spec.resourceAttributes.subresource === 'metrics' },
+      };
     },
   }));
   const status = async (token: string, page = 'metrics/cadvisor') =>
-    (await check({ method: 'GET', path: `/api/v1/nodes/one/${page}`, user: { name: 'system:anonymous', groups: [] }, token }))?.status ?? 200;
+    (
+      await check({
+        method: 'GET',
+        path: `/api/v1/nodes/one/${page}`,
+        user: { name: 'system:anonymous', groups: [] },
+        token,
+      })
+    )?.status ?? 200;
   assert.equal([await status('prometheus'), await status('prometheus'), asked], [200, 200, 2]);
   assert.equal([await status('prometheus', 'pods'), await status('other'), await status('forged')], [403, 403, 401]);
-  const crowd = await Promise.all(Array.from({ length: workerHostLimits.reviewsInFlightMax + 1 }, () => status('forged')));
+  const crowd = await Promise.all(
+    Array.from({ length: workerHostLimits.reviewsInFlightMax + 1 }, () => status('forged')),
+  );
   assert.is(crowd.at(-1), 429);
   isDown = true;
   assert.equal([await status('prometheus'), await status('other')], [200, 503]);
 });
 
 test('a backup names the workers, and a restore drops their records, their label and their tokens', () => {
-  const secret = workerTokenSecret(readJoinToken(token), Date.now()), node = { metadata: { name: 'edge', labels: { 'shoal.dev/worker': 'true', rack: 'r7' } }, spec: {} };
-  const state = stateWith([workerKey('edge'), { peer: 'id' }], [keyOf(resources.nodes, node), node], [keyOf(resources.secrets, secret), secret]);
+  const secret = workerTokenSecret(readJoinToken(token), Date.now()),
+    node = { metadata: { name: 'edge', labels: { 'shoal.dev/worker': 'true', rack: 'r7' } }, spec: {} };
+  const state = stateWith(
+    [workerKey('edge'), { peer: 'id' }],
+    [keyOf(resources.nodes, node), node],
+    [keyOf(resources.secrets, secret), secret],
+  );
   assert.match(describeBackup('file', { createdAt: new Date(0), state }), /were workers.*\nNODE\nedge/);
   const restored = JSON.stringify(everything(stateOf(restoredState(state, []))));
   assert.match(restored, '"labels":{"rack":"r7"}');
@@ -133,7 +202,14 @@ test('a backup names the workers, and a restore drops their records, their label
 });
 
 test('of many workers, the status lists those that need attention', () => {
-  const workers = Array.from({ length: 100 }, (_, n) => ({ name: `w${n}`, ready: n !== 7, liveness: 'alive', promoting: false, servedBy: 'one', version: '0.3.0' }));
+  const workers = Array.from({ length: 100 }, (_, n) => ({
+    name: `w${n}`,
+    ready: n !== 7,
+    liveness: 'alive',
+    promoting: false,
+    servedBy: 'one',
+    version: '0.3.0',
+  }));
   assert.equal(workerRows(workers), [['w7', 'NotReady', 'alive', 'one', '0.3.0']]);
   assert.is(workerRows(workers.slice(0, 20)).length, 20);
 });

@@ -37,7 +37,8 @@ export function createExpander(services: PeerServices, recorder: Recorder): Expa
   function due(source: CsiSource): Binding | null {
     const binding = source.isInline || source.readOnly ? null : bindingOf(services.state(), source.name);
     if (binding === null) return null;
-    const { claim, volume } = binding, size = volumeSize(volume);
+    const { claim, volume } = binding,
+      size = volumeSize(volume);
     knownSize ??= claim.status?.capacity?.['storage'] ?? size;
     if (awaitsNode(claim) && isLarger(size, claim.status?.capacity?.['storage'] ?? '0')) return binding;
     // The first node to finish completes the claim, but each node of a shared volume has to do its part.
@@ -48,8 +49,13 @@ export function createExpander(services: PeerServices, recorder: Recorder): Expa
   function expand(source: CsiSource, pod: Pod, driver: RegisteredDriver, done: (ok: boolean) => void): void {
     const binding = due(source);
     if (binding === null) return done(true);
-    const size = volumeSize(binding.volume), { name: node } = services.self;
-    const request = expandRequest(source, pod.metadata.uid, quantityValue(size) ?? 0, { state: services.state(), node, driver });
+    const size = volumeSize(binding.volume),
+      { name: node } = services.self;
+    const request = expandRequest(source, pod.metadata.uid, quantityValue(size) ?? 0, {
+      state: services.state(),
+      node,
+      driver,
+    });
 
     function finish(reply: CsiReply): void {
       const claim = bindingOf(services.state(), source.name)?.claim;
@@ -60,7 +66,11 @@ export function createExpander(services: PeerServices, recorder: Recorder): Expa
         else recorder.event(object, 'Warning', 'VolumeResizeFailed', `${subject} : ${reply.message}`);
       }
       if (reply.ok) knownSize = size;
-      const next = !awaitsNode(claim) ? claim : reply.ok ? resized(claim, size) : failed(claim, reply, rfc3339(services.wallMs()));
+      const next = !awaitsNode(claim)
+        ? claim
+        : reply.ok
+          ? resized(claim, size)
+          : failed(claim, reply, rfc3339(services.wallMs()));
       if (next === claim) return done(reply.ok);
       services.submit([updateOp(storage.claims, claim, next)], null, ({ ok }) => done(ok && reply.ok));
     }
@@ -73,10 +83,14 @@ export function createExpander(services: PeerServices, recorder: Recorder): Expa
   return { expand, isDue: (source) => due(source) !== null };
 }
 
-interface Binding { readonly volume: PersistentVolume; readonly claim: PersistentVolumeClaim }
+interface Binding {
+  readonly volume: PersistentVolume;
+  readonly claim: PersistentVolumeClaim;
+}
 
 function bindingOf(state: State, volumeName: string): Binding | null {
-  const volume = get<PersistentVolume>(state, volumeKey(volumeName)), { namespace, name = '' } = volume?.spec.claimRef ?? {};
+  const volume = get<PersistentVolume>(state, volumeKey(volumeName)),
+    { namespace, name = '' } = volume?.spec.claimRef ?? {};
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
   return volume === null || claim === null ? null : { volume, claim };
 }
@@ -85,26 +99,43 @@ const isLarger = (a: string, b: string): boolean => (compareQuantities(a, b) ?? 
 
 /** Older resizers set only the condition. */
 const awaitsNode = ({ status }: PersistentVolumeClaim): boolean =>
-  status?.allocatedResourceStatuses?.['storage']?.startsWith('NodeResize') ?? conditionOf(status?.conditions, 'FileSystemResizePending') !== null;
+  status?.allocatedResourceStatuses?.['storage']?.startsWith('NodeResize') ??
+  conditionOf(status?.conditions, 'FileSystemResizePending') !== null;
 
 function resized(claim: PersistentVolumeClaim, size: string): PersistentVolumeClaim {
-  const { conditions = [], allocatedResourceStatuses: { storage: _, ...statuses } = {}, ...status } = claim.status ?? {};
+  const {
+    conditions = [],
+    allocatedResourceStatuses: { storage: _, ...statuses } = {},
+    ...status
+  } = claim.status ?? {};
   const kept = conditions.filter(({ type }) => !resizeConditions.includes(type));
   return {
     ...claim,
     status: {
-      ...status, capacity: { ...status.capacity, storage: size },
-      ...kept.length > 0 && { conditions: kept },
-      ...Object.keys(statuses).length > 0 && { allocatedResourceStatuses: statuses },
+      ...status,
+      capacity: { ...status.capacity, storage: size },
+      ...(kept.length > 0 && { conditions: kept }),
+      ...(Object.keys(statuses).length > 0 && { allocatedResourceStatuses: statuses }),
     },
   };
 }
 
 /** Only the first error is stored, because a driver's messages may differ on every attempt. */
-function failed(claim: PersistentVolumeClaim, { message, code = '' }: Extract<CsiReply, { ok: false }>, now: string): PersistentVolumeClaim {
+function failed(
+  claim: PersistentVolumeClaim,
+  { message, code = '' }: Extract<CsiReply, { ok: false }>,
+  now: string,
+): PersistentVolumeClaim {
   const { status = {} } = claim;
   if (conditionOf(status.conditions, 'NodeResizeError') !== null) return claim;
-  const conditions = withCondition(status.conditions, { type: 'NodeResizeError', status: 'True', message: `failed to expand pvc with ${message}` }, now);
+  const conditions = withCondition(
+    status.conditions,
+    { type: 'NodeResizeError', status: 'True', message: `failed to expand pvc with ${message}` },
+    now,
+  );
   const allocatedResourceStatuses = { ...status.allocatedResourceStatuses, storage: 'NodeResizeInfeasible' };
-  return { ...claim, status: { ...status, conditions, ...infeasibleCodes.includes(code) && { allocatedResourceStatuses } } };
+  return {
+    ...claim,
+    status: { ...status, conditions, ...(infeasibleCodes.includes(code) && { allocatedResourceStatuses }) },
+  };
 }

@@ -30,13 +30,16 @@ export function createInUseReport(services: PeerServices, wanted: () => readonly
   /** The list to write, if any. An empty one tells the leader that a Node that was created again has nothing mounted. */
   function due(node: Node | null): readonly string[] | null {
     if (node === null) return null;
-    const names = pendingOn(node) ?? wanted(), reported = node.status?.volumesInUse;
-    if (reported === undefined && names.length === 0) return attachmentsOnNode(services.state(), nodeName).length > 0 ? [] : null;
+    const names = pendingOn(node) ?? wanted(),
+      reported = node.status?.volumesInUse;
+    if (reported === undefined && names.length === 0)
+      return attachmentsOnNode(services.state(), nodeName).length > 0 ? [] : null;
     return sameContent(names, reported) ? null : names;
   }
 
   function sync(): void {
-    const node = ownNode(services), names = due(node);
+    const node = ownNode(services),
+      names = due(node);
     if (node === null || names === null) return actor.send({ type: 'synced' });
     submitted = { version: node.metadata.resourceVersion, names };
     const op = updateOp(resources.nodes, node, { ...node, status: { ...node.status, volumesInUse: names } });

@@ -34,7 +34,9 @@ export function createCsiVolumes(services: PeerServices, recorder: Recorder): Cs
   const releasing = new Set<string>();
   /** Work that waits for the list of mounts, in order. Null once the list is known. */
   let deferred: (() => void)[] | null = hasCsiPort(services) ? [] : null;
-  let inUse: InUseReport | null = null, timer: unknown = null, isStopped = false;
+  let inUse: InUseReport | null = null,
+    timer: unknown = null,
+    isStopped = false;
 
   function whenListed(work: () => void): void {
     if (deferred === null) work();
@@ -52,7 +54,12 @@ export function createCsiVolumes(services: PeerServices, recorder: Recorder): Cs
   function adopt(mounts: readonly CsiMount[]): void {
     for (const { volume, isInline } of mounts) {
       const name = uniqueVolumeName(volume);
-      if (!volumes.has(name)) add(volume, isInline, mounts.flatMap((each) => uniqueVolumeName(each.volume) === name ? each.pod ?? [] : []));
+      if (!volumes.has(name))
+        add(
+          volume,
+          isInline,
+          mounts.flatMap((each) => (uniqueVolumeName(each.volume) === name ? (each.pod ?? []) : [])),
+        );
     }
     const work = deferred ?? [];
     deferred = null;
@@ -61,8 +68,13 @@ export function createCsiVolumes(services: PeerServices, recorder: Recorder): Cs
     report().review();
   }
 
-  const report = (): InUseReport => inUse ??= createInUseReport(services, () => [...volumes]
-    .filter(([, { volume, isInline }]) => !isInline && needsAttachment(services.state(), volume.driver)).map(([name]) => name).sort());
+  const report = (): InUseReport =>
+    (inUse ??= createInUseReport(services, () =>
+      [...volumes]
+        .filter(([, { volume, isInline }]) => !isInline && needsAttachment(services.state(), volume.driver))
+        .map(([name]) => name)
+        .sort(),
+    ));
 
   function add(volume: CsiVolume, isInline: boolean, pods: readonly string[]): NodeVolume {
     const name = uniqueVolumeName(volume);
@@ -92,23 +104,27 @@ export function createCsiVolumes(services: PeerServices, recorder: Recorder): Cs
   }
 
   return {
-    use: (use) => whenListed(() => {
-      const { volume, isInline } = use.source;
-      (volumes.get(uniqueVolumeName(volume)) ?? add(volume, isInline, [])).use(use);
-      report().review();
-    }),
-    obstacle: (volume) => volumes.get(uniqueVolumeName(volume))?.obstacle() ?? "the node's CSI mounts could not be listed",
+    use: (use) =>
+      whenListed(() => {
+        const { volume, isInline } = use.source;
+        (volumes.get(uniqueVolumeName(volume)) ?? add(volume, isInline, [])).use(use);
+        report().review();
+      }),
+    obstacle: (volume) =>
+      volumes.get(uniqueVolumeName(volume))?.obstacle() ?? "the node's CSI mounts could not be listed",
     release: (pod, done) => whenListed(() => release(pod, done)),
-    sweep: (keep) => whenListed(() => {
-      for (const pod of new Set([...volumes.values()].flatMap(({ pods }) => [...pods]))) {
-        if (!releasing.has(pod) && !keep(pod)) release(pod, () => {});
-      }
-      inUse?.review();
-      for (const each of volumes.values()) each.changed();
-    }),
+    sweep: (keep) =>
+      whenListed(() => {
+        for (const pod of new Set([...volumes.values()].flatMap(({ pods }) => [...pods]))) {
+          if (!releasing.has(pod) && !keep(pod)) release(pod, () => {});
+        }
+        inUse?.review();
+        for (const each of volumes.values()) each.changed();
+      }),
     changes({ nodes, references, csiNodes, csiDrivers, volumes: changed = [] }) {
       if (deferred !== null || inUse === null) return;
-      const { name } = services.self, isOurs = nodes.has(name) || csiNodes?.has(name) === true || csiDrivers === true;
+      const { name } = services.self,
+        isOurs = nodes.has(name) || csiNodes?.has(name) === true || csiDrivers === true;
       if (isOurs) inUse.review();
       if (isOurs || references.size > 0 || changed.length > 0) for (const each of volumes.values()) each.changed();
     },

@@ -8,4 +8,6 @@ import type { PeerServices } from '../../../../services.ts';
 
 /** Null if there is none, and until the state has caught up after a restart. */
 export const ownNode = (services: PeerServices): Node | null =>
-  services.isStale?.() === true ? null : get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
+  services.isStale?.() === true
+    ? null
+    : get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));

@@ -16,7 +16,11 @@ export interface PodCsiMounts {
   stop(): void;
 }
 
-interface Wait { readonly name: string; readonly timer: unknown; end(error: string | null): void }
+interface Wait {
+  readonly name: string;
+  readonly timer: unknown;
+  end(error: string | null): void;
+}
 
 /** `published` is called when a volume arrives after the pod has given up waiting for it. */
 export function createPodCsiMounts(services: PeerServices, volumes: CsiVolumes, published: () => void): PodCsiMounts {
@@ -46,13 +50,18 @@ export function createPodCsiMounts(services: PeerServices, volumes: CsiVolumes, 
   return {
     setUp(pod, { fsGroup, ...call }, source, done) {
       const { name, volume, isBlock } = source;
-      const end = (error: string | null): void => findMount(source, call.pod, (mount) => {
-        if (mount === undefined) return done({ ok: false, message: error ?? 'the volume is no longer mounted' });
-        const host = { kind: 'host', path: mount.path, type: isBlock ? 'BlockDevice' : 'Directory' } as const;
-        callVolumes(services, { ...call, source: host, ...fsGroup && !mount.hasGroup && { fsGroup } }, done);
-      });
+      const end = (error: string | null): void =>
+        findMount(source, call.pod, (mount) => {
+          if (mount === undefined) return done({ ok: false, message: error ?? 'the volume is no longer mounted' });
+          const host = { kind: 'host', path: mount.path, type: isBlock ? 'BlockDevice' : 'Directory' } as const;
+          callVolumes(services, { ...call, source: host, ...(fsGroup && !mount.hasGroup && { fsGroup }) }, done);
+        });
       overdue.delete(name);
-      waits.add({ name, end, timer: clock.setTimeout(() => settled(name, volumes.obstacle(volume)), csiLimits.mountPatienceMs) });
+      waits.add({
+        name,
+        end,
+        timer: clock.setTimeout(() => settled(name, volumes.obstacle(volume)), csiLimits.mountPatienceMs),
+      });
       volumes.use({ pod, source, settled: (error) => settled(name, error) });
       findMount(source, call.pod, (mount) => mount && settled(name, null));
     },

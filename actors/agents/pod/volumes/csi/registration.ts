@@ -21,7 +21,10 @@ import { ownNode } from './own-node.ts';
 
 export function createCsiRegistration(services: PeerServices): Agent | null {
   if (!hasCsiPort(services)) return null;
-  const { clock, self: { name } } = services;
+  const {
+    clock,
+    self: { name },
+  } = services;
   const recorder = createRecorder(services, 'kubelet', name);
   const actor = startRoot(syncMachine, { id: 'csi/registration', clock, input: { sync } });
   const refreshedMs = new Map<string, number>();
@@ -46,12 +49,18 @@ export function createCsiRegistration(services: PeerServices): Agent | null {
     if (node === null) return actor.send({ type: 'synced' });
     const accepted = drivers.filter((driver) => {
       const problem = topologyProblem(driver, node);
-      if (problem !== null) recorder.event(node, 'Warning', 'FailedCSIRegistration', `CSI driver ${driver.name}: ${problem}`);
+      if (problem !== null)
+        recorder.event(node, 'Warning', 'FailedCSIRegistration', `CSI driver ${driver.name}: ${problem}`);
       return problem === null;
     });
     for (const driver of accepted) refreshIfDue(driver.name);
-    const awaited = graceTimer === null ? [] : (stored()?.spec?.drivers ?? []).filter((old) => !drivers.some((each) => each.name === old.name));
-    const entries = [...accepted.map(entryOf).filter((entry) => !replacesEntry(entry, stored())), ...awaited].sort((a, b) => a.name < b.name ? -1 : 1);
+    const awaited =
+      graceTimer === null
+        ? []
+        : (stored()?.spec?.drivers ?? []).filter((old) => !drivers.some((each) => each.name === old.name));
+    const entries = [...accepted.map(entryOf).filter((entry) => !replacesEntry(entry, stored())), ...awaited].sort(
+      (a, b) => (a.name < b.name ? -1 : 1),
+    );
     const ops = [...nodeOps(node, entries, accepted), ...csiNodeOps(services, node, stored(), entries)];
     if (ops.length === 0) actor.send({ type: 'synced' });
     else services.submit(ops, null, ({ ok }) => actor.send({ type: ok ? 'synced' : 'failed' }));
@@ -97,9 +106,10 @@ export function createCsiRegistration(services: PeerServices): Agent | null {
 }
 
 const entryOf = ({ name, nodeId, topology, volumesMax }: RegisteredDriver): CsiNodeDriver => ({
-  name, nodeID: nodeId,
-  ...Object.keys(topology).length > 0 && { topologyKeys: Object.keys(topology).sort() },
-  ...volumesMax > 0 && { allocatable: { count: Math.min(volumesMax, 2 ** 31 - 1) } },
+  name,
+  nodeID: nodeId,
+  ...(Object.keys(topology).length > 0 && { topologyKeys: Object.keys(topology).sort() }),
+  ...(volumesMax > 0 && { allocatable: { count: Math.min(volumesMax, 2 ** 31 - 1) } }),
 });
 
 /** Entries are immutable, so the old one is removed first, and the next write adds the new one. */
@@ -122,14 +132,23 @@ function topologyProblem({ topology }: RegisteredDriver, { metadata: { labels = 
 function nodeOps(node: Node, entries: readonly CsiNodeDriver[], drivers: readonly RegisteredDriver[]): Op[] {
   const { [csiNodeIdAnnotation]: _, ...others } = node.metadata.annotations ?? {};
   const ids = JSON.stringify(Object.fromEntries(entries.map(({ name, nodeID }) => [name, nodeID])));
-  const annotations = { ...others, ...entries.length > 0 && { [csiNodeIdAnnotation]: ids } };
-  const labels = { ...node.metadata.labels, ...Object.fromEntries(drivers.flatMap(({ topology }) => Object.entries(topology))) };
+  const annotations = { ...others, ...(entries.length > 0 && { [csiNodeIdAnnotation]: ids }) };
+  const labels = {
+    ...node.metadata.labels,
+    ...Object.fromEntries(drivers.flatMap(({ topology }) => Object.entries(topology))),
+  };
   const next = { ...node, metadata: { ...node.metadata, annotations, labels } };
   return sameContent(next, node) ? [] : [updateOp(resources.nodes, node, next)];
 }
 
-function csiNodeOps(services: PeerServices, { metadata: { name, uid } }: Node, stored: CsiNode | null, drivers: readonly CsiNodeDriver[]): Op[] {
-  const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid }], spec = { drivers };
+function csiNodeOps(
+  services: PeerServices,
+  { metadata: { name, uid } }: Node,
+  stored: CsiNode | null,
+  drivers: readonly CsiNodeDriver[],
+): Op[] {
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid }],
+    spec = { drivers };
   if (stored === null) {
     if (drivers.length === 0) return [];
     const object = { apiVersion: 'storage.k8s.io/v1', kind: 'CSINode', metadata: { name, ownerReferences }, spec };

@@ -9,7 +9,13 @@ import { isDeleting } from '../../../../../cluster/objects/finalizers.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import type { SecretReference } from '../../../../../cluster/objects/storage.ts';
 import type { Secret } from '../../../../../cluster/objects/types.ts';
-import type { CsiAccess, CsiMountId, ExpandCall, MountCall, RegisteredDriver } from '../../../../../cluster/ports/csi.ts';
+import type {
+  CsiAccess,
+  CsiMountId,
+  ExpandCall,
+  MountCall,
+  RegisteredDriver,
+} from '../../../../../cluster/ports/csi.ts';
 import type { CsiSource } from '../../../../../cluster/ports/volumes.ts';
 import { driverSpecOf } from '../../../../../cluster/state/csi.ts';
 import { get } from '../../../../../cluster/state/query.ts';
@@ -18,7 +24,11 @@ import type { State } from '../../../../../cluster/state/state.ts';
 type Texts = Readonly<Record<string, string>>;
 
 /** What a request depends on, apart from the volume. */
-export interface RequestContext { readonly state: State; readonly node: string; readonly driver: RegisteredDriver }
+export interface RequestContext {
+  readonly state: State;
+  readonly node: string;
+  readonly driver: RegisteredDriver;
+}
 
 export const publicationOf = ({ volume, name }: CsiSource, pod: string): CsiMountId => ({ volume, pod, name });
 
@@ -28,30 +38,55 @@ export function attachmentObstacle(state: State, volume: CsiVolume, node: string
   if (attachment === null) return 'the volume is not attached to this node yet';
   if (isDeleting(attachment)) return 'the volume is being detached from this node, and will be attached again';
   if (attachment.status?.attached === true) return null;
-  return attachment.status?.attachError?.message ?? `waiting for the attacher of ${volume.driver} to attach the volume; check that it is running`;
+  return (
+    attachment.status?.attachError?.message ??
+    `waiting for the attacher of ${volume.driver} to attach the volume; check that it is running`
+  );
 }
 
 /** Stages the volume if `pod` is null, and otherwise publishes it for that pod. */
 export function mountRequest(source: CsiSource, pod: string | null, context: RequestContext): MountCall | Unavailable {
-  const { state, node, driver } = context, { volume, name, isInline, readOnly, attributes } = source;
+  const { state, node, driver } = context,
+    { volume, name, isInline, readOnly, attributes } = source;
   const found = secretData(state, pod === null ? source.secrets.stage : source.secrets.publish);
   if ('error' in found) return found;
-  const tokens: Texts = pod === null || source.tokens === '' ? {} : { 'csi.storage.k8s.io/serviceAccount.tokens': source.tokens };
+  const tokens: Texts =
+    pod === null || source.tokens === '' ? {} : { 'csi.storage.k8s.io/serviceAccount.tokens': source.tokens };
   const tokensAreSecret = driverSpecOf(state, volume.driver).serviceAccountTokenInSecrets === true;
   return {
-    call: 'mount', mount: { volume, pod, name }, isInline, readOnly, access: accessOf(source, driver),
-    volumeContext: pod === null ? attributes : { ...attributes, ...source.podInfo, ...!tokensAreSecret && tokens },
+    call: 'mount',
+    mount: { volume, pod, name },
+    isInline,
+    readOnly,
+    access: accessOf(source, driver),
+    volumeContext: pod === null ? attributes : { ...attributes, ...source.podInfo, ...(!tokensAreSecret && tokens) },
     publishContext: get<VolumeAttachment>(state, attachmentKey(volume, node))?.status?.attachmentMetadata ?? {},
-    secrets: { ...found.data, ...tokensAreSecret && tokens },
+    secrets: { ...found.data, ...(tokensAreSecret && tokens) },
   };
 }
 
-export function expandRequest(source: CsiSource, pod: string, bytes: number, { state, driver }: RequestContext): ExpandCall | Unavailable {
+export function expandRequest(
+  source: CsiSource,
+  pod: string,
+  bytes: number,
+  { state, driver }: RequestContext,
+): ExpandCall | Unavailable {
   const found = secretData(state, source.secrets.expand);
-  return 'error' in found ? found : { call: 'expand', mount: publicationOf(source, pod), access: accessOf(source, driver), bytes, secrets: found.data };
+  return 'error' in found
+    ? found
+    : {
+        call: 'expand',
+        mount: publicationOf(source, pod),
+        access: accessOf(source, driver),
+        bytes,
+        secrets: found.data,
+      };
 }
 
-function accessOf({ accessModes, isBlock, fsType, mountOptions, fsGroup }: CsiSource, { capabilities }: RegisteredDriver): CsiAccess {
+function accessOf(
+  { accessModes, isBlock, fsType, mountOptions, fsGroup }: CsiSource,
+  { capabilities }: RegisteredDriver,
+): CsiAccess {
   const group = capabilities.includes('VOLUME_MOUNT_GROUP') ? String(fsGroup ?? '') : '';
   return {
     mode: modeOf(accessModes[0], capabilities.includes('SINGLE_NODE_MULTI_WRITER')),
@@ -69,7 +104,12 @@ function modeOf(accessMode: string | undefined, countsWriters: boolean): CsiAcce
 
 function secretData(state: State, reference: SecretReference | undefined): { readonly data: Texts } | Unavailable {
   if (reference === undefined) return { data: {} };
-  const { namespace = '', name = '' } = reference, secret = get<Secret>(state, objectKey(resources.secrets, namespace, name));
+  const { namespace = '', name = '' } = reference,
+    secret = get<Secret>(state, objectKey(resources.secrets, namespace, name));
   if (secret === null) return { error: `failed to find the secret ${name} in the namespace ${namespace}` };
-  return { data: Object.fromEntries(Object.entries(secret.data ?? {}).map(([key, value]) => [key, decodeBase64Text(value) ?? ''])) };
+  return {
+    data: Object.fromEntries(
+      Object.entries(secret.data ?? {}).map(([key, value]) => [key, decodeBase64Text(value) ?? '']),
+    ),
+  };
 }

@@ -62,9 +62,14 @@ export interface NodeVolumeParts {
 type Step = (done: (ok: boolean) => void) => void;
 
 export function createNodeVolume(
-  services: PeerServices, { recorder, inUse, finished }: NodeVolumeParts, volume: CsiVolume, isInline: boolean, recordedPods: readonly string[],
+  services: PeerServices,
+  { recorder, inUse, finished }: NodeVolumeParts,
+  volume: CsiVolume,
+  isInline: boolean,
+  recordedPods: readonly string[],
 ): NodeVolume {
-  const uniqueName = uniqueVolumeName(volume), node = services.self.name;
+  const uniqueName = uniqueVolumeName(volume),
+    node = services.self.name;
   const pods = new Set(recordedPods);
   /** By pod. A pod that names one claim twice has one use. */
   const uses = new Map<string, Use>();
@@ -72,8 +77,11 @@ export function createNodeVolume(
   const releases = new Map<string, (() => void)[]>();
   const expander = createExpander(services, recorder);
   /** As of the start of the running sync, plus what it has done since. */
-  let mounts: readonly (CsiMountId & Pick<CsiMount, 'isIntact'>)[] = [], driver: RegisteredDriver | undefined;
-  let obstacle = '', isBlocked = false, isStopped = false;
+  let mounts: readonly (CsiMountId & Pick<CsiMount, 'isIntact'>)[] = [],
+    driver: RegisteredDriver | undefined;
+  let obstacle = '',
+    isBlocked = false,
+    isStopped = false;
   const actor = startRoot(syncMachine, { id: `csi/${uniqueName}`, clock: services.clock, input: { sync } });
 
   const retry = (): void => actor.send({ type: 'changed' });
@@ -86,31 +94,46 @@ export function createNodeVolume(
       mounts = reply.mounts ?? [];
       driver = reply.drivers?.find(({ name }) => name === volume.driver);
       const steps = [...[...releases.keys()].map(unpublish), ...[...uses.keys()].map(publish), expand, unstage];
-      runInTurn(steps, () => isStopped, (ok) => {
-        if (ok && pods.size === 0 && mounts.length === 0) finished();
-        else actor.send({ type: ok ? 'synced' : 'failed' });
-      });
+      runInTurn(
+        steps,
+        () => isStopped,
+        (ok) => {
+          if (ok && pods.size === 0 && mounts.length === 0) finished();
+          else actor.send({ type: ok ? 'synced' : 'failed' });
+        },
+      );
     });
   }
 
-  const publish = (pod: string): Step => (done) => {
-    const use = uses.get(pod);
-    if (use === undefined || (isIntact(pod) && !isRepublishDue(use))) return done(true);
-    const stages = !isInline && driver?.capabilities.includes('STAGE_UNSTAGE_VOLUME') === true;
-    if (!stages || isIntact(null)) return mount(use, pod, done);
-    mount(use, null, (ok) => isIntact(null) && uses.has(pod) ? mount(use, pod, done) : done(ok));
-  };
+  const publish =
+    (pod: string): Step =>
+    (done) => {
+      const use = uses.get(pod);
+      if (use === undefined || (isIntact(pod) && !isRepublishDue(use))) return done(true);
+      const stages = !isInline && driver?.capabilities.includes('STAGE_UNSTAGE_VOLUME') === true;
+      if (!stages || isIntact(null)) return mount(use, pod, done);
+      mount(use, null, (ok) => (isIntact(null) && uses.has(pod) ? mount(use, pod, done) : done(ok)));
+    };
 
   function isRepublishDue({ pod, source }: Use): boolean {
     if (driverSpecOf(services.state(), volume.driver).requiresRepublish !== true) return false;
     const last = published.get(pod.metadata.uid);
-    return last === undefined || last.source.tokens !== source.tokens || services.nowMs() - last.atMs >= csiLimits.republishMs;
+    return (
+      last === undefined ||
+      last.source.tokens !== source.tokens ||
+      services.nowMs() - last.atMs >= csiLimits.republishMs
+    );
   }
 
   function mount(use: Use, pod: string | null, done: (ok: boolean) => void): void {
-    const state = services.state(), waiting = attachmentWait();
-    const request = waiting !== null ? { error: waiting }
-      : driver === undefined ? { error: notRegistered(volume.driver) } : mountRequest(use.source, pod, { state, node, driver });
+    const state = services.state(),
+      waiting = attachmentWait();
+    const request =
+      waiting !== null
+        ? { error: waiting }
+        : driver === undefined
+          ? { error: notRegistered(volume.driver) }
+          : mountRequest(use.source, pod, { state, node, driver });
     if ('error' in request) {
       obstacle = request.error;
       isBlocked = true;
@@ -123,7 +146,8 @@ export function createNodeVolume(
         if (pod !== null) published.set(pod, { source: use.source, atMs: services.nowMs() });
       } else {
         obstacle = reply.message;
-        if (pod !== null && isIntact(pod)) warn(pod, 'FailedMount', `MountVolume.SetUp failed for volume "${use.source.name}" : ${reply.message}`);
+        if (pod !== null && isIntact(pod))
+          warn(pod, 'FailedMount', `MountVolume.SetUp failed for volume "${use.source.name}" : ${reply.message}`);
       }
       if (!reply.ok || pod !== null) uses.get(use.pod.metadata.uid)?.settled(reply.ok ? null : reply.message);
       done(reply.ok);
@@ -133,7 +157,8 @@ export function createNodeVolume(
   function attachmentWait(): string | null {
     const state = services.state();
     if (isInline || !needsAttachment(state, volume.driver)) return null;
-    return inUse.has(uniqueName) ? attachmentObstacle(state, volume, node)
+    return inUse.has(uniqueName)
+      ? attachmentObstacle(state, volume, node)
       : 'the node could not report the volume as in use yet; it is retried once writes succeed';
   }
 
@@ -143,31 +168,41 @@ export function createNodeVolume(
     expander.expand(use.source, use.pod, driver, done);
   }
 
-  const unpublish = (pod: string): Step => (done) => {
-    function finish(reply: CsiReply): void {
-      if (!reply.ok) {
-        warn(pod, 'FailedUnmount', `UnmountVolume.TearDown failed for volume "${found?.name}" : ${reply.message}`);
-        return done(false);
+  const unpublish =
+    (pod: string): Step =>
+    (done) => {
+      function finish(reply: CsiReply): void {
+        if (!reply.ok) {
+          warn(pod, 'FailedUnmount', `UnmountVolume.TearDown failed for volume "${found?.name}" : ${reply.message}`);
+          return done(false);
+        }
+        const waiters = releases.get(pod) ?? [];
+        releases.delete(pod);
+        published.delete(pod);
+        if (!uses.has(pod)) pods.delete(pod);
+        for (const each of waiters) each();
+        done(true);
       }
-      const waiters = releases.get(pod) ?? [];
-      releases.delete(pod);
-      published.delete(pod);
-      if (!uses.has(pod)) pods.delete(pod);
-      for (const each of waiters) each();
-      done(true);
-    }
-    const found = mounts.find((each) => each.pod === pod);
-    if (found === undefined) return finish({ ok: true });
-    // The bind mount of a subPath would keep the file system in use after the driver has unmounted it.
-    callVolumes(services, { call: 'release-sub-paths', pod }, (reply) => reply.ok ? unmount(found, finish) : finish(reply));
-  };
+      const found = mounts.find((each) => each.pod === pod);
+      if (found === undefined) return finish({ ok: true });
+      // The bind mount of a subPath would keep the file system in use after the driver has unmounted it.
+      callVolumes(services, { call: 'release-sub-paths', pod }, (reply) =>
+        reply.ok ? unmount(found, finish) : finish(reply),
+      );
+    };
 
   function unstage(done: (ok: boolean) => void): void {
     const staged = mounts.find(({ pod }) => pod === null);
     if (staged === undefined || pods.size > 0) return done(true);
     unmount(staged, (reply) => {
       const own = reply.ok ? null : ownNode(services);
-      if (!reply.ok && own !== null) recorder.event(own, 'Warning', 'FailedUnmount', `UnmountDevice failed for volume "${staged.name}" : ${reply.message}`);
+      if (!reply.ok && own !== null)
+        recorder.event(
+          own,
+          'Warning',
+          'FailedUnmount',
+          `UnmountDevice failed for volume "${staged.name}" : ${reply.message}`,
+        );
       done(reply.ok);
     });
   }
@@ -191,10 +226,14 @@ export function createNodeVolume(
   }
 
   return {
-    volume, isInline, pods, retry,
+    volume,
+    isInline,
+    pods,
+    retry,
     obstacle: () => obstacle || 'the volume is not mounted yet',
     use(use) {
-      const { uid } = use.pod.metadata, known = uses.get(uid);
+      const { uid } = use.pod.metadata,
+        known = uses.get(uid);
       uses.set(uid, use);
       pods.add(uid);
       if (sameContent(known?.source, use.source)) nudge();
@@ -202,7 +241,7 @@ export function createNodeVolume(
     },
     release(pod, done) {
       uses.delete(pod);
-      releases.set(pod, [...releases.get(pod) ?? [], done]);
+      releases.set(pod, [...(releases.get(pod) ?? []), done]);
       retry();
     },
     changed() {
@@ -216,7 +255,12 @@ export function createNodeVolume(
 }
 
 /** Runs every step, even after one has failed, so that one pod's trouble doesn't hold up another. */
-function runInTurn([step, ...rest]: readonly Step[], isStopped: () => boolean, done: (ok: boolean) => void, ok = true): void {
+function runInTurn(
+  [step, ...rest]: readonly Step[],
+  isStopped: () => boolean,
+  done: (ok: boolean) => void,
+  ok = true,
+): void {
   if (isStopped()) return;
   if (step === undefined) done(ok);
   else step((stepOk) => runInTurn(rest, isStopped, done, ok && stepOk));

@@ -8,7 +8,8 @@ import type { VolumeFacts } from './facts.ts';
 
 export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment } = record;
-  if (attachment === null) return canGrow(record, facts) ? { ...record, sizeBytes: facts.requestedBytes } : attach(record, facts);
+  if (attachment === null)
+    return canGrow(record, facts) ? { ...record, sizeBytes: facts.requestedBytes } : attach(record, facts);
   const state = attachment.report?.state;
   const isFormatted = state === 'mounted' || (state === 'formatted' && record.formattedBytes === 0);
   const next = isFormatted ? { ...record, formattedBytes: record.sizeBytes } : record;
@@ -18,17 +19,23 @@ export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): Volu
 
 /** The nodes that lack the space for the requested size. */
 export const nodesTooFull = (record: VolumeRecord, facts: VolumeFacts): readonly string[] =>
-  inSyncSet(record).map(({ node }) => node).filter((node) => facts.node(node).freeBytes() < facts.requestedBytes - record.sizeBytes);
+  inSyncSet(record)
+    .map(({ node }) => node)
+    .filter((node) => facts.node(node).freeBytes() < facts.requestedBytes - record.sizeBytes);
 
 const canGrow = (record: VolumeRecord, facts: VolumeFacts): boolean =>
   facts.requestedBytes > record.sizeBytes && nodesTooFull(record, facts).length === 0;
 
 function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const users = facts.users.filter(({ isTerminating }) => !isTerminating), node = users[0]?.node;
+  const users = facts.users.filter(({ isTerminating }) => !isTerminating),
+    node = users[0]?.node;
   if (node === undefined || facts.node(node).presence !== 'up' || facts.isDeleted) return record;
-  const serial = record.serial + 1, pods = users.filter((user) => user.node === node).map(({ uid }) => uid);
+  const serial = record.serial + 1,
+    pods = users.filter((user) => user.node === node).map(({ uid }) => uid);
   return {
-    ...record, serial, attachment: { id: `a${serial}-${facts.suffix()}`, node, pods, report: null },
+    ...record,
+    serial,
+    attachment: { id: `a${serial}-${facts.suffix()}`, node, pods, report: null },
     // An epoch that has had no attachment has had no writer either, so it can serve this one.
     identical: record.identical && !isOpen(record),
   };
@@ -48,5 +55,7 @@ function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, 
   if (pods.length > 0 || facts.isLeased(node)) return false;
   if (facts.node(node).presence !== 'up' || facts.isDeleted) return true;
   // Taking it by force loses what the pods wrote without syncing, and is of no use while writes wait.
-  return facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs);
+  return (
+    facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs)
+  );
 }

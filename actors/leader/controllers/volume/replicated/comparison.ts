@@ -12,10 +12,14 @@ export function startComparison(record: VolumeRecord): VolumeRecord {
 export function finishComparison(record: VolumeRecord): VolumeRecord {
   const { comparison } = record;
   if (comparison?.state === 'requested' && record.phase === 'blocked') {
-    return { ...record, comparison: { ...comparison, state: 'failed', message: 'too few copies are in sync and within reach' } };
+    return {
+      ...record,
+      comparison: { ...comparison, state: 'failed', message: 'too few copies are in sync and within reach' },
+    };
   }
   if (comparison?.state !== 'running') return record;
-  const reported = copyOn(record, record.primary)?.report?.compared.filter(({ id }) => id === comparisonRun(record)) ?? [];
+  const reported =
+    copyOn(record, record.primary)?.report?.compared.filter(({ id }) => id === comparisonRun(record)) ?? [];
   if (reported.length < writeSet(record).length - 1) return record;
   const failed = reported.find(({ failure }) => failure !== null);
   if (failed !== undefined) {

@@ -10,10 +10,28 @@ import type { ObjectKey } from '../../../../../cluster/ids.ts';
 import type { Change } from '../../../../../cluster/objects/commands.ts';
 import { leasedVolumesOf } from '../../../../../cluster/objects/fencing.ts';
 import { deleteOp, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
-import { awaitsCopyDeletion, copySize, isReplicatedVolume, redundancyOf, replicatedDataFinalizer } from '../../../../../cluster/objects/replicated-class.ts';
-import { recordKey, storageNodeKey, storageNodes, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
+import {
+  awaitsCopyDeletion,
+  copySize,
+  isReplicatedVolume,
+  redundancyOf,
+  replicatedDataFinalizer,
+} from '../../../../../cluster/objects/replicated-class.ts';
+import {
+  recordKey,
+  storageNodeKey,
+  storageNodes,
+  volumeRecords,
+} from '../../../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
-import { claimKey, claimNamesOf, requestedSize, selectedNodeAnnotation, storage, volumeKey } from '../../../../../cluster/objects/storage.ts';
+import {
+  claimKey,
+  claimNamesOf,
+  requestedSize,
+  selectedNodeAnnotation,
+  storage,
+  volumeKey,
+} from '../../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import { isLeased } from '../../../../../cluster/state/fencing.ts';
@@ -37,15 +55,19 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
     const { resource, name } = splitKey(key as ObjectKey);
     if (resource === storageNodes) return forgetNode(state, name);
-    const record = get<VolumeRecord>(state, recordKey(name)), volume = volumeOf(state, name);
+    const record = get<VolumeRecord>(state, recordKey(name)),
+      volume = volumeOf(state, name);
     if (record === null) {
       waits.delete(name);
       warned.delete(name);
       return releaseVolume(volume);
     }
-    const nowMs = services.nowMs(), asked = new Map<string, number>();
+    const nowMs = services.nowMs(),
+      asked = new Map<string, number>();
     let requeueAfterMs = Infinity;
-    const reviewAfter = (ms: number): void => { requeueAfterMs = Math.min(requeueAfterMs, ms); };
+    const reviewAfter = (ms: number): void => {
+      requeueAfterMs = Math.min(requeueAfterMs, ms);
+    };
     const facts = factsOf(state, record, context, {
       reviewAfter,
       hasWaited(label, ms) {
@@ -55,7 +77,8 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
         return nowMs >= sinceMs + ms;
       },
     });
-    const next = reviewVolume(record, facts), subject = claimOf(state, volume) ?? volume;
+    const next = reviewVolume(record, facts),
+      subject = claimOf(state, volume) ?? volume;
     waits.set(name, asked);
     if (!sameContent(next, record)) {
       // The reclaim policy may change until the very write that deletes the copies.
@@ -66,15 +89,28 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
     if (record.phase === 'deleted') return finishDeletion(record, volume, facts);
     const notes = subject === null || volume === null ? [] : standingNotes(subject, volume, record, facts);
     const known = warned.get(name) ?? [];
-    warned.set(name, notes.map(({ message }) => message));
-    return { steps: [], notes: notes.filter(({ message }) => !known.includes(message)), ...requeueAfterMs < Infinity && { requeueAfterMs } };
+    warned.set(
+      name,
+      notes.map(({ message }) => message),
+    );
+    return {
+      steps: [],
+      notes: notes.filter(({ message }) => !known.includes(message)),
+      ...(requeueAfterMs < Infinity && { requeueAfterMs }),
+    };
   }
 
   return {
-    name: 'replicated-volumes', component: 'replicated-volume-controller', keysOf, reconcile,
+    name: 'replicated-volumes',
+    component: 'replicated-volume-controller',
+    keysOf,
+    reconcile,
     allKeys: (state) => [
-      ...keysOfAll(state, volumeRecords), ...keysOfAll(state, storageNodes),
-      ...list<PersistentVolume>(state, storage.volumes).filter(isReplicatedVolume).map(({ metadata }) => recordKey(metadata.name)),
+      ...keysOfAll(state, volumeRecords),
+      ...keysOfAll(state, storageNodes),
+      ...list<PersistentVolume>(state, storage.volumes)
+        .filter(isReplicatedVolume)
+        .map(({ metadata }) => recordKey(metadata.name)),
     ],
   };
 }
@@ -84,16 +120,22 @@ function keysOf(state: State, { type, key, object }: Change): readonly string[] 
   if (resource === volumeRecords) return [key];
   if (resource === storage.volumes) return isReplicatedVolume(object as PersistentVolume) ? [recordKey(name)] : [];
   if (resource === storageNodes) return [key, ...keysOfAll(state, volumeRecords)];
-  if (resource === resources.nodes && type === 'DELETED') return [storageNodeKey(name), ...keysOfAll(state, volumeRecords)];
+  if (resource === resources.nodes && type === 'DELETED')
+    return [storageNodeKey(name), ...keysOfAll(state, volumeRecords)];
   if (state.objects.count(volumeRecords) === 0) return [];
   const recordsOf = (claim: PersistentVolumeClaim | null): readonly string[] =>
     [recordKey(claim?.spec.volumeName ?? '')].filter((each) => get(state, each) !== null);
   switch (resource) {
-    case resources.nodes: return keysOfAll(state, volumeRecords);
-    case resources.leases: return type === 'DELETED' ? leasedVolumesOf(object).map(recordKey) : [];
-    case storage.claims: return recordsOf(object as PersistentVolumeClaim);
-    case resources.pods: return claimNamesOf(object as Pod).flatMap((claim) => recordsOf(get(state, claimKey(namespace, claim))));
-    default: return [];
+    case resources.nodes:
+      return keysOfAll(state, volumeRecords);
+    case resources.leases:
+      return type === 'DELETED' ? leasedVolumesOf(object).map(recordKey) : [];
+    case storage.claims:
+      return recordsOf(object as PersistentVolumeClaim);
+    case resources.pods:
+      return claimNamesOf(object as Pod).flatMap((claim) => recordsOf(get(state, claimKey(namespace, claim))));
+    default:
+      return [];
   }
 }
 
@@ -104,13 +146,20 @@ function volumeOf(state: State, name: string): PersistentVolume | null {
 
 /** A record whose PersistentVolume is gone keeps its copies, as a retained volume keeps its data. */
 function factsOf(
-  state: State, record: VolumeRecord, { newUid, suffix }: ReconcileContext, timing: Pick<VolumeFacts, 'hasWaited' | 'reviewAfter'>,
+  state: State,
+  record: VolumeRecord,
+  { newUid, suffix }: ReconcileContext,
+  timing: Pick<VolumeFacts, 'hasWaited' | 'reviewAfter'>,
 ): VolumeFacts {
-  const { name } = record.metadata, volume = volumeOf(state, name), claim = claimOf(state, volume);
+  const { name } = record.metadata,
+    volume = volumeOf(state, name),
+    claim = claimOf(state, volume);
   const redundancy = volume === null ? '' : redundancyOf(volume);
   return {
-    ...timing, suffix,
-    redundancy: typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,
+    ...timing,
+    suffix,
+    redundancy:
+      typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,
     requestedBytes: claim === null ? 0 : copySize(requestedSize(claim)),
     isDeleted: volume !== null && claim === null && awaitsCopyDeletion(volume),
     users: usersOf(state, claim),
@@ -130,9 +179,13 @@ function finishDeletion(record: VolumeRecord, volume: PersistentVolume | null, f
 }
 
 const releaseVolume = (volume: PersistentVolume | null): Reconciliation =>
-  volume !== null && awaitsCopyDeletion(volume) ? writeOne(withoutFinalizer(storage.volumes, volume, replicatedDataFinalizer)) : nothing;
+  volume !== null && awaitsCopyDeletion(volume)
+    ? writeOne(withoutFinalizer(storage.volumes, volume, replicatedDataFinalizer))
+    : nothing;
 
 function forgetNode(state: State, name: string): Reconciliation {
   const report = get(state, storageNodeKey(name));
-  return report === null || get(state, objectKey(resources.nodes, '', name)) !== null ? nothing : writeOne(deleteOp(storageNodes, report));
+  return report === null || get(state, objectKey(resources.nodes, '', name)) !== null
+    ? nothing
+    : writeOne(deleteOp(storageNodes, report));
 }

@@ -15,7 +15,8 @@ export interface EpochPlan {
   readonly members: ReadonlyMap<string, Session['resync']>;
 }
 
-export const allowsWrites = (record: VolumeRecord, { members }: EpochPlan): boolean => members.size >= record.requiredCopies;
+export const allowsWrites = (record: VolumeRecord, { members }: EpochPlan): boolean =>
+  members.size >= record.requiredCopies;
 
 /** Whether the epoch can't go on as it is. `before` is the record as the review found it. */
 export function isBroken(before: VolumeRecord, record: VolumeRecord, facts: VolumeFacts): boolean {
@@ -30,40 +31,59 @@ export function isBroken(before: VolumeRecord, record: VolumeRecord, facts: Volu
 
 /** Whether a working epoch, or a blocked one, should give way to the planned one. */
 export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: VolumeFacts): boolean {
-  const members = writeSet(record), presenceOf = (node: string): string => facts.node(node).presence;
+  const members = writeSet(record),
+    presenceOf = (node: string): string => facts.node(node).presence;
   const hasLostMember = members.some(({ node }) => presenceOf(node) === 'down' || presenceOf(node) === 'gone');
   if (!allowsWrites(record, plan)) {
     if (plan.primary === null || plan.primary.node === record.primary) return false;
     // An absent peer's store may still work. Writes are given up only for a primary from which others can learn.
-    return !isOpen(record) || (hasLostMember && record.copies.some((copy) => copy.role !== 'member' && isUsable(copy, facts)));
+    return (
+      !isOpen(record) ||
+      (hasLostMember && record.copies.some((copy) => copy.role !== 'member' && isUsable(copy, facts)))
+    );
   }
   if (hasLostMember) return true;
   if (isOpen(record)) {
     const isSame = members.length === plan.members.size && members.every(({ node }) => plan.members.has(node));
     // An epoch can't open without the peers of its members, nor get a writer without that of its attachment.
-    const involved = [...members, ...record.attachment === null ? [] : [record.attachment]];
+    const involved = [...members, ...(record.attachment === null ? [] : [record.attachment])];
     if (isSame || involved.some(({ node }) => presenceOf(node) === 'restarting')) return false;
   }
   const isComing = ({ node, report, role, session }: Copy): boolean =>
-    presenceOf(node) === 'up' && !plan.members.has(node) && (report === null || (role === 'learner' && session !== null));
+    presenceOf(node) === 'up' &&
+    !plan.members.has(node) &&
+    (report === null || (role === 'learner' && session !== null));
   return !record.copies.some(isComing) || facts.hasWaited(`epoch ${record.epoch} gathers`, replicatedLimits.gatherMs);
 }
 
 export function planEpoch(record: VolumeRecord, facts: VolumeFacts): EpochPlan {
-  const usable = withoutSurplus(record, record.copies.filter((copy) => isUsable(copy, facts)), facts);
-  const plans = usable.filter(({ inSync }) => inSync).map((primary) => ({
-    primary,
-    members: new Map(usable.flatMap((copy) => {
-      const resync = quickResync(record, primary, copy);
-      return resync === null ? [] : [[copy.node, resync] as const];
-    })),
-  }));
+  const usable = withoutSurplus(
+    record,
+    record.copies.filter((copy) => isUsable(copy, facts)),
+    facts,
+  );
+  const plans = usable
+    .filter(({ inSync }) => inSync)
+    .map((primary) => ({
+      primary,
+      members: new Map(
+        usable.flatMap((copy) => {
+          const resync = quickResync(record, primary, copy);
+          return resync === null ? [] : [[copy.node, resync] as const];
+        }),
+      ),
+    }));
   // If the others keep failing, the primary may be the one that is cut off, so each gets its turn.
-  const isStuck = !isOpen(record) && !hasSoundLearner(record) && inSyncSet(record).some(({ fault }) => (fault?.count ?? 0) >= 2);
+  const isStuck =
+    !isOpen(record) && !hasSoundLearner(record) && inSyncSet(record).some(({ fault }) => (fault?.count ?? 0) >= 2);
   const failures = record.copies.reduce((sum, { fault }) => sum + (fault?.count ?? 0), 0);
   const turn = isStuck ? plans[Math.floor(failures / 2) % plans.length]?.primary.node : record.primary;
-  const [best] = rankedBy(plans, ({ primary, members }) =>
-    [primary.restarted, -members.size, primary.node !== turn, primary.node !== record.attachment?.node]);
+  const [best] = rankedBy(plans, ({ primary, members }) => [
+    primary.restarted,
+    -members.size,
+    primary.node !== turn,
+    primary.node !== record.attachment?.node,
+  ]);
   return best ?? { primary: null, members: new Map() };
 }
 
@@ -83,44 +103,58 @@ export const sharedCheckpoint = (primary: Copy, copy: Copy): number | null =>
 function withoutSurplus(record: VolumeRecord, usable: readonly Copy[], facts: VolumeFacts): readonly Copy[] {
   const inSync = usable.filter((copy) => copy.inSync);
   if (!isOpen(record) || inSync.length <= record.wantedCopies) return usable;
-  const kept = rankedBy(inSync, ({ node, fault, restarted }) =>
-    [restarted, facts.node(node).isHandingOver, fault?.count ?? 0, node !== record.attachment?.node]).slice(0, record.wantedCopies);
+  const kept = rankedBy(inSync, ({ node, fault, restarted }) => [
+    restarted,
+    facts.node(node).isHandingOver,
+    fault?.count ?? 0,
+    node !== record.attachment?.node,
+  ]).slice(0, record.wantedCopies);
   return usable.filter((copy) => kept.includes(copy));
 }
 
 /** A blocked epoch only fences its primary, so that others can learn from it. The in-sync set stays as it is. */
 export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeFacts): VolumeRecord {
-  const epoch = record.epoch + 1, primary = plan.primary?.node ?? null, isWritable = allowsWrites(record, plan);
+  const epoch = record.epoch + 1,
+    primary = plan.primary?.node ?? null,
+    isWritable = allowsWrites(record, plan);
   // The file system counts on writes that this primary may have lost, so it has to start over, as after a crash.
   const attachment = plan.primary?.restarted === true ? null : record.attachment;
   const next = withCopies(record, (copy) => {
     const resync = isWritable || copy.node === primary ? plan.members.get(copy.node) : undefined;
     return {
-      ...copy, role: resync === undefined ? 'idle' : 'member',
+      ...copy,
+      role: resync === undefined ? 'idle' : 'member',
       session: resync === undefined ? null : { export: `e${epoch}`, resync, pass: 0 },
-      caughtUp: primary === record.primary ? copy.caughtUp : null, restarted: copy.restarted && attachment !== null,
+      caughtUp: primary === record.primary ? copy.caughtUp : null,
+      restarted: copy.restarted && attachment !== null,
     };
   });
   const { comparison } = record;
   return {
-    ...next, epoch, key: facts.newKey(), primary, attachment,
+    ...next,
+    epoch,
+    key: facts.newKey(),
+    primary,
+    attachment,
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,
   };
 }
 
 export function withNextMark(record: VolumeRecord): VolumeRecord {
   const mark = record.mark + 1;
-  return { ...withCopies(record, (copy) => copy.role === 'member' ? { ...copy, lastMark: mark } : copy), mark };
+  return { ...withCopies(record, (copy) => (copy.role === 'member' ? { ...copy, lastMark: mark } : copy)), mark };
 }
 
 /** The members agree outside what they have tracked since the latest mark. */
 export const withCheckpoint = (record: VolumeRecord): VolumeRecord => ({
-  ...withCopies(record, (copy) => copy.role === 'member' ? { ...copy, base: record.mark } : copy), checkpoint: record.mark,
+  ...withCopies(record, (copy) => (copy.role === 'member' ? { ...copy, base: record.mark } : copy)),
+  checkpoint: record.mark,
 });
 
 /** The only step that adds to the in-sync set, and the one that lets a writer run. */
 export function openEpoch(record: VolumeRecord): VolumeRecord {
-  const next = withCopies(withCheckpoint(record), (copy) => copy.role === 'member'
-    ? { ...copy, inSync: true, restarted: false, caughtUp: null } : { ...copy, inSync: false });
+  const next = withCopies(withCheckpoint(record), (copy) =>
+    copy.role === 'member' ? { ...copy, inSync: true, restarted: false, caughtUp: null } : { ...copy, inSync: false },
+  );
   return { ...next, identical: record.attachment === null };
 }

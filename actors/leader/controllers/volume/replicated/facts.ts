@@ -43,18 +43,25 @@ export interface NodeFacts {
 
 /** Whether a new session on this copy can be expected to work. */
 export const isUsable = ({ node, run, report, fault }: Copy, facts: VolumeFacts): boolean =>
-  facts.node(node).presence === 'up' && report?.store?.run === run && report.problem === null && fault?.waiting !== true;
+  facts.node(node).presence === 'up' &&
+  report?.store?.run === run &&
+  report.problem === null &&
+  fault?.waiting !== true;
 
 /** Whether a copy that has not failed is being resynced. Retrying one that has would interrupt that. */
 export const hasSoundLearner = ({ copies }: VolumeRecord): boolean =>
   copies.some(({ role, session, fault }) => role === 'learner' && session !== null && fault === null);
 
-export const withCopies = (record: VolumeRecord, change: (copy: Copy) => Copy): VolumeRecord =>
-  ({ ...record, copies: record.copies.map(change) });
+export const withCopies = (record: VolumeRecord, change: (copy: Copy) => Copy): VolumeRecord => ({
+  ...record,
+  copies: record.copies.map(change),
+});
 
 /** Sorts by the first number that differs, lowest first. Ties keep their order. */
 export function rankedBy<T>(items: readonly T[], rank: (item: T) => readonly (number | boolean)[]): readonly T[] {
   const ranked = items.map((item) => ({ item, rank: rank(item).map(Number) }));
-  ranked.sort((a, b) => a.rank.map((value, at) => value - (b.rank[at] ?? 0)).find((difference) => difference !== 0) ?? 0);
+  ranked.sort(
+    (a, b) => a.rank.map((value, at) => value - (b.rank[at] ?? 0)).find((difference) => difference !== 0) ?? 0,
+  );
   return ranked.map(({ item }) => item);
 }

@@ -19,30 +19,45 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
     const transfer = transferTo(record, copy);
     if (copy.session === null || transfer?.outcome !== 'synced') return copy;
     const pass = copy.session.pass + 1;
-    const isReady = transfer.bytes <= replicatedLimits.checkpointBytes || pass >= replicatedLimits.learnerPassesMax || !isOpen(record);
+    const isReady =
+      transfer.bytes <= replicatedLimits.checkpointBytes ||
+      pass >= replicatedLimits.learnerPassesMax ||
+      !isOpen(record);
     isNamed ||= !isReady;
-    return { ...copy, caughtUp: passMark(copy.session), session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass) };
+    return {
+      ...copy,
+      caughtUp: passMark(copy.session),
+      session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass),
+    };
   });
   return isNamed ? { ...next, serial } : next;
 }
 
 export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const primary = copyOn(record, record.primary);
-  if (primary === undefined || !isUsable(primary, facts) || !(isOpen(record) || record.phase === 'blocked')) return record;
+  if (primary === undefined || !isUsable(primary, facts) || !(isOpen(record) || record.phase === 'blocked'))
+    return record;
   const serial = record.serial + 1;
-  const starting = record.copies.filter((copy) => copy.role === 'idle' && isUsable(copy, facts) && hasTurn(record, primary, copy, facts));
+  const starting = record.copies.filter(
+    (copy) => copy.role === 'idle' && isUsable(copy, facts) && hasTurn(record, primary, copy, facts),
+  );
   if (starting.length === 0) return record;
   const next = withCopies(record, (copy) => {
     if (!starting.includes(copy)) return copy;
-    const resync = copy.caughtUp === null ? sharedCheckpoint(primary, copy) ?? 'hashes' : 'caughtUp';
+    const resync = copy.caughtUp === null ? (sharedCheckpoint(primary, copy) ?? 'hashes') : 'caughtUp';
     return { ...copy, role: 'learner', session: sessionOf(record, copy, serial, resync, 0) };
   });
   return { ...next, serial };
 }
 
 /** The position tells apart the sessions that one review starts. */
-const sessionOf = (record: VolumeRecord, copy: Copy, serial: number, resync: Session['resync'], pass: number): Session =>
-  ({ export: `e${record.epoch}-${serial}-${record.copies.indexOf(copy)}`, resync, pass });
+const sessionOf = (
+  record: VolumeRecord,
+  copy: Copy,
+  serial: number,
+  resync: Session['resync'],
+  pass: number,
+): Session => ({ export: `e${record.epoch}-${serial}-${record.copies.indexOf(copy)}`, resync, pass });
 
 function hasTurn(record: VolumeRecord, primary: Copy, copy: Copy, facts: VolumeFacts): boolean {
   if (record.phase === 'blocked') return true;

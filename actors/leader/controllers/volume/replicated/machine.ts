@@ -11,7 +11,16 @@ import { copyOn, hasMark, isServing, writeSet } from '../../../../../cluster/obj
 import type { Copy, EpochPhase, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { reviewAttachment } from './attachment.ts';
 import { finishComparison, startComparison } from './comparison.ts';
-import { allowsWrites, isBroken, isImprovement, openEpoch, planEpoch, startEpoch, withCheckpoint, withNextMark } from './epochs.ts';
+import {
+  allowsWrites,
+  isBroken,
+  isImprovement,
+  openEpoch,
+  planEpoch,
+  startEpoch,
+  withCheckpoint,
+  withNextMark,
+} from './epochs.ts';
 import type { EpochPlan } from './epochs.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
@@ -25,7 +34,9 @@ export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRe
   const steps = [absorbReports, withTimeouts, advanceLearners, reviewAttachment, reviewPlacement, withoutDeparted];
   const record = steps.reduce((current, step) => step(current, facts), before);
   const context = { before, record, facts, plan: planEpoch(record, facts) };
-  const [next] = transition(volumeMachine, volumeMachine.resolveState({ value: before.phase, context }), { type: 'review' });
+  const [next] = transition(volumeMachine, volumeMachine.resolveState({ value: before.phase, context }), {
+    type: 'review',
+  });
   return finishComparison(startLearners({ ...next.context.record, phase: next.value as EpochPhase }, facts));
 }
 
@@ -37,8 +48,9 @@ interface Review {
   readonly plan: EpochPlan;
 }
 
-const step = (change: (record: VolumeRecord) => VolumeRecord) => ({ context }: { context: Review }): Partial<Review> =>
-  ({ record: change(context.record) });
+const step =
+  (change: (record: VolumeRecord) => VolumeRecord) =>
+  ({ context }: { context: Review }): Partial<Review> => ({ record: change(context.record) });
 
 /** These come first in every state. */
 const interruptions = [
@@ -64,10 +76,14 @@ export const volumeMachine = setup({
     allFenced: ({ context: { record } }) => writeSet(record).every(isServing),
     allSynced: ({ context: { record } }) => writeSet(record).every((copy) => isSynced(record, copy)),
     allMarked: ({ context: { record } }) => writeSet(record).every((copy) => hasMark(copy, record.mark)),
-    isFlushed: ({ context: { record: { attachment, epoch, mark } } }) =>
-      attachment === null || (attachment.report?.epoch === epoch && attachment.report.flushed === mark),
+    isFlushed: ({
+      context: {
+        record: { attachment, epoch, mark },
+      },
+    }) => attachment === null || (attachment.report?.epoch === epoch && attachment.report.flushed === mark),
     wantsCheckpoint: ({ context: { record } }) =>
-      copyOn(record, record.primary)?.report?.outgrown === record.checkpoint || record.comparison?.state === 'requested',
+      copyOn(record, record.primary)?.report?.outgrown === record.checkpoint ||
+      record.comparison?.state === 'requested',
   },
   actions: {
     startEpoch: assign(({ context: { record, plan, facts } }) => ({ record: startEpoch(record, plan, facts) })),
@@ -86,12 +102,22 @@ export const volumeMachine = setup({
     syncing: { on: { review: [...interruptions, { guard: 'allSynced', target: 'marking', actions: 'askForMarks' }] } },
     marking: { on: { review: [...interruptions, { guard: 'allMarked', target: 'open', actions: 'openEpoch' }] } },
     open: {
-      on: { review: [...interruptions, ...improvements, { guard: 'wantsCheckpoint', target: 'checkpointing', actions: 'askForMarks' }] },
+      on: {
+        review: [
+          ...interruptions,
+          ...improvements,
+          { guard: 'wantsCheckpoint', target: 'checkpointing', actions: 'askForMarks' },
+        ],
+      },
     },
     // The writer is flushed only after every member has its mark. A new epoch makes the checkpoint void.
     checkpointing: {
       on: {
-        review: [...interruptions, ...improvements, { guard: and(['allMarked', 'isFlushed']), target: 'open', actions: 'commitCheckpoint' }],
+        review: [
+          ...interruptions,
+          ...improvements,
+          { guard: and(['allMarked', 'isFlushed']), target: 'open', actions: 'commitCheckpoint' },
+        ],
       },
     },
     deleted: {},
@@ -103,17 +129,24 @@ const isSynced = (record: VolumeRecord, copy: Copy): boolean =>
 
 /** Sets aside the members for which a step has waited too long. */
 function withTimeouts(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const { phase, epoch, mark } = record, members = writeSet(record);
+  const { phase, epoch, mark } = record,
+    members = writeSet(record);
   if (phase === 'open' || phase === 'syncing') return record;
-  const late = members.filter((copy) => phase === 'fencing' || phase === 'blocked' ? !isServing(copy) : !hasMark(copy, mark));
+  const late = members.filter((copy) =>
+    phase === 'fencing' || phase === 'blocked' ? !isServing(copy) : !hasMark(copy, mark),
+  );
   const isCheckpoint = phase === 'checkpointing';
   // Writes matter more than a checkpoint.
   if (late.length === 0 || (isCheckpoint && members.length - late.length < record.requiredCopies)) return record;
   const timeoutMs = isCheckpoint ? replicatedLimits.checkpointTimeoutMs : replicatedLimits.stepTimeoutMs;
   if (!facts.hasWaited(`${phase} ${epoch} ${mark}`, timeoutMs)) return record;
-  return withCopies(record, (copy) => late.includes(copy) ? withFault(copy, `its node did not respond within ${timeoutMs / 1000} s`) : copy);
+  return withCopies(record, (copy) =>
+    late.includes(copy) ? withFault(copy, `its node did not respond within ${timeoutMs / 1000} s`) : copy,
+  );
 }
 
 /** A node that has left the cluster keeps the files that it had yet to delete. */
-const withoutDeparted = (record: VolumeRecord, facts: VolumeFacts): VolumeRecord =>
-  ({ ...record, retired: record.retired.filter(({ node }) => facts.node(node).presence !== 'gone') });
+const withoutDeparted = (record: VolumeRecord, facts: VolumeFacts): VolumeRecord => ({
+  ...record,
+  retired: record.retired.filter(({ node }) => facts.node(node).presence !== 'gone'),
+});

@@ -21,13 +21,17 @@ import { rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
 
 export function nodeFacts(state: State, name: string): NodeFacts {
-  const node = get<Node>(state, objectKey(resources.nodes, '', name)), report = get<StorageNode>(state, storageNodeKey(name));
-  const promisedBytes = (): number => list<VolumeRecord>(state, volumeRecords)
-    .filter(({ copies }) => copies.some((copy) => copy.node === name && copy.run === null))
-    .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  const paths = node === null ? [] : reportOf(node)?.paths ?? [];
+  const node = get<Node>(state, objectKey(resources.nodes, '', name)),
+    report = get<StorageNode>(state, storageNodeKey(name));
+  const promisedBytes = (): number =>
+    list<VolumeRecord>(state, volumeRecords)
+      .filter(({ copies }) => copies.some((copy) => copy.node === name && copy.run === null))
+      .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const paths = node === null ? [] : (reportOf(node)?.paths ?? []);
   return {
-    name, presence: presenceOf(node), isHandingOver: node !== null && isHandingOver(node),
+    name,
+    presence: presenceOf(node),
+    isHandingOver: node !== null && isHandingOver(node),
     zone: node?.metadata.labels?.[zoneLabel] ?? '',
     engine: report === null ? 'unknown' : report.problem === null ? 'present' : 'absent',
     freeBytes: () => (report?.freeBytes ?? 0) - promisedBytes(),
@@ -46,7 +50,8 @@ function presenceOf(node: Node | null): NodeFacts['presence'] {
 }
 
 export const candidatesFor = (state: State, topology: NodeSelector | undefined): readonly NodeFacts[] =>
-  list<Node>(state, resources.nodes).filter((node) => owningPeer(node) !== null && matchesNodeSelector(topology, node))
+  list<Node>(state, resources.nodes)
+    .filter((node) => owningPeer(node) !== null && matchesNodeSelector(topology, node))
     .map(({ metadata }) => nodeFacts(state, metadata.name));
 
 export function claimOf(state: State, volume: PersistentVolume | null): PersistentVolumeClaim | null {
@@ -57,12 +62,21 @@ export function claimOf(state: State, volume: PersistentVolume | null): Persiste
 
 export function usersOf(state: State, claim: PersistentVolumeClaim | null): VolumeFacts['users'] {
   if (claim === null) return [];
-  const pods = list<Pod>(state, resources.pods, claim.metadata.namespace)
-    .filter((pod) => pod.spec.nodeName && !isEnded(pod) && claimNamesOf(pod).includes(claim.metadata.name));
-  return rankedBy(pods, ({ metadata }) => [Date.parse(metadata.creationTimestamp)])
-    .map((pod) => ({ uid: pod.metadata.uid, node: pod.spec.nodeName ?? '', isTerminating: isTerminating(pod) }));
+  const pods = list<Pod>(state, resources.pods, claim.metadata.namespace).filter(
+    (pod) => pod.spec.nodeName && !isEnded(pod) && claimNamesOf(pod).includes(claim.metadata.name),
+  );
+  return rankedBy(pods, ({ metadata }) => [Date.parse(metadata.creationTimestamp)]).map((pod) => ({
+    uid: pod.metadata.uid,
+    node: pod.spec.nodeName ?? '',
+    isTerminating: isTerminating(pod),
+  }));
 }
 
 export const rebuildsOn = (state: State, node: string, except: string): number =>
-  list<VolumeRecord>(state, volumeRecords).filter(({ metadata }) => metadata.name !== except).flatMap(({ copies, primary }) =>
-    copies.filter((copy) => copy.role === 'learner' && copy.session !== null && (copy.node === node || primary === node))).length;
+  list<VolumeRecord>(state, volumeRecords)
+    .filter(({ metadata }) => metadata.name !== except)
+    .flatMap(({ copies, primary }) =>
+      copies.filter(
+        (copy) => copy.role === 'learner' && copy.session !== null && (copy.node === node || primary === node),
+      ),
+    ).length;

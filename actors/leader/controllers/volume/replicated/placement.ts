@@ -12,8 +12,13 @@ export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): Volume
   const lost = record.copies.filter((copy) => isLost(copy, facts));
   const isBlank = record.checkpoint === 0;
   if (!isBlank && !inSyncSet(record).some((copy) => isUsable(copy, facts))) return record;
-  record = retire(record, record.copies.filter((copy) => isDispensable(record, copy, lost.includes(copy), facts)));
-  const staying = record.copies.filter((copy) => !lost.includes(copy) && !facts.node(copy.node).isHandingOver).map(({ node }) => node);
+  record = retire(
+    record,
+    record.copies.filter((copy) => isDispensable(record, copy, lost.includes(copy), facts)),
+  );
+  const staying = record.copies
+    .filter((copy) => !lost.includes(copy) && !facts.node(copy.node).isHandingOver)
+    .map(({ node }) => node);
   while (staying.length < record.wantedCopies) {
     const node = bestNode(record, staying, facts);
     if (node === undefined) break;
@@ -25,7 +30,8 @@ export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): Volume
 
 export function retire(record: VolumeRecord, copies: readonly Copy[]): VolumeRecord {
   return {
-    ...record, copies: record.copies.filter((copy) => !copies.includes(copy)),
+    ...record,
+    copies: record.copies.filter((copy) => !copies.includes(copy)),
     retired: [...record.retired, ...copies.map(({ node, id }) => ({ node, id }))],
   };
 }
@@ -39,14 +45,17 @@ export const hasRoom = (node: NodeFacts, sizeBytes: number): boolean =>
 
 function withRedundancy(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { copies, minCopies } = facts.redundancy;
-  const requiredCopies = record.checkpoint === 0 ? initialRequirement(minCopies, facts.candidates())
-    : Math.min(minCopies, Math.max(record.requiredCopies, isOpen(record) ? inSyncSet(record).length : 0));
+  const requiredCopies =
+    record.checkpoint === 0
+      ? initialRequirement(minCopies, facts.candidates())
+      : Math.min(minCopies, Math.max(record.requiredCopies, isOpen(record) ? inSyncSet(record).length : 0));
   return { ...record, wantedCopies: copies, requiredCopies };
 }
 
 function isLost({ id, node, report, fault }: Copy, facts: VolumeFacts): boolean {
   const { presence } = facts.node(node);
-  if (presence === 'gone' || report?.problem?.missing === true || (fault?.count ?? 0) >= replicatedLimits.faultsMax) return true;
+  if (presence === 'gone' || report?.problem?.missing === true || (fault?.count ?? 0) >= replicatedLimits.faultsMax)
+    return true;
   const isAway = presence !== 'up' || report === null || report.problem !== null;
   return isAway && facts.hasWaited(`${id} away`, replicatedLimits.rebuildAfterMs);
 }
@@ -69,19 +78,41 @@ function isDispensable(record: VolumeRecord, copy: Copy, lost: boolean, facts: V
 function bestNode(record: VolumeRecord, staying: readonly string[], facts: VolumeFacts): NodeFacts | undefined {
   const others = staying.map((name) => facts.node(name));
   const home = record.attachment?.node ?? facts.selectedNode;
-  const possible = facts.candidates().filter((node) => copyOn(record, node.name) === undefined
-    && !record.retired.some((copy) => copy.node === node.name) && hasRoom(node, record.sizeBytes)
-    && !others.some((other) => other.presence === 'up' && (other.cutFrom.includes(node.name) || node.cutFrom.includes(other.name))));
-  return rankedBy(possible, (node) =>
-    [others.filter(({ zone }) => zone === node.zone).length, node.name !== home, -node.freeBytes()])[0];
+  const possible = facts
+    .candidates()
+    .filter(
+      (node) =>
+        copyOn(record, node.name) === undefined &&
+        !record.retired.some((copy) => copy.node === node.name) &&
+        hasRoom(node, record.sizeBytes) &&
+        !others.some(
+          (other) =>
+            other.presence === 'up' && (other.cutFrom.includes(node.name) || node.cutFrom.includes(other.name)),
+        ),
+    );
+  return rankedBy(possible, (node) => [
+    others.filter(({ zone }) => zone === node.zone).length,
+    node.name !== home,
+    -node.freeBytes(),
+  ])[0];
 }
 
 /** Until a writer has run, an empty copy holds all that was ever written. */
 function withNewCopy(record: VolumeRecord, node: string, inSync: boolean, facts: VolumeFacts): VolumeRecord {
   const serial = record.serial + 1;
   const copy: Copy = {
-    node, id: `${serial}-${facts.suffix()}`, inSync, role: 'idle', session: null, run: null, restarted: false, base: null,
-    lastMark: 0, caughtUp: null, fault: null, report: null,
+    node,
+    id: `${serial}-${facts.suffix()}`,
+    inSync,
+    role: 'idle',
+    session: null,
+    run: null,
+    restarted: false,
+    base: null,
+    lastMark: 0,
+    caughtUp: null,
+    fault: null,
+    report: null,
   };
   return { ...record, serial, copies: [...record.copies, copy] };
 }

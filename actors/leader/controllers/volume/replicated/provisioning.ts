@@ -6,7 +6,12 @@ import { withAt, withoutAt } from '../../../../../cluster/objects/fields.ts';
 import { provisionedByAnnotation } from '../../../../../cluster/objects/local-data.ts';
 import { createOp, newborn, updateOp } from '../../../../../cluster/objects/objects.ts';
 import {
-  copiesAnnotation, copySize, minCopiesAnnotation, parseRedundancy, replicatedDataFinalizer, replicatedProvisioner,
+  copiesAnnotation,
+  copySize,
+  minCopiesAnnotation,
+  parseRedundancy,
+  replicatedDataFinalizer,
+  replicatedProvisioner,
 } from '../../../../../cluster/objects/replicated-class.ts';
 import type { Redundancy } from '../../../../../cluster/objects/replicated-class.ts';
 import { storageNodes, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
@@ -29,10 +34,16 @@ import { candidatesFor } from './observe.ts';
 import { hasRoom, initialRequirement } from './placement.ts';
 
 /** Why the claim can't get a replicated volume, or null. It is also null while nodes have yet to report. */
-export function provisioningProblem(state: State, claim: PersistentVolumeClaim, storageClass: StorageClass): string | null {
-  if (levelOf(state) < featureLevels.nodeHealth) return `replicated volumes need feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`;
+export function provisioningProblem(
+  state: State,
+  claim: PersistentVolumeClaim,
+  storageClass: StorageClass,
+): string | null {
+  if (levelOf(state) < featureLevels.nodeHealth)
+    return `replicated volumes need feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`;
   const shared = claim.spec.accessModes?.find((mode) => mode.endsWith('Many'));
-  if (shared !== undefined) return `a replicated volume is mounted on one node at a time; use ReadWriteOnce instead of ${shared}`;
+  if (shared !== undefined)
+    return `a replicated volume is mounted on one node at a time; use ReadWriteOnce instead of ${shared}`;
   const redundancy = parseRedundancy(storageClass.parameters);
   if (typeof redundancy === 'string') return `StorageClass "${storageClass.metadata.name}": ${redundancy}`;
   const candidates = candidatesFor(state, topologyOf(storageClass));
@@ -42,39 +53,68 @@ export function provisioningProblem(state: State, claim: PersistentVolumeClaim, 
   if (found >= needed) return null;
   const lacking = list<StorageNode>(state, storageNodes).find(({ problem }) => problem !== null);
   const hint = lacking === undefined ? '' : `node ${lacking.metadata.name}: ${lacking.problem}`;
-  if (hint !== '' && candidates.every(({ engine }) => engine !== 'present')) return `no node can hold replicated volumes; ${hint}`;
-  return `the volume needs ${needed === 1 ? 'a node that is' : `${needed} nodes that are`} ready, not cordoned and `
-    + `with ${requestedSize(claim)} free, but found ${found}${hint && `; ${hint}`}`;
+  if (hint !== '' && candidates.every(({ engine }) => engine !== 'present'))
+    return `no node can hold replicated volumes; ${hint}`;
+  return (
+    `the volume needs ${needed === 1 ? 'a node that is' : `${needed} nodes that are`} ready, not cordoned and ` +
+    `with ${requestedSize(claim)} free, but found ${found}${hint && `; ${hint}`}`
+  );
 }
 
 /** The volume, and the operation that creates its record. Null until enough nodes have reported. */
 export function newReplicatedVolume(
-  state: State, claim: PersistentVolumeClaim, storageClass: StorageClass, { newUid, nowWallMs }: ReconcileContext,
+  state: State,
+  claim: PersistentVolumeClaim,
+  storageClass: StorageClass,
+  { newUid, nowWallMs }: ReconcileContext,
 ): { readonly volume: PersistentVolume; readonly ops: readonly Op[] } | null {
   const { copies, minCopies } = parseRedundancy(storageClass.parameters) as Redundancy;
-  const name = `pvc-${claim.metadata.uid}`, sizeBytes = copySize(requestedSize(claim));
-  const topology = topologyOf(storageClass), candidates = candidatesFor(state, topology);
+  const name = `pvc-${claim.metadata.uid}`,
+    sizeBytes = copySize(requestedSize(claim));
+  const topology = topologyOf(storageClass),
+    candidates = candidatesFor(state, topology);
   const requiredCopies = initialRequirement(minCopies, candidates);
   if (candidates.filter((node) => hasRoom(node, sizeBytes)).length < requiredCopies) return null;
   const annotations = {
-    [provisionedByAnnotation]: replicatedProvisioner, [copiesAnnotation]: String(copies), [minCopiesAnnotation]: String(minCopies),
+    [provisionedByAnnotation]: replicatedProvisioner,
+    [copiesAnnotation]: String(copies),
+    [minCopiesAnnotation]: String(minCopies),
   };
   const spec: PersistentVolume['spec'] = {
     accessModes: claim.spec.accessModes ?? [],
     capacity: { storage: requestedSize(claim) },
     csi: { driver: replicatedProvisioner, volumeHandle: name },
-    ...topology !== undefined && { nodeAffinity: { required: topology } },
+    ...(topology !== undefined && { nodeAffinity: { required: topology } }),
     persistentVolumeReclaimPolicy: storageClass.reclaimPolicy ?? 'Delete',
     storageClassName: storageClass.metadata.name,
     volumeMode: 'Filesystem',
   };
   const metadata = { name, annotations, finalizers: [volumeProtection, replicatedDataFinalizer] };
   const volume = newborn({ apiVersion: 'v1', kind: 'PersistentVolume', metadata, spec }, { uid: newUid(), nowWallMs });
-  const record: VolumeRecord = newborn({
-    apiVersion: 'shoal.dev/v1', kind: 'ReplicatedVolume', metadata: { name }, sizeBytes, formattedBytes: 0, wantedCopies: copies,
-    requiredCopies, epoch: 0, key: '', phase: 'blocked' as const, primary: null, mark: 0, checkpoint: 0, identical: true, serial: 0,
-    copies: [], attachment: null, retired: [], comparison: null,
-  }, { uid: newUid(), nowWallMs });
+  const record: VolumeRecord = newborn(
+    {
+      apiVersion: 'shoal.dev/v1',
+      kind: 'ReplicatedVolume',
+      metadata: { name },
+      sizeBytes,
+      formattedBytes: 0,
+      wantedCopies: copies,
+      requiredCopies,
+      epoch: 0,
+      key: '',
+      phase: 'blocked' as const,
+      primary: null,
+      mark: 0,
+      checkpoint: 0,
+      identical: true,
+      serial: 0,
+      copies: [],
+      attachment: null,
+      retired: [],
+      comparison: null,
+    },
+    { uid: newUid(), nowWallMs },
+  );
   return { volume: boundVolume(volume, claim, nowWallMs), ops: [createOp(volumeRecords, record)] };
 }
 
@@ -82,17 +122,28 @@ const resizePending = 'FileSystemResizePending';
 
 /** The copies and the file system grow the next time that the volume is mounted. The claim shows how far that is. */
 export function expandReplicatedClaim(
-  state: State, claim: PersistentVolumeClaim, volume: PersistentVolume, nowWallMs: number,
+  state: State,
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume,
+  nowWallMs: number,
 ): Reconciliation {
-  const size = requestedSize(claim), record = recordOf(state, volume.metadata.name);
+  const size = requestedSize(claim),
+    record = recordOf(state, volume.metadata.name);
   if (record === null) return nothing;
   const others = (claim.status?.conditions ?? []).filter(({ type }) => type !== resizePending);
   if (record.formattedBytes < copySize(size)) {
     const message = 'Waiting for user to (re-)start a pod to finish file system resize of volume on node.';
-    const conditions = withCondition(claim.status?.conditions, { type: resizePending, status: 'True', message }, rfc3339(nowWallMs));
+    const conditions = withCondition(
+      claim.status?.conditions,
+      { type: resizePending, status: 'True', message },
+      rfc3339(nowWallMs),
+    );
     if (sameContent(conditions, claim.status?.conditions)) return nothing;
     const next = withAt(claim, 'status.conditions', conditions);
-    return writeOne(updateOp(storage.claims, claim, next), noteOf(claim, 'FileSystemResizeRequired', 'Restart the pod to grow the volume'));
+    return writeOne(
+      updateOp(storage.claims, claim, next),
+      noteOf(claim, 'FileSystemResizeRequired', 'Restart the pod to grow the volume'),
+    );
   }
   const done = others.length > 0 ? withAt(claim, 'status.conditions', others) : withoutAt(claim, 'status.conditions');
   const ops = [

@@ -11,7 +11,8 @@ export function absorbReports(record: VolumeRecord, facts: VolumeFacts): VolumeR
   return withCopies(current, (copy) => {
     const failure = failureOf(current, copy);
     if (failure !== null) return withFault(copy, failure);
-    if (transferTo(current, copy)?.outcome === 'failed') return { ...copy, session: null, role: copy.role === 'member' ? 'member' : 'idle' };
+    if (transferTo(current, copy)?.outcome === 'failed')
+      return { ...copy, session: null, role: copy.role === 'member' ? 'member' : 'idle' };
     return withFaultAged(current, copy, facts);
   });
 }
@@ -24,7 +25,9 @@ export function withFault(copy: Copy, message: string): Copy {
 
 /** What the primary has reported about the copy's current session. */
 export const transferTo = (record: VolumeRecord, { node, session }: Copy): Transfer | undefined =>
-  copyOn(record, record.primary)?.report?.transfers.find((each) => each.node === node && each.export === session?.export);
+  copyOn(record, record.primary)?.report?.transfers.find(
+    (each) => each.node === node && each.export === session?.export,
+  );
 
 /** A store that has restarted has lost its marks, and perhaps the writes that were not flushed. */
 function withStoreRuns(record: VolumeRecord): VolumeRecord {
@@ -35,7 +38,9 @@ function withStoreRuns(record: VolumeRecord): VolumeRecord {
     next = withCopies(known, (copy) => {
       if (copy.node === node) return withStoreRun(known, copy);
       // What learners have caught up with was a mark of that store.
-      return node === record.primary ? { ...copy, caughtUp: null, ...copy.role === 'learner' && { role: 'idle', session: null } } : copy;
+      return node === record.primary
+        ? { ...copy, caughtUp: null, ...(copy.role === 'learner' && { role: 'idle', session: null }) }
+        : copy;
     });
   }
   return next;
@@ -45,10 +50,17 @@ function withStoreRun(record: VolumeRecord, copy: Copy): Copy {
   const store = copy.report?.store;
   if (!store) return copy;
   // It took a later mark than it remembers, so its disk has been rolled back.
-  const isRolledBack = store.lastMark < record.checkpoint && record.copies.some((other) => other !== copy && other.inSync);
+  const isRolledBack =
+    store.lastMark < record.checkpoint && record.copies.some((other) => other !== copy && other.inSync);
   return {
-    ...copy, run: store.run, inSync: copy.inSync && !isRolledBack, restarted: !record.identical && record.attachment !== null,
-    base: null, caughtUp: null, session: null, role: copy.role === 'member' ? 'member' : 'idle',
+    ...copy,
+    run: store.run,
+    inSync: copy.inSync && !isRolledBack,
+    restarted: !record.identical && record.attachment !== null,
+    base: null,
+    caughtUp: null,
+    session: null,
+    role: copy.role === 'member' ? 'member' : 'idle',
   };
 }
 
@@ -58,15 +70,24 @@ function withStoreRun(record: VolumeRecord, copy: Copy): Copy {
  */
 function withNewerData(record: VolumeRecord): VolumeRecord {
   const markOf = ({ report }: Copy): number => report?.store?.lastMark ?? 0;
-  const [newest] = record.copies.filter((copy) => markOf(copy) > Math.max(copy.lastMark, record.checkpoint))
+  const [newest] = record.copies
+    .filter((copy) => markOf(copy) > Math.max(copy.lastMark, record.checkpoint))
     .sort((a, b) => markOf(b) - markOf(a));
   if (newest === undefined) return record;
   const mark = markOf(newest);
   return {
     ...withCopies(record, (copy) => ({
-      ...copy, inSync: copy === newest, base: null, caughtUp: null, session: null, lastMark: Math.max(copy.lastMark, markOf(copy)),
+      ...copy,
+      inSync: copy === newest,
+      base: null,
+      caughtUp: null,
+      session: null,
+      lastMark: Math.max(copy.lastMark, markOf(copy)),
     })),
-    mark: Math.max(record.mark, mark), checkpoint: mark, identical: false, attachment: null,
+    mark: Math.max(record.mark, mark),
+    checkpoint: mark,
+    identical: false,
+    attachment: null,
   };
 }
 
@@ -74,10 +95,12 @@ function failureOf(record: VolumeRecord, copy: Copy): string | null {
   if (copy.session === null) return null;
   if (copy.report?.problem) return copy.report.problem.message;
   const seen = record.attachment?.report;
-  const byWriter = seen?.epoch === record.epoch && copy.role === 'member' && seen.faults.find(({ node }) => node === copy.node);
+  const byWriter =
+    seen?.epoch === record.epoch && copy.role === 'member' && seen.faults.find(({ node }) => node === copy.node);
   if (byWriter) return byWriter.message;
   const blame = copy.node === record.primary ? 'source' : 'target';
-  const failed = (blame === 'source' ? record.copies : [copy]).map((each) => transferTo(record, each))
+  const failed = (blame === 'source' ? record.copies : [copy])
+    .map((each) => transferTo(record, each))
     .find((each) => each?.outcome === 'failed' && each.blame === blame);
   return failed?.outcome === 'failed' ? failed.message : null;
 }
@@ -86,11 +109,16 @@ function withFaultAged(record: VolumeRecord, copy: Copy, facts: VolumeFacts): Co
   const { fault, id } = copy;
   if (fault === null) return copy;
   if (!fault.waiting) {
-    const isForgiven = isOpen(record) && writeSet(record).includes(copy) && facts.hasWaited(`${id} works`, replicatedLimits.forgiveAfterMs);
+    const isForgiven =
+      isOpen(record) &&
+      writeSet(record).includes(copy) &&
+      facts.hasWaited(`${id} works`, replicatedLimits.forgiveAfterMs);
     return isForgiven ? { ...copy, fault: null } : copy;
   }
   if (fault.count >= replicatedLimits.faultsMax && hasSoundLearner(record)) return copy;
   const limitMs = isOpen(record) ? replicatedLimits.faultBackoffMsMax : replicatedLimits.blockedBackoffMsMax;
   const backoffMs = Math.min(limitMs, replicatedLimits.faultBackoffMsMin * 2 ** Math.min(fault.count - 1, 20));
-  return facts.hasWaited(`${id} failed ${fault.count}`, backoffMs) ? { ...copy, fault: { ...fault, waiting: false } } : copy;
+  return facts.hasWaited(`${id} failed ${fault.count}`, backoffMs)
+    ? { ...copy, fault: { ...fault, waiting: false } }
+    : copy;
 }

@@ -8,13 +8,25 @@ import { blobId } from '../../../../../cluster/objects/stored-images.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 
 const config = { digest: `sha256:${'a'.repeat(64)}`, size: 1 };
-const fresh = { repository: 'app', builds: [{ config, layers: [] }], assigned: [], copies: [], failures: [], uploadedTo: [] };
+const fresh = {
+  repository: 'app',
+  builds: [{ config, layers: [] }],
+  assigned: [],
+  copies: [],
+  failures: [],
+  uploadedTo: [],
+};
 const nodesOf = (names, changes = {}) =>
   [...names].map((name) => ({ name, status: 'up', domains: [''], isShortOfDisk: false, ...changes[name] }));
 const held = { ...fresh, assigned: [...'abc'], copies: [...'abc'] };
 
 test('copies spread over zones, and avoid full disks', () => {
-  const zones = { d: { domains: ['two'] }, e: { domains: ['three'] }, a: { isShortOfDisk: true }, b: { isShortOfDisk: true } };
+  const zones = {
+    d: { domains: ['two'] },
+    e: { domains: ['three'] },
+    a: { isShortOfDisk: true },
+    b: { isShortOfDisk: true },
+  };
   assert.equal(place(fresh, nodesOf('abcde', zones)).assigned, [...'cde']);
   assert.equal(place(fresh, nodesOf('ab')).assigned, [...'ab']);
 });
@@ -25,12 +37,17 @@ test('a node that is away keeps its copy; one that is lost, has left or has fail
   assert.equal([repairing.assigned, repairing.copies], [[...'bcd'], [...'abc']]);
   assert.equal(place(held, nodesOf('bcd')).copies, [...'bc']);
   const failed = { ...held, copies: [...'ab'], failures: [{ node: 'c', message: 'full' }] };
-  assert.equal([place(failed, nodesOf('abcd')).assigned, place(failed, nodesOf('abc')).assigned], [[...'abd'], [...'abc']]);
+  assert.equal(
+    [place(failed, nodesOf('abcd')).assigned, place(failed, nodesOf('abc')).assigned],
+    [[...'abd'], [...'abc']],
+  );
 });
 
-test('under outages and failed copies, no step loses data that three nodes don\'t have, and it ends with exactly three', () => {
+test("under outages and failed copies, no step loses data that three nodes don't have, and it ends with exactly three", () => {
   for (let seed = 0; seed < 300; seed++) {
-    const random = createRandom(seed), nodes = nodesOf('abcdef'.slice(0, random.between(3, 6))), disks = new Set(['a']);
+    const random = createRandom(seed),
+      nodes = nodesOf('abcdef'.slice(0, random.between(3, 6))),
+      disks = new Set(['a']);
     let image = { ...fresh, uploadedTo: ['a'] };
     function round({ name, status }, mayFail) {
       if (status !== 'up') return;
@@ -38,7 +55,10 @@ test('under outages and failed copies, no step loses data that three nodes don\'
       const { withdraw, copy } = dutiesOf([image], name, new Set(disks.has(name) ? [blobId(config)] : []));
       if (withdraw.length > 0) image = withoutCopy(image, name);
       if (copy.length === 0) return;
-      const hasSource = nodes.some((node) => node.status === 'up' && disks.has(node.name) && [...image.copies, ...image.uploadedTo].includes(node.name));
+      const hasSource = nodes.some(
+        (node) =>
+          node.status === 'up' && disks.has(node.name) && [...image.copies, ...image.uploadedTo].includes(node.name),
+      );
       if (hasSource && !(mayFail && random.chance(1, 3))) disks.add(name);
       image = withResult(image, name, disks.has(name) ? null : 'failed');
     }

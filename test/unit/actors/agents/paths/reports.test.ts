@@ -23,10 +23,14 @@ test('a round probes 8 nodes however many there are, and each node gets its turn
 });
 
 test('a report survives the condition, and any other message reads as no report of a path', () => {
-  const random = createRandom(1), read = (condition) => reportOf({ status: { conditions: [condition] } });
+  const random = createRandom(1),
+    read = (condition) => reportOf({ status: { conditions: [condition] } });
   for (let round = 0; round < 500; round++) {
-    const paths = faults.flatMap((fault, at) => Array.from({ length: random.below(3) }, (_, n) => broken(`n${at}-${n}.example`, fault)));
-    const report = { isolated: random.chance(1, 2), paths }, condition = conditionFor(report);
+    const paths = faults.flatMap((fault, at) =>
+      Array.from({ length: random.below(3) }, (_, n) => broken(`n${at}-${n}.example`, fault)),
+    );
+    const report = { isolated: random.chance(1, 2), paths },
+      condition = conditionFor(report);
     assert.equal(read(condition), report);
     assert.equal(read({ ...condition, message: [...condition.message].reverse().join('') }).paths, []);
   }
@@ -45,8 +49,12 @@ test('a path needs two good probes to recover, and a test that ends after one is
 
 test('a peer that is still starting may leave probes unanswered, but its pods must answer', () => {
   const path = { fault: null, misses: 60, testAtMisses: 60 };
-  const verdicts = (isStarting) => [['pod', true], ['none', false], ['none', true]]
-    .map(([outcome, triedPods]) => afterTest(path, { outcome, triedPods, isStarting }).fault);
+  const verdicts = (isStarting) =>
+    [
+      ['pod', true],
+      ['none', false],
+      ['none', true],
+    ].map(([outcome, triedPods]) => afterTest(path, { outcome, triedPods, isStarting }).fault);
   assert.equal(verdicts(false), ['ProbesDropped', 'Unanswered', 'Unreachable']);
   assert.equal(verdicts(true), [null, null, 'Unreachable']);
 });
@@ -60,17 +68,22 @@ test('when most paths fail, only nodes whose pods were tried are skipped', () =>
 test('reports stay small: three names, and no node that three others have named', () => {
   const others = ['a', 'b', 'c'].map((name) => reporting(name, broken('x')));
   const names = (paths, stored = null) =>
-    standingOf('self', { broken: paths.map((name) => broken(name)), unheard: false, others, stored }).report.paths.map(({ node }) => node);
+    standingOf('self', { broken: paths.map((name) => broken(name)), unheard: false, others, stored }).report.paths.map(
+      ({ node }) => node,
+    );
   assert.equal(names(['p', 'q', 'r', 's']), ['p', 'q', 'r']);
   assert.equal(names(['x']), []);
   assert.equal(names(['x'], { isolated: false, paths: [broken('x')] }), ['x']);
 });
 
 test('it takes two other nodes to put a node out of service, and a tried pod to make it NotReady', () => {
-  const state = (own, ...against) => standingOf('self', {
-    broken: own, unheard: true, stored: null,
-    others: ['a', 'b'].map((name, at) => reporting(name, ...against[at] ? [broken('self', against[at])] : [])),
-  }).state;
+  const state = (own, ...against) =>
+    standingOf('self', {
+      broken: own,
+      unheard: true,
+      stored: null,
+      others: ['a', 'b'].map((name, at) => reporting(name, ...(against[at] ? [broken('self', against[at])] : []))),
+    }).state;
   assert.is(state([broken('a'), broken('b')]), 'available');
   assert.is(state([], 'Unreachable'), 'available');
   assert.is(state([], 'Unanswered', 'Unanswered'), 'unavailable');
@@ -80,7 +93,9 @@ test('it takes two other nodes to put a node out of service, and a tried pod to 
 
 test('status lists each pair once, and at most ten', () => {
   const names = Array.from({ length: 30 }, (_, at) => `n${at}`);
-  const problems = pathProblems(new Map(names.map((name, at) => [name, { isolated: false, paths: [broken(names[at ^ 1])] }])));
+  const problems = pathProblems(
+    new Map(names.map((name, at) => [name, { isolated: false, paths: [broken(names[at ^ 1])] }])),
+  );
   assert.is(problems.length, 11);
   assert.match(problems.at(-1).message, /^5 more paths are broken/);
 });

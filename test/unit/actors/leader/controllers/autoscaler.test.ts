@@ -7,37 +7,60 @@ import { createCluster, workload } from './workload-world.ts';
 
 test('recommends by the ratio to the target, and cautiously when pods are silent or starting', () => {
   for (const [values, expected] of [
-    [[100, 100, 100], 6], [[55, 55], 2], [[45, 45], 2], [[56, 56], 3], [[10, 10, 10, 10], 1],
-    [[10, 10, 10, null], 3], [[60, null], 2], [[200, 'starting'], 4], [[60, 'starting', 'starting'], 3],
+    [[100, 100, 100], 6],
+    [[55, 55], 2],
+    [[45, 45], 2],
+    [[56, 56], 3],
+    [[10, 10, 10, 10], 1],
+    [[10, 10, 10, null], 3],
+    [[60, null], 2],
+    [[200, 'starting'], 4],
+    [[60, 'starting', 'starting'], 3],
   ]) {
-    const samples = values.map((value) =>
-      ({ request: 100, starting: value === 'starting', value: value === 'starting' ? 900 : value }));
+    const samples = values.map((value) => ({
+      request: 100,
+      starting: value === 'starting',
+      value: value === 'starting' ? 900 : value,
+    }));
     const scaled = { autoscaler: { spec: {} }, replicas: values.length };
     assert.is(recommendFromPods(scaled, { averageUtilization: 50 }, samples).replicas, expected, values.join());
   }
 });
 
-const queue = { type: 'External', external: { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } } };
+const queue = {
+  type: 'External',
+  external: { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } },
+};
 
 /** Two replicas and an adapter that answers every metric request with `adapter.body()`. */
 function autoscaled(spec, body) {
-  const cluster = createCluster(1), adapter = { body, paths: new Set() };
+  const cluster = createCluster(1),
+    adapter = { body, paths: new Set() };
   cluster.world.outbound = ({ request: { path } }) => {
     if (path.includes('/namespaces/')) adapter.paths.add(path.split('/namespaces/')[1]);
     return { ok: true, status: 200, headers: {}, body: new TextEncoder().encode(adapter.body(cluster)) };
   };
   cluster.create(
     workload('Deployment', 'web', { replicas: 2 }),
-    { apiVersion: 'v1', kind: 'Service', metadata: { name: 'adapter' }, spec: { type: 'ExternalName', externalName: 'adapter.invalid' } },
+    {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'adapter' },
+      spec: { type: 'ExternalName', externalName: 'adapter.invalid' },
+    },
     ...['custom.metrics.k8s.io', 'external.metrics.k8s.io'].map((group) => ({
-      apiVersion: 'apiregistration.k8s.io/v1', kind: 'APIService', metadata: { name: `v1beta1.${group}` },
+      apiVersion: 'apiregistration.k8s.io/v1',
+      kind: 'APIService',
+      metadata: { name: `v1beta1.${group}` },
       spec: { group, version: 'v1beta1', service: { namespace: 'default', name: 'adapter' } },
     })),
   );
   cluster.kubelet();
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
   cluster.create({
-    apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', metadata: { name: 'web' },
+    apiVersion: 'autoscaling/v2',
+    kind: 'HorizontalPodAutoscaler',
+    metadata: { name: 'web' },
     spec: { scaleTargetRef, maxReplicas: 20, metrics: [queue], ...spec },
   });
   function replicasAfter(seconds) {
@@ -47,7 +70,10 @@ function autoscaled(spec, body) {
   return { cluster, adapter, replicasAfter };
 }
 
-const values = (...all) => () => JSON.stringify({ items: all.map((value) => ({ value })) });
+const values =
+  (...all) =>
+  () =>
+    JSON.stringify({ items: all.map((value) => ({ value })) });
 
 test('scales up in steps to the maximum, and down only after five quiet minutes, even under a new leader', () => {
   const { cluster, adapter, replicasAfter } = autoscaled({}, values('200', '100'));
@@ -58,8 +84,14 @@ test('scales up in steps to the maximum, and down only after five quiet minutes,
 });
 
 test('follows the policies in spec.behavior', () => {
-  const policies = [{ type: 'Pods', value: 2, periodSeconds: 60 }, { type: 'Percent', value: 50, periodSeconds: 60 }];
-  const behavior = { scaleUp: { selectPolicy: 'Min', policies }, scaleDown: { stabilizationWindowSeconds: 0, policies } };
+  const policies = [
+    { type: 'Pods', value: 2, periodSeconds: 60 },
+    { type: 'Percent', value: 50, periodSeconds: 60 },
+  ];
+  const behavior = {
+    scaleUp: { selectPolicy: 'Min', policies },
+    scaleDown: { stabilizationWindowSeconds: 0, policies },
+  };
   const { adapter, replicasAfter } = autoscaled({ behavior }, values('70'));
   assert.equal([0, 45, 15, 60, 60].map(replicasAfter), [3, 3, 5, 7, 7]);
   adapter.body = values('0');
@@ -69,17 +101,24 @@ test('follows the policies in spec.behavior', () => {
 test('reads Pods and Object metrics and follows the highest', () => {
   const metric = { name: 'hits?', selector: { matchLabels: { verb: 'GET' } } };
   const describedObject = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', name: 'main' };
-  const { adapter, replicasAfter } = autoscaled({
-    metrics: [
-      { type: 'Pods', pods: { metric, target: { type: 'AverageValue', averageValue: '400m' } } },
-      { type: 'Object', object: { metric, describedObject, target: { type: 'Value', value: '1' } } },
-    ],
-  }, (cluster) => JSON.stringify({ items: cluster.names('pods').map((name) => ({ describedObject: { name }, value: '1' })) }));
+  const { adapter, replicasAfter } = autoscaled(
+    {
+      metrics: [
+        { type: 'Pods', pods: { metric, target: { type: 'AverageValue', averageValue: '400m' } } },
+        { type: 'Object', object: { metric, describedObject, target: { type: 'Value', value: '1' } } },
+      ],
+    },
+    (cluster) =>
+      JSON.stringify({ items: cluster.names('pods').map((name) => ({ describedObject: { name }, value: '1' })) }),
+  );
   assert.is(replicasAfter(0), 5);
-  assert.equal([...adapter.paths], [
-    'default/pods/*/hits%3F?metricLabelSelector=verb%3DGET&labelSelector=app%3Dweb',
-    'default/ingresses.networking.k8s.io/main/hits%3F?metricLabelSelector=verb%3DGET',
-  ]);
+  assert.equal(
+    [...adapter.paths],
+    [
+      'default/pods/*/hits%3F?metricLabelSelector=verb%3DGET&labelSelector=app%3Dweb',
+      'default/ingresses.networking.k8s.io/main/hits%3F?metricLabelSelector=verb%3DGET',
+    ],
+  );
 });
 
 test('an unreadable metric prevents scaling down, and says why', () => {

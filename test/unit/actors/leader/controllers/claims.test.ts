@@ -4,18 +4,33 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withoutFinalizer } from '../../../../../cluster/api/verbs/deletion.ts';
 import {
-  awaitsDataDeletion, localDataFinalizer, localVolumeOf, selectedNodeAnnotation, storage,
+  awaitsDataDeletion,
+  localDataFinalizer,
+  localVolumeOf,
+  selectedNodeAnnotation,
+  storage,
 } from '../../../../../cluster/objects/storage.ts';
 import { barePod, claimSpec, createCluster } from './workload-world.ts';
 
-const claim = (name, spec) =>
-  ({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name }, spec: { ...claimSpec(), ...spec } });
+const claim = (name, spec) => ({
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
+  metadata: { name },
+  spec: { ...claimSpec(), ...spec },
+});
 const volume = (name, size, spec) => ({
-  apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name },
+  apiVersion: 'v1',
+  kind: 'PersistentVolume',
+  metadata: { name },
   spec: { accessModes: ['ReadWriteOnce'], capacity: { storage: size }, hostPath: { path: `/srv/${name}` }, ...spec },
 });
-const storageClass = (name, provisioner, more) =>
-  ({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name }, provisioner, ...more });
+const storageClass = (name, provisioner, more) => ({
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name },
+  provisioner,
+  ...more,
+});
 const select = (node) => ({ metadata: { annotations: { [selectedNodeAnnotation]: node } } });
 const noClass = { storageClassName: '' };
 
@@ -32,8 +47,11 @@ test('provisions a volume on the selected node, and expands it', () => {
   const { cluster, name, pv } = provisioned();
   assert.equal(localVolumeOf(pv()), { node: 'peer-2', handle: name });
   cluster.patch('pvc', 'data', { spec: claimSpec('2Gi') });
-  assert.equal(cluster.get('pvc', 'data').status,
-    { phase: 'Bound', accessModes: ['ReadWriteOnce'], capacity: { storage: '2Gi' } });
+  assert.equal(cluster.get('pvc', 'data').status, {
+    phase: 'Bound',
+    accessModes: ['ReadWriteOnce'],
+    capacity: { storage: '2Gi' },
+  });
   cluster.assertQuiet();
 });
 
@@ -78,12 +96,17 @@ test('each claim gets the smallest volume that fits, or the one reserved for it'
   const cluster = createCluster();
   cluster.create(...['a', 'b', 'c', 'd'].map((name) => claim(name, noClass)));
   cluster.create(
-    volume('large', '10Gi'), volume('small', '2Gi'), volume('tiny', '1G'),
+    volume('large', '10Gi'),
+    volume('small', '2Gi'),
+    volume('tiny', '1G'),
     volume('read-only', '1Gi', { accessModes: ['ReadOnlyMany'] }),
     volume('classed', '1Gi', { storageClassName: 'fast' }),
     volume('reserved', '1Gi', { claimRef: { namespace: 'default', name: 'd' } }),
   );
-  assert.equal(cluster.all('pvc').map(({ spec }) => spec.volumeName), ['small', 'large', undefined, 'reserved']);
+  assert.equal(
+    cluster.all('pvc').map(({ spec }) => spec.volumeName),
+    ['small', 'large', undefined, 'reserved'],
+  );
   cluster.assertQuiet();
 });
 
@@ -91,7 +114,13 @@ test('of two claims that name one volume, one gets it', () => {
   const cluster = createCluster();
   cluster.create(volume('one', '1Gi'), ...['a', 'b'].map((name) => claim(name, { ...noClass, volumeName: 'one' })));
   cluster.world.run(2_000);
-  assert.equal(cluster.all('pvc').map(({ status }) => status.phase).sort(), ['Bound', 'Pending']);
+  assert.equal(
+    cluster
+      .all('pvc')
+      .map(({ status }) => status.phase)
+      .sort(),
+    ['Bound', 'Pending'],
+  );
   assert.equal(cluster.events('FailedBinding'), ['volume "one" already bound to a different claim.']);
 });
 

@@ -7,7 +7,12 @@ import { isActive } from '../../../../../cluster/objects/pod-state.ts';
 import { addNode, endPod } from '../leader-world.ts';
 import { createCluster, withImage, workload } from './workload-world.ts';
 
-const nodesOf = (cluster) => cluster.all('pods').filter(isActive).map((pod) => pod.spec.nodeName).sort();
+const nodesOf = (cluster) =>
+  cluster
+    .all('pods')
+    .filter(isActive)
+    .map((pod) => pod.spec.nodeName)
+    .sort();
 
 function running(nodes, spec, pod) {
   const cluster = createCluster(nodes);
@@ -36,8 +41,13 @@ test('pods outlast an outage and a NoSchedule taint, but not a NoExecute taint',
   cluster.world.run(600_000);
   assert.equal(nodesOf(cluster), ['peer-1', 'peer-2', 'peer-4']);
   assert.equal(cluster.get('ds', 'agent').status, {
-    desiredNumberScheduled: 1, currentNumberScheduled: 1, updatedNumberScheduled: 1, numberReady: 1,
-    numberAvailable: 1, numberMisscheduled: 2, observedGeneration: 1,
+    desiredNumberScheduled: 1,
+    currentNumberScheduled: 1,
+    updatedNumberScheduled: 1,
+    numberReady: 1,
+    numberAvailable: 1,
+    numberMisscheduled: 2,
+    observedGeneration: 1,
   });
 });
 
@@ -49,7 +59,8 @@ for (const [updateStrategy, expected] of [
 ]) {
   test(`an update stays within ${JSON.stringify(updateStrategy)}`, () => {
     const cluster = running(5, { updateStrategy });
-    let fewestReady = 5, mostActive = 5;
+    let fewestReady = 5,
+      mostActive = 5;
     cluster.world.listen(() => {
       const active = cluster.all('pods').filter(isActive);
       fewestReady = Math.min(fewestReady, active.filter(isReady).length);
@@ -65,10 +76,17 @@ for (const [updateStrategy, expected] of [
 }
 
 for (const updateStrategy of [{}, { rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } }]) {
-  for (const [trouble, liveness] of [['dead', ['dead']], ['not ready', ['alive', false, 'broken']]]) {
+  for (const [trouble, liveness] of [
+    ['dead', ['dead']],
+    ['not ready', ['alive', false, 'broken']],
+  ]) {
     test(`a node that is ${trouble} doesn't hold up ${JSON.stringify(updateStrategy)}, whatever the pods tolerate`, () => {
       const cluster = running(3, { updateStrategy }, { tolerations: [{ operator: 'Exists' }] });
-      const images = () => cluster.all('pods').map(({ spec }) => `${spec.nodeName} ${spec.containers[0].image}`).sort();
+      const images = () =>
+        cluster
+          .all('pods')
+          .map(({ spec }) => `${spec.nodeName} ${spec.containers[0].image}`)
+          .sort();
       cluster.world.setLiveness('id-1', ...liveness);
       cluster.world.run(30_000);
       cluster.patch('ds', 'agent', withImage('app:2'));

@@ -23,7 +23,8 @@ const day = 86_400_000;
 
 /** `at` runs the controllers on a day of the cluster's life, and returns the state. */
 function foundCluster(level = 1) {
-  const world = createApiWorld(), first = newAuthority('shoal-ca', randomUUID, startWallMs);
+  const world = createApiWorld(),
+    first = newAuthority('shoal-ca', randomUUID, startWallMs);
   if (level > 1) applyEntry(world.state(), { index: 1, term: 0, kind: 'config', data: encodeMembers([], level) });
   const home = { resource: resources.namespaces, object: { kind: 'Namespace', metadata: { name: 'kube-system' } } };
   for (const { resource, object } of [home, authorityObject(first), tokenKeysObject()]) {
@@ -32,22 +33,26 @@ function foundCluster(level = 1) {
   function at(days) {
     const context = { nowWallMs: startWallMs + days * day, newUid: randomUUID };
     for (const controller of [keyRotationController, keyRotationController, trustController]) {
-      for (const { ops } of controller.reconcile(world.state(), '', context).steps) assert.ok(world.write(ops).outcome.ok);
+      for (const { ops } of controller.reconcile(world.state(), '', context).steps)
+        assert.ok(world.write(ops).outcome.ok);
     }
     return world.state();
   }
   return { first: first.cert, at };
 }
 
-const proxyAuthorities = (state) => get(state, objectKey(resources.configMaps, 'kube-system', trustMapName))
-  .data['requestheader-client-ca-file'].split(/(?=-----BEGIN)/);
+const proxyAuthorities = (state) =>
+  get(state, objectKey(resources.configMaps, 'kube-system', trustMapName)).data['requestheader-client-ca-file'].split(
+    /(?=-----BEGIN)/,
+  );
 
 test('a new CA takes over a year early, and the old keys are trusted until the old CA expires', () => {
   const { first, at } = foundCluster();
   const oldKey = keyRingOf(at(0)).signing.kid;
   assert.is(caBundle(at(3_284)), first);
 
-  const second = trustIn(at(3_285)).authority.cert, overlap = at(3_649);
+  const second = trustIn(at(3_285)).authority.cert,
+    overlap = at(3_649);
   assert.is(caBundle(overlap), second + first);
   assert.is(trustIn(overlap).expiresAtMs, startWallMs + (3_285 + 3_650) * day);
   assert.ok(keyRingOf(overlap).publicKeys.has(oldKey));
@@ -61,7 +66,8 @@ test('a new CA takes over a year early, and the old keys are trusted until the o
 });
 
 test('from level 3, the new CA is trusted for a minute before it signs', () => {
-  const { first, at } = foundCluster(3), minute = 1 / 1_440;
+  const { first, at } = foundCluster(3),
+    minute = 1 / 1_440;
   const { upcoming } = trustIn(at(3_285));
   assert.ok(upcoming);
   assert.is(trustIn(at(3_285 + minute / 2)).authority.cert, first);
@@ -86,9 +92,15 @@ test('warnings begin 30 days before a certificate expires', () => {
 });
 
 test('--tls-san takes names, wildcards and addresses', () => {
-  assert.equal(tlsSans('API.test., *.b.test,2001:DB8:0::1', ['192.0.2.1']), ['192.0.2.1', 'api.test', '*.b.test', '2001:db8::1']);
+  assert.equal(tlsSans('API.test., *.b.test,2001:DB8:0::1', ['192.0.2.1']), [
+    '192.0.2.1',
+    'api.test',
+    '*.b.test',
+    '2001:db8::1',
+  ]);
   assert.equal(tlsSans(''), []);
-  for (const wrong of ['https://a.test', 'a.test:6443', 'a b', '10.0.0.0/8']) assert.throws(() => tlsSans(wrong), /not a DNS name/);
+  for (const wrong of ['https://a.test', 'a.test:6443', 'a b', '10.0.0.0/8'])
+    assert.throws(() => tlsSans(wrong), /not a DNS name/);
 });
 
 test.run();

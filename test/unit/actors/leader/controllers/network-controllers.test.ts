@@ -35,7 +35,12 @@ function change(world, plural, name, fields, namespace) {
 
 function addPod(world, app, n, podIP, { namespace = 'default', containerPort = 8080 } = {}) {
   const containers = [{ name: 'app', image: 'app', ports: [{ name: 'http', containerPort }] }];
-  add(world, 'Pod', { name: `${app}-${n}`, namespace, labels: { app } }, { spec: { nodeName: `peer-${n}`, containers } });
+  add(
+    world,
+    'Pod',
+    { name: `${app}-${n}`, namespace, labels: { app } },
+    { spec: { nodeName: `peer-${n}`, containers } },
+  );
   const status = { phase: 'Running', podIP, conditions: [{ type: 'Ready', status: 'True' }] };
   change(world, 'pods', `${app}-${n}`, { status }, namespace);
 }
@@ -64,17 +69,28 @@ test('a node waits while the range is full, and gets a subnet when one is freed 
 });
 
 test('a cluster that is out of subnets says so, keeps pods off the node, and takes a further range', () => {
-  const world = cluster('10.244.0.0/23', featureLevels.nodeHealth), third = () => list(world.state, resources.nodes)[2].spec;
+  const world = cluster('10.244.0.0/23', featureLevels.nodeHealth),
+    third = () => list(world.state, resources.nodes)[2].spec;
   assert.equal(third().taints, [{ key: 'shoal.dev/no-pod-subnet', effect: 'NoSchedule' }]);
-  assert.match(subnetProblems(world.state)[0].message, 'No pod subnet is left for peer-3. Every subnet of 10.244.0.0/23 is taken. Append');
+  assert.match(
+    subnetProblems(world.state)[0].message,
+    'No pod subnet is left for peer-3. Every subnet of 10.244.0.0/23 is taken. Append',
+  );
   assert.ok(list(world.state, resources.events).some(({ reason }) => reason === 'CIDRNotAvailable'));
-  change(world, 'configmaps', 'shoal-network', { data: { clusterCIDR: '10.244.0.0/23, 172.20.0.0/16' } }, 'kube-system');
+  change(
+    world,
+    'configmaps',
+    'shoal-network',
+    { data: { clusterCIDR: '10.244.0.0/23, 172.20.0.0/16' } },
+    'kube-system',
+  );
   assert.equal(subnets(world), ['10.244.0.0/24', '10.244.1.0/24', '172.20.0.0/24']);
   assert.equal([third().taints, subnetProblems(world.state)], [undefined, []]);
 });
 
 test('the Service kubernetes lists 16 nodes from all zones, and a join leaves it alone', () => {
-  const world = cluster(), slices = () => list(world.state, resources.endpointSlices, 'default');
+  const world = cluster(),
+    slices = () => list(world.state, resources.endpointSlices, 'default');
   const join = (n, zone) => {
     addNode(world, n, { labels: `topology.kubernetes.io/zone:${zone}` });
     world.run(1_000);
@@ -99,7 +115,12 @@ test('deleted network settings are restored from the subnets in use', () => {
 
 test('a port of the nodes goes to one load balancer at a time, and never away from SSH or the API', () => {
   const world = cluster();
-  for (const [name, port] of [['first', 80], ['second', 80], ['git', 22], ['api', 6444]]) {
+  for (const [name, port] of [
+    ['first', 80],
+    ['second', 80],
+    ['git', 22],
+    ['api', 6444],
+  ]) {
     addService(world, name, { type: 'LoadBalancer' }, port);
   }
   addService(world, 'fixed', { type: 'LoadBalancer', loadBalancerIP: '192.0.2.1' });
@@ -132,7 +153,10 @@ test('Services of another load balancer controller are left to it', () => {
 test('each Service with a Local external policy gets its own health check port', () => {
   const world = cluster();
   for (const name of ['a', 'b']) addService(world, name, { type: 'LoadBalancer', externalTrafficPolicy: 'Local' });
-  assert.equal(['a', 'b'].map((name) => serviceNamed(world, name).spec.healthCheckNodePort), [29000, 29001]);
+  assert.equal(
+    ['a', 'b'].map((name) => serviceNamed(world, name).spec.healthCheckNodePort),
+    [29000, 29001],
+  );
 });
 
 test('a node prefers live endpoints, then nearby ones, but never ends up with none', () => {
@@ -144,8 +168,13 @@ test('a node prefers live endpoints, then nearby ones, but never ends up with no
   addService(world, 'node', { trafficDistribution: 'PreferSameNode' });
   const targets = (name, down = {}) =>
     routesFor(world.state, { node: 'peer-1', zone: 'a', down: new Map(Object.entries(down)) })
-      .find((route) => route.name === `default/${name}:80`).backends.map(({ node }) => node.at(-1)).join('');
-  assert.equal(['any', 'zone', 'node'].map((name) => targets(name)), ['123', '12', '1']);
+      .find((route) => route.name === `default/${name}:80`)
+      .backends.map(({ node }) => node.at(-1))
+      .join('');
+  assert.equal(
+    ['any', 'zone', 'node'].map((name) => targets(name)),
+    ['123', '12', '1'],
+  );
   assert.is(targets('any', { 'peer-2': 'suspect', 'peer-3': 'dead' }), '1');
   assert.is(targets('sticky', { 'peer-2': 'suspect', 'peer-3': 'dead' }), '12');
   change(world, 'pods', 'web-1', { status: { conditions: [{ type: 'Ready', status: 'False' }] } });
@@ -161,7 +190,10 @@ test('a stored pod address that is not IPv4 never becomes an endpoint', () => {
   ['10.244.0.2', '10.77.0.9 } two words', 'fd00::1'].forEach((ip, index) => addPod(world, 'web', index + 1, ip));
   addService(world, 'web', {});
   const slice = list(world.state, resources.endpointSlices).find(({ metadata }) => metadata.name.startsWith('web'));
-  assert.equal(slice.endpoints.flatMap(({ addresses }) => addresses), ['10.244.0.2']);
+  assert.equal(
+    slice.endpoints.flatMap(({ addresses }) => addresses),
+    ['10.244.0.2'],
+  );
 });
 
 test('policies add up, and resolve selectors and port names', () => {
@@ -171,11 +203,14 @@ test('policies add up, and resolve selectors and port names', () => {
   addPod(world, 'web', 2, '10.244.1.2');
   addPod(world, 'web', 3, '10.244.2.2', { namespace: 'other', containerPort: 9090 });
   addPod(world, 'job', 3, '10.244.2.3', { namespace: 'other' });
-  const allowed = (direction, node = 'peer-1') => networkPlan(world.state, node).pods[0][direction]
-    ?.map(({ peers, ports }) => `${peers.map(formatSubnet)} ${ports === null ? 'any' : Object.values(ports)}`);
+  const allowed = (direction, node = 'peer-1') =>
+    networkPlan(world.state, node).pods[0][direction]?.map(
+      ({ peers, ports }) => `${peers.map(formatSubnet)} ${ports === null ? 'any' : Object.values(ports)}`,
+    );
   const policy = (name, spec) =>
     add(world, 'NetworkPolicy', { name }, { spec: { podSelector: { matchLabels: { app: 'db' } }, ...spec } });
-  const podSelector = { matchLabels: { app: 'web' } }, namespaceSelector = { matchLabels: { team: 'x' } };
+  const podSelector = { matchLabels: { app: 'web' } },
+    namespaceSelector = { matchLabels: { team: 'x' } };
 
   policy('a', { ingress: [{ from: [{ podSelector: { matchLabels: { app: 'nobody' } } }] }] });
   assert.equal([allowed('ingress'), allowed('egress'), allowed('ingress', 'peer-2')], [[], undefined, undefined]);

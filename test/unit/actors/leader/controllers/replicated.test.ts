@@ -6,24 +6,75 @@ import { reviewVolume } from '../../../../../actors/leader/controllers/volume/re
 import { withComparison } from '../../../../../cluster/objects/replicated-volume.ts';
 
 const store = (run, lastMark) => ({ run, address: { host: '10.0.0.1', port: 10_809 }, lastMark });
-const report = { store: store('r', 5), problem: null, serving: 'e3', marks: [5], hashed: null, outgrown: null, transfers: [], compared: [] };
+const report = {
+  store: store('r', 5),
+  problem: null,
+  serving: 'e3',
+  marks: [5],
+  hashed: null,
+  outgrown: null,
+  transfers: [],
+  compared: [],
+};
 const member = (node, reported = {}) => ({
-  node, id: node, inSync: true, role: 'member', session: { export: 'e3', resync: 'none', pass: 0 }, run: 'r', restarted: false, base: 5,
-  lastMark: 5, caughtUp: null, fault: null, report: { ...report, ...reported },
+  node,
+  id: node,
+  inSync: true,
+  role: 'member',
+  session: { export: 'e3', resync: 'none', pass: 0 },
+  run: 'r',
+  restarted: false,
+  base: 5,
+  lastMark: 5,
+  caughtUp: null,
+  fault: null,
+  report: { ...report, ...reported },
 });
 const stale = (node) => ({ ...member(node), inSync: false, role: 'idle', session: null });
 const recordWith = (...copies) => ({
-  metadata: { name: 'v' }, sizeBytes: 100, formattedBytes: 100, wantedCopies: 3, requiredCopies: 2, epoch: 3, key: 'k', phase: 'open',
-  primary: 'a', mark: 5, checkpoint: 5, identical: false, serial: 9, copies, attachment: null, retired: [], comparison: null,
+  metadata: { name: 'v' },
+  sizeBytes: 100,
+  formattedBytes: 100,
+  wantedCopies: 3,
+  requiredCopies: 2,
+  epoch: 3,
+  key: 'k',
+  phase: 'open',
+  primary: 'a',
+  mark: 5,
+  checkpoint: 5,
+  identical: false,
+  serial: 9,
+  copies,
+  attachment: null,
+  retired: [],
+  comparison: null,
 });
 
 function review(record, { down = [], waitedMs = 0 } = {}) {
-  const node = (name) =>
-    ({ name, presence: down.includes(name) ? 'down' : 'up', isHandingOver: false, zone: '', engine: 'present', freeBytes: () => 1_000, cutFrom: [] });
+  const node = (name) => ({
+    name,
+    presence: down.includes(name) ? 'down' : 'up',
+    isHandingOver: false,
+    zone: '',
+    engine: 'present',
+    freeBytes: () => 1_000,
+    cutFrom: [],
+  });
   return reviewVolume(record, {
-    redundancy: { copies: 3, minCopies: 2 }, requestedBytes: 100, isDeleted: false, users: [], selectedNode: null, node,
-    candidates: () => ['a', 'b', 'c', 'd'].map(node), isLeased: () => false, rebuildsOn: () => 0, hasWaited: (_, ms) => waitedMs >= ms,
-    reviewAfter() {}, newKey: () => 'next', suffix: () => 'x',
+    redundancy: { copies: 3, minCopies: 2 },
+    requestedBytes: 100,
+    isDeleted: false,
+    users: [],
+    selectedNode: null,
+    node,
+    candidates: () => ['a', 'b', 'c', 'd'].map(node),
+    isLeased: () => false,
+    rebuildsOn: () => 0,
+    hasWaited: (_, ms) => waitedMs >= ms,
+    reviewAfter() {},
+    newKey: () => 'next',
+    suffix: () => 'x',
   });
 }
 
@@ -31,7 +82,8 @@ const nodes = (copies) => copies.map(({ node }) => node).join('');
 const inSync = ({ copies }) => nodes(copies.filter((copy) => copy.inSync));
 
 test('an absent copy is rebuilt after five minutes, and retired only once its replacement is in sync', () => {
-  const record = recordWith(member('a'), member('b'), stale('c')), down = ['c'];
+  const record = recordWith(member('a'), member('b'), stale('c')),
+    down = ['c'];
   assert.is(nodes(review(record, { down, waitedMs: 299_000 }).copies), 'abc');
   const next = review(record, { down, waitedMs: 300_000 });
   assert.equal([nodes(next.copies), inSync(next), next.retired], ['abcd', 'ab', []]);
@@ -40,7 +92,10 @@ test('an absent copy is rebuilt after five minutes, and retired only once its re
 });
 
 test('a stale copy is never promoted, however long the others are away', () => {
-  const next = review({ ...recordWith(member('a'), member('b'), stale('c')), phase: 'fencing' }, { down: ['a', 'b'], waitedMs: Infinity });
+  const next = review(
+    { ...recordWith(member('a'), member('b'), stale('c')), phase: 'fencing' },
+    { down: ['a', 'b'], waitedMs: Infinity },
+  );
   assert.equal([next.phase, next.primary, nodes(next.copies), inSync(next)], ['blocked', null, 'abc', 'ab']);
 });
 
@@ -59,11 +114,19 @@ test('under a record from an older backup, only the copy with the latest mark is
 test('a comparison starts at a new checkpoint and reports each copy', () => {
   const asked = review(withComparison(recordWith(member('a'), member('b'), member('c')), 'q'));
   assert.equal([asked.phase, asked.mark], ['checkpointing', 6]);
-  const reporting = (record, change) => ({ ...record, copies: record.copies.map((copy) => ({ ...copy, report: { ...copy.report, ...change } })) });
+  const reporting = (record, change) => ({
+    ...record,
+    copies: record.copies.map((copy) => ({ ...copy, report: { ...copy.report, ...change } })),
+  });
   const running = review(reporting(asked, { marks: [5, 6] }));
   assert.equal([running.phase, running.comparison.state], ['open', 'running']);
-  const results = [{ node: 'b', differingBytes: 0, skippedBytes: 0 }, { node: 'c', differingBytes: 64, skippedBytes: 0 }];
-  const { comparison } = review(reporting(running, { compared: results.map((result) => ({ ...result, id: 'q/6', failure: null })) }));
+  const results = [
+    { node: 'b', differingBytes: 0, skippedBytes: 0 },
+    { node: 'c', differingBytes: 64, skippedBytes: 0 },
+  ];
+  const { comparison } = review(
+    reporting(running, { compared: results.map((result) => ({ ...result, id: 'q/6', failure: null })) }),
+  );
   assert.equal([comparison.state, comparison.results], ['done', results]);
 });
 

@@ -19,8 +19,12 @@ function cluster() {
   world.lead();
   for (const n of [1, 2]) addNode(world, n);
   const add = (kind, path, rest, labels) => {
-    const [namespace, name] = path.split('/'), apiVersion = kind === 'NetworkPolicy' ? 'networking.k8s.io/v1' : 'v1';
-    create(world, JSON.stringify({ apiVersion, kind, metadata: { name, labels, ...namespace && { namespace } }, ...rest }));
+    const [namespace, name] = path.split('/'),
+      apiVersion = kind === 'NetworkPolicy' ? 'networking.k8s.io/v1' : 'v1';
+    create(
+      world,
+      JSON.stringify({ apiVersion, kind, metadata: { name, labels, ...(namespace && { namespace }) }, ...rest }),
+    );
     world.run(1_000);
   };
   const change = (plural, path, fields, ms = 1_000) => {
@@ -32,27 +36,41 @@ function cluster() {
   add('ConfigMap', 'kube-system/shoal-network', { data: { clusterCIDR: '10.244.0.0/16' } });
   add('Namespace', '/aaa', {});
   return {
-    world, add, change,
+    world,
+    add,
+    change,
     configure: (data) => change('configmaps', 'kube-system/shoal-network', { data }),
-    listen: (n, ports) => change('nodes', `/peer-${n}`, { metadata: { annotations: { 'shoal.dev/listening-ports': ports } } }),
-    service: (path, port, spec = { type: 'LoadBalancer' }) => add('Service', path, { spec: { ports: [{ port }], ...spec } }),
+    listen: (n, ports) =>
+      change('nodes', `/peer-${n}`, { metadata: { annotations: { 'shoal.dev/listening-ports': ports } } }),
+    service: (path, port, spec = { type: 'LoadBalancer' }) =>
+      add('Service', path, { spec: { ports: [{ port }], ...spec } }),
     pod(path, podIP, ports = []) {
       add('Pod', path, { spec: { nodeName: 'peer-1', containers: [{ name: 'app', image: 'app', ports }] } });
       change('pods', path, { status: { phase: 'Running', podIP, hostIP: '10.0.0.1' } });
     },
-    message: (name) => list(world.state, resources.services).find((one) => one.metadata.name === name).status.conditions[0].message,
-    events: (name) => list(world.state, resources.events)
-      .filter((event) => event.involvedObject.name === name && event.type === 'Warning').map(({ message }) => message).join('\n'),
+    message: (name) =>
+      list(world.state, resources.services).find((one) => one.metadata.name === name).status.conditions[0].message,
+    events: (name) =>
+      list(world.state, resources.events)
+        .filter((event) => event.involvedObject.name === name && event.type === 'Warning')
+        .map(({ message }) => message)
+        .join('\n'),
     /** The outside addresses that the first node serves. */
     served(listeners = []) {
-      const context = { plan: networkPlan(world.state, 'peer-1'), listeners, hostAddresses: () => new Set(['198.51.100.1']), warn() {} };
-      return withoutConflicts(routesFor(world.state), context)
-        .flatMap(({ name, externalAddresses = [] }) => externalAddresses.map(({ ip }) => `${name} ${ip}`));
+      const context = {
+        plan: networkPlan(world.state, 'peer-1'),
+        listeners,
+        hostAddresses: () => new Set(['198.51.100.1']),
+        warn() {},
+      };
+      return withoutConflicts(routesFor(world.state), context).flatMap(({ name, externalAddresses = [] }) =>
+        externalAddresses.map(({ ip }) => `${name} ${ip}`),
+      );
     },
   };
 }
 
-test('a stored Service loses a pod\'s address, cluster DNS and cluster IPs, with an event, until they are allowed', () => {
+test("a stored Service loses a pod's address, cluster DNS and cluster IPs, with an event, until they are allowed", () => {
   const { service, served, events, configure } = cluster();
   service('aaa/pod', 80, { type: 'LoadBalancer', loadBalancerIP: '10.244.1.7' });
   service('aaa/many', 53, { externalIPs: ['10.244.0.1', '10.96.0.77', '192.0.2.1'] });
@@ -71,7 +89,13 @@ test('no Service gets a port that a node uses, unless the port may be taken over
   service('aaa/metrics', 9100);
   service('aaa/ssh', 22, { externalIPs: ['10.0.0.1', '10.0.0.2', '198.51.100.1'] });
   assert.equal(served(), ['aaa/metrics:9100 10.0.0.1', 'aaa/ssh:22 10.0.0.1', 'aaa/ssh:22 198.51.100.1']);
-  assert.equal(served([{ protocol: 'TCP', ip: '', port: 22 }, { protocol: 'TCP', ip: '10.0.0.1', port: 9100 }]), []);
+  assert.equal(
+    served([
+      { protocol: 'TCP', ip: '', port: 22 },
+      { protocol: 'TCP', ip: '10.0.0.1', port: 9100 },
+    ]),
+    [],
+  );
   assert.match(message('kubelet'), 'port 10250/TCP on the nodes is used by the kubelet');
   assert.match(events('metrics'), 'port 9100/TCP on node peer-2 is used by a program on the host');
   assert.match(events('ssh'), 'port 22/TCP on node peer-2 is used by SSH');
@@ -81,18 +105,33 @@ test('no Service gets a port that a node uses, unless the port may be taken over
   assert.match(message('peers'), 'used by the peers');
 });
 
-test('an older load balancer that adds a port doesn\'t get it from its holder, not even for a moment', () => {
+test("an older load balancer that adds a port doesn't get it from its holder, not even for a moment", () => {
   const { world, service, served, message, change } = cluster();
   service('aaa/old', 81);
   service('default/web', 80);
-  change('services', 'aaa/old', { spec: { ports: [{ name: 'a', port: 80 }, { name: 'b', port: 81 }] } }, 0);
-  assert.equal(served().filter((line) => line.endsWith('.1')), ['aaa/old:b 10.0.0.1', 'default/web:80 10.0.0.1']);
+  change(
+    'services',
+    'aaa/old',
+    {
+      spec: {
+        ports: [
+          { name: 'a', port: 80 },
+          { name: 'b', port: 81 },
+        ],
+      },
+    },
+    0,
+  );
+  assert.equal(
+    served().filter((line) => line.endsWith('.1')),
+    ['aaa/old:b 10.0.0.1', 'default/web:80 10.0.0.1'],
+  );
   world.run(1_000);
   assert.match(message('old'), 'port 80/TCP on the nodes is used by Service default/web');
   assert.equal(served(), ['default/web:80 10.0.0.1', 'default/web:80 10.0.0.2']);
 });
 
-test('load balancers, node ports, external IPs and host ports don\'t take ports from each other', () => {
+test("load balancers, node ports, external IPs and host ports don't take ports from each other", () => {
   const { service, pod, served, message, events, listen, change } = cluster();
   service('default/node', 80, { type: 'NodePort', ports: [{ port: 80, nodePort: 30_080 }] });
   service('default/external', 82, { externalIPs: ['10.0.0.1'] });
@@ -100,7 +139,10 @@ test('load balancers, node ports, external IPs and host ports don\'t take ports 
   pod('default/mail', '10.244.0.2', [{ containerPort: 25, hostPort: 25 }]);
   for (const port of [30_080, 82, 25]) service(`aaa/lb-${port}`, port);
   for (const port of [30_080, 80]) service(`aaa/ip-${port}`, port, { externalIPs: ['10.0.0.1'] });
-  assert.equal(served().filter((line) => line.startsWith('aaa')), []);
+  assert.equal(
+    served().filter((line) => line.startsWith('aaa')),
+    [],
+  );
   assert.match(message('lb-30080'), 'used by Service default/node');
   assert.match(message('lb-82'), 'used by Service default/external');
   assert.match(message('lb-25'), 'used by a host port of pod default/mail');
@@ -111,10 +153,18 @@ test('load balancers, node ports, external IPs and host ports don\'t take ports 
   assert.ok(served().includes('aaa/lb-25:25 10.0.0.2'));
 });
 
-test('the load balancer doesn\'t take its own field ownership for another controller\'s', () => {
+test("the load balancer doesn't take its own field ownership for another controller's", () => {
   const { service, served, change, listen } = cluster();
   service('default/web', 80);
-  const managedFields = [{ manager: 'kubectl', operation: 'Apply', apiVersion: 'v1', fieldsType: 'FieldsV1', fieldsV1: { 'f:spec': { 'f:type': {} } } }];
+  const managedFields = [
+    {
+      manager: 'kubectl',
+      operation: 'Apply',
+      apiVersion: 'v1',
+      fieldsType: 'FieldsV1',
+      fieldsV1: { 'f:spec': { 'f:type': {} } },
+    },
+  ];
   change('services', 'default/web', { metadata: { managedFields } });
   listen(2, '80/TCP');
   listen(2, '');
@@ -128,7 +178,9 @@ test('outside names need an egress rule that would reach DNS in Kubernetes', () 
   add('NetworkPolicy', 'default/egress', { spec: { podSelector: {}, policyTypes: ['Egress'] } });
   const may = (ip = '10.244.0.2', uid) => deniedClient(world.state, { ip, uid }) === null;
   const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': 'kube-system' } };
-  const dns = [{ protocol: 'UDP', port: 53 }], https = [{ port: 443 }], block = (cidr) => [{ ipBlock: { cidr } }];
+  const dns = [{ protocol: 'UDP', port: 53 }],
+    https = [{ port: 443 }],
+    block = (cidr) => [{ ipBlock: { cidr } }];
   for (const [rule, expected] of [
     [{ ports: dns }, true],
     [{ to: [{ namespaceSelector, podSelector: { matchLabels: { 'k8s-app': 'kube-dns' } } }], ports: dns }, true],
@@ -144,7 +196,10 @@ test('outside names need an egress rule that would reach DNS in Kubernetes', () 
   }
   // A pod that hasn't reported its address yet, an unknown pod, and the node itself.
   const { uid } = list(world.state, resources.pods)[0].metadata;
-  assert.equal([may('10.244.0.3', uid), may('10.244.1.9'), may('10.244.0.1'), may('10.0.0.2')], [false, false, true, true]);
+  assert.equal(
+    [may('10.244.0.3', uid), may('10.244.1.9'), may('10.244.0.1'), may('10.0.0.2')],
+    [false, false, true, true],
+  );
   configure({ dnsEgressChecks: 'false' });
   assert.ok(may());
 });

@@ -38,8 +38,10 @@ function admit(sample, { services }) {
   const kind = resourceByKind(sample.apiVersion, sample.kind);
   const decoded = decodeAs({ value: JSON.parse(JSON.stringify(sample)), duplicates: [] }, kind);
   if (isProblem(decoded)) return null;
-  const metadata = { ...sample.metadata, ...kind.namespaced && { namespace: 'default' } };
-  const given = kind.defaults(newborn({ ...decoded.value, metadata }, { uid: services.newUid(), nowWallMs: services.wallMs() }));
+  const metadata = { ...sample.metadata, ...(kind.namespaced && { namespace: 'default' }) };
+  const given = kind.defaults(
+    newborn({ ...decoded.value, metadata }, { uid: services.newUid(), nowWallMs: services.wallMs() }),
+  );
   const created = kind.prepareCreate(given);
   if (kind.validate(created, null).length > 0) return null;
   if (!sample.status) return created;
@@ -50,14 +52,17 @@ function admit(sample, { services }) {
 function replace({ state, write }, object) {
   const resource = resourceOf(resourceByKind(object.apiVersion, object.kind).resource);
   const stored = () => get(state, keyOf(resource, object));
-  if (stored()) write([updateOp(resource, stored(), { ...stored(), metadata: { ...stored().metadata, finalizers: [] } })]);
+  if (stored())
+    write([updateOp(resource, stored(), { ...stored(), metadata: { ...stored().metadata, finalizers: [] } })]);
   if (stored()) write([deleteOp(resource, stored())]);
   assert.is(write([createOp(resource, object)]).refusal?.message, undefined);
 }
 
 function runAgents({ state }, object) {
   const outputs = [
-    routesFor(state), networkPlan(state, 'peer-1'), networkPlan(state, 'peer-2'),
+    routesFor(state),
+    networkPlan(state, 'peer-1'),
+    networkPlan(state, 'peer-2'),
     lookup({ state, isNodeDead: () => false }, { name: 'one.web.default.svc.cluster.local', type: 'ANY' }),
   ];
   if (object.kind === 'Pod') {

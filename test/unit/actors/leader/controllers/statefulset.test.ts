@@ -35,7 +35,10 @@ test('creates pods in order, each once its predecessor is available', () => {
 });
 
 test('scales down from the highest ordinal, one pod at a time unless Parallel', () => {
-  for (const [podManagementPolicy, first] of [['OrderedReady', ['db-10']], ['Parallel', ['db-10', 'db-9']]]) {
+  for (const [podManagementPolicy, first] of [
+    ['OrderedReady', ['db-10']],
+    ['Parallel', ['db-10', 'db-9']],
+  ]) {
     const cluster = running({ replicas: 11, podManagementPolicy });
     cluster.patch('sts', 'db', { spec: { replicas: 9 } });
     assert.equal(cluster.terminating(), first);
@@ -63,7 +66,10 @@ test('a partition keeps lower ordinals on the old template, even when they are r
 });
 
 test('maxUnavailable updates several pods at once, and OnDelete none', () => {
-  const cases = [[{ rollingUpdate: { maxUnavailable: '70%' } }, ['db-1', 'db-2']], [{ type: 'OnDelete' }, []]];
+  const cases = [
+    [{ rollingUpdate: { maxUnavailable: '70%' } }, ['db-1', 'db-2']],
+    [{ type: 'OnDelete' }, []],
+  ];
   for (const [updateStrategy, deleted] of cases) {
     const cluster = running({ podManagementPolicy: 'Parallel', updateStrategy });
     cluster.patch('sts', 'db', withImage('app:2'));
@@ -77,7 +83,8 @@ test('a rollback renumbers the old revision, and old history is pruned', () => {
     cluster.patch('sts', 'db', withImage(image));
     cluster.kubelet(2);
   }
-  const history = cluster.all('controllerrevisions')
+  const history = cluster
+    .all('controllerrevisions')
     .map(({ revision, data }) => `${revision} ${data.spec.template.spec.containers[0].image}`);
   assert.equal(history.sort(), ['3 app:3', '4 app:2']);
 });
@@ -99,7 +106,10 @@ test('a failed pod is recreated, but a pod on a silent node only once the node i
   endPod(cluster.world, 'db-0', 'Failed');
   cluster.kubelet(2);
   assert.is(pod().status.phase, 'Running');
-  const { metadata: { uid }, spec: { nodeName } } = pod();
+  const {
+    metadata: { uid },
+    spec: { nodeName },
+  } = pod();
   cluster.world.setLiveness(nodeName.replace('peer', 'id'), 'dead');
   cluster.world.run(600_000);
   assert.is(pod().metadata.uid, uid);
@@ -121,12 +131,16 @@ test('a recreated set adopts its orphaned pods without restarting them', () => {
 test('reports a pod name that is taken', () => {
   const cluster = createCluster();
   cluster.create(barePod('db-0'), db());
-  assert.equal(cluster.events('FailedCreate'),
-    ['create Pod db-0 in StatefulSet db failed error: pods "db-0" already exists']);
+  assert.equal(cluster.events('FailedCreate'), [
+    'create Pod db-0 in StatefulSet db failed error: pods "db-0" already exists',
+  ]);
 });
 
 for (const [whenScaled, whenDeleted, afterScaling, afterDeletion] of [
-  ['Retain', 'Retain', 2, 2], ['Delete', 'Retain', 1, 1], ['Retain', 'Delete', 2, 0], ['Delete', 'Delete', 1, 0],
+  ['Retain', 'Retain', 2, 2],
+  ['Delete', 'Retain', 1, 1],
+  ['Retain', 'Delete', 2, 0],
+  ['Delete', 'Delete', 1, 0],
 ]) {
   test(`claims follow whenScaled: ${whenScaled}, whenDeleted: ${whenDeleted}`, () => {
     const persistentVolumeClaimRetentionPolicy = { whenScaled, whenDeleted };

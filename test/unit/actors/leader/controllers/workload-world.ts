@@ -18,11 +18,18 @@ export function createCluster(nodes = 3, state = createState()) {
   for (let n = 1; n <= nodes; n++) addNode(world, n);
   settle();
   return {
-    world, all,
+    world,
+    all,
     get: (plural, name) => get(world.state, keyAt(resourceOf(plural), name, 'default')),
     names: (plural) => all(plural).map(({ metadata }) => metadata.name),
-    terminating: () => all('pods').filter((pod) => pod.metadata.deletionTimestamp).map((pod) => pod.metadata.name),
-    events: (reason) => all('events').filter((event) => event.reason === reason).map(({ message }) => message),
+    terminating: () =>
+      all('pods')
+        .filter((pod) => pod.metadata.deletionTimestamp)
+        .map((pod) => pod.metadata.name),
+    events: (reason) =>
+      all('events')
+        .filter((event) => event.reason === reason)
+        .map(({ message }) => message),
     create: (...objects) => succeed(objects.map((object) => create(world, JSON.stringify(object))).join('')),
     patch: (plural, name, change, namespace) => succeed(patch(world, plural, name, JSON.stringify(change), namespace)),
     remove: (plural, name, how) => succeed(remove(world, plural, name, how)),
@@ -49,12 +56,21 @@ export function createCluster(nodes = 3, state = createState()) {
 }
 
 function request(world, method, url, body, type) {
-  const [path, query = ''] = url.split('?'), { newUid: uid, wallMs } = world.services;
-  const result = handle({
-    id: 'request', method, path, query, headers: { 'content-type': type, 'user-agent': 'test' },
-    body: body === undefined ? null : new TextEncoder().encode(JSON.stringify(body)),
-    user: { name: 'admin', groups: ['system:masters', 'system:authenticated'] },
-  }, world.state, { nowWallMs: wallMs(), uid, suffix: () => 'bcdfg', peer: { ready: true, notReadyReason: '', serverAddress: '' } });
+  const [path, query = ''] = url.split('?'),
+    { newUid: uid, wallMs } = world.services;
+  const result = handle(
+    {
+      id: 'request',
+      method,
+      path,
+      query,
+      headers: { 'content-type': type, 'user-agent': 'test' },
+      body: body === undefined ? null : new TextEncoder().encode(JSON.stringify(body)),
+      user: { name: 'admin', groups: ['system:masters', 'system:authenticated'] },
+    },
+    world.state,
+    { nowWallMs: wallMs(), uid, suffix: () => 'bcdfg', peer: { ready: true, notReadyReason: '', serverAddress: '' } },
+  );
   return result.type === 'command' ? result.pending.render(world.write(result.ops)) : result.response;
 }
 
@@ -63,7 +79,9 @@ export const podSpec = (image = 'app:1') => ({ containers: [{ name: 'app', image
 export const withImage = (image) => ({ spec: { template: { spec: podSpec(image) } } });
 
 export const workload = (kind, name, spec = {}, pod = {}) => ({
-  apiVersion: 'apps/v1', kind, metadata: { name },
+  apiVersion: 'apps/v1',
+  kind,
+  metadata: { name },
   spec: {
     selector: { matchLabels: { app: name } },
     template: { metadata: { labels: { app: name } }, spec: { ...podSpec(), ...pod } },
@@ -71,8 +89,14 @@ export const workload = (kind, name, spec = {}, pod = {}) => ({
   },
 });
 
-export const barePod = (name, spec = {}) =>
-  ({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: { ...podSpec(), ...spec } });
+export const barePod = (name, spec = {}) => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name },
+  spec: { ...podSpec(), ...spec },
+});
 
-export const claimSpec = (size = '1Gi') =>
-  ({ accessModes: ['ReadWriteOnce'], resources: { requests: { storage: size } } });
+export const claimSpec = (size = '1Gi') => ({
+  accessModes: ['ReadWriteOnce'],
+  resources: { requests: { storage: size } },
+});

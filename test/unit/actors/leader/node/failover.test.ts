@@ -7,8 +7,13 @@ import { restartAnnotation } from '../../../../../cluster/objects/outages.ts';
 import { timingsConfigMap } from '../../../../../cluster/state/timings.ts';
 import { barePod, createCluster, podSpec, workload } from '../controllers/workload-world.ts';
 
-const outage = (tolerationSeconds) => ['not-ready', 'unreachable'].map((name) =>
-  ({ key: `node.kubernetes.io/${name}`, operator: 'Exists', effect: 'NoExecute', tolerationSeconds }));
+const outage = (tolerationSeconds) =>
+  ['not-ready', 'unreachable'].map((name) => ({
+    key: `node.kubernetes.io/${name}`,
+    operator: 'Exists',
+    effect: 'NoExecute',
+    tolerationSeconds,
+  }));
 const timings = (data) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });
 const onFirst = { nodeName: 'peer-1' };
 const replica = (name, pod) => workload('ReplicaSet', name, {}, { ...onFirst, ...pod });
@@ -24,12 +29,15 @@ function writtenBy(manager, name, annotations) {
 
 /** Kills the nodes and returns, by workload name, after how many seconds its first pod was evicted. */
 function evictionTimes(cluster, nodes = [1]) {
-  const { world } = cluster, times = {};
+  const { world } = cluster,
+    times = {};
   cluster.kubelet();
-  world.run(1_000 - world.nowMs() % 1_000);
+  world.run(1_000 - (world.nowMs() % 1_000));
   const startMs = world.nowMs();
   world.listen((changes) => {
-    for (const { object: { kind, metadata } } of changes) {
+    for (const {
+      object: { kind, metadata },
+    } of changes) {
       if (kind !== 'Pod' || !metadata.deletionTimestamp) continue;
       times[metadata.name.split('-')[0]] ??= Math.round((world.nowMs() - startMs) / 1_000);
     }
@@ -43,21 +51,35 @@ test('only replicas without data are evicted early', () => {
   const cluster = createCluster();
   const template = { metadata: { labels: { app: 'job' } }, spec: { ...podSpec(), ...onFirst, restartPolicy: 'Never' } };
   cluster.create(
-    replica('web'), replica('scratch', { volumes: [{ name: 'v', emptyDir: {} }] }),
-    replica('reader', hostPath(true)), replica('writer', hostPath(false)),
+    replica('web'),
+    replica('scratch', { volumes: [{ name: 'v', emptyDir: {} }] }),
+    replica('reader', hostPath(true)),
+    replica('writer', hostPath(false)),
     replica('claim', { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }] }),
-    replica('orphan'), barePod('bare', onFirst), workload('StatefulSet', 'db', {}, onFirst),
+    replica('orphan'),
+    barePod('bare', onFirst),
+    workload('StatefulSet', 'db', {}, onFirst),
     { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: 'job' }, spec: { template } },
   );
   cluster.remove('rs', 'orphan', { orphan: true });
-  assert.equal(evictionTimes(cluster),
-    { web: 5, scratch: 5, reader: 5, writer: 300, claim: 300, orphan: 300, bare: 300, db: 300, job: 300 });
+  assert.equal(evictionTimes(cluster), {
+    web: 5,
+    scratch: 5,
+    reader: 5,
+    writer: 300,
+    claim: 300,
+    orphan: 300,
+    bare: 300,
+    db: 300,
+    job: 300,
+  });
 });
 
 test('the 5 s that earlier releases stored are extended, but not the 5 s that a user wrote', () => {
   const cluster = createCluster();
-  const applied = (tolerations) =>
-    ({ 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify({ spec: { tolerations } }) });
+  const applied = (tolerations) => ({
+    'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify({ spec: { tolerations } }),
+  });
   cluster.create(
     barePod('stored', { ...onFirst, tolerations: outage(5) }),
     writtenBy('kubectl-client-side-apply', 'gpu', applied([{ key: 'gpu', operator: 'Exists' }])),
@@ -70,16 +92,21 @@ test('the 5 s that earlier releases stored are extended, but not the 5 s that a 
 
 test('an announced stop extends default tolerations only', () => {
   const cluster = createCluster();
-  cluster.create(replica('web'), ...[5, 300].map((seconds) => replica(`t${seconds}`, { tolerations: outage(seconds) })));
+  cluster.create(
+    replica('web'),
+    ...[5, 300].map((seconds) => replica(`t${seconds}`, { tolerations: outage(seconds) })),
+  );
   cluster.patch('nodes', 'peer-1', { metadata: { annotations: { [restartAnnotation]: 'stopped' } } });
   assert.equal(evictionTimes(cluster), { web: 120, t5: 5, t300: 300 });
 });
 
 for (const [data, expected] of [
-  [{}, [5, 5, 15, 15, 25]], [{ tolerationSeconds: '2', evictionIntervalSeconds: '0' }, [2, 2, 2, 2, 2]],
+  [{}, [5, 5, 15, 15, 25]],
+  [{ tolerationSeconds: '2', evictionIntervalSeconds: '0' }, [2, 2, 2, 2, 2]],
 ]) {
   test(`five of twelve nodes fail with the timings ${JSON.stringify(data)}`, () => {
-    const cluster = createCluster(12), nodes = [1, 2, 3, 4, 5];
+    const cluster = createCluster(12),
+      nodes = [1, 2, 3, 4, 5];
     const pinned = (n) => ({ nodeSelector: { 'kubernetes.io/hostname': `peer-${n}` } });
     cluster.create(timings(data), ...nodes.map((n) => workload('ReplicaSet', `app${n}`, {}, pinned(n))));
     assert.equal(Object.values(evictionTimes(cluster, nodes)), expected);
@@ -102,21 +129,28 @@ test('the out-of-service taint lets a StatefulSet replace its pod', () => {
   cluster.create(workload('StatefulSet', 'db'));
   const node = cluster.get('pods', 'db-0').spec.nodeName;
   cluster.world.setLiveness(node.replace('peer', 'id'), 'dead');
-  cluster.patch('nodes', node, { spec: { taints: [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] } });
+  cluster.patch('nodes', node, {
+    spec: { taints: [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] },
+  });
   assert.is.not(cluster.get('pods', 'db-0').spec.nodeName, node);
 });
 
 test('rebalancing is opt-in, respects budgets, moves one replica at a time and stops', () => {
-  const cluster = createCluster(), { world } = cluster;
-  const spread = () => [1, 2, 3].map((n) =>
-    cluster.all('pods').filter((pod) => isActive(pod) && pod.spec.nodeName === `peer-${n}`).length);
+  const cluster = createCluster(),
+    { world } = cluster;
+  const spread = () =>
+    [1, 2, 3].map(
+      (n) => cluster.all('pods').filter((pod) => isActive(pod) && pod.spec.nodeName === `peer-${n}`).length,
+    );
   cluster.create(workload('Deployment', 'web', { replicas: 6 }));
   evictionTimes(cluster);
   world.setLiveness('id-1', 'alive');
   cluster.kubelet(60);
   assert.equal(spread(), [0, 3, 3]);
   cluster.create(timings({ rebalanceIntervalSeconds: '2' }), {
-    apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: 'web' },
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'web' },
     spec: { minAvailable: 6, selector: { matchLabels: { app: 'web' } } },
   });
   cluster.kubelet(20);
@@ -131,12 +165,17 @@ test('rebalancing is opt-in, respects budgets, moves one replica at a time and s
 });
 
 test('a Node without a peer stays Ready while its Lease is renewed', () => {
-  const cluster = createCluster(1), { world } = cluster;
+  const cluster = createCluster(1),
+    { world } = cluster;
   const ready = () => cluster.get('nodes', 'virtual').status.conditions[0].status;
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
   cluster.create(
     { apiVersion: 'v1', kind: 'Node', metadata: { name: 'virtual' }, status },
-    { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { name: 'virtual', namespace: 'kube-node-lease' } },
+    {
+      apiVersion: 'coordination.k8s.io/v1',
+      kind: 'Lease',
+      metadata: { name: 'virtual', namespace: 'kube-node-lease' },
+    },
   );
   for (let round = 0; round < 12; round++) {
     world.run(10_000);

@@ -11,24 +11,35 @@ import { candidateOf } from '../../../../../cluster/objects/requests.ts';
 import { hashText } from '../../../../../cluster/random.ts';
 import { createGenerator } from '../../../../differential/scheduler/cases.ts';
 
-const see = (view, resource, object, type = 'MODIFIED') => updateView(view, { type, key: keyOf(resource, object), object });
+const see = (view, resource, object, type = 'MODIFIED') =>
+  updateView(view, { type, key: keyOf(resource, object), object });
 const namesOf = (length) => Array.from({ length }, (_, n) => `node-${n}`);
 const steps = 500;
 
 for (const [what, nodes, policy] of [
   ['the default policy', 50, {}],
   ['a sample of the nodes', 300, { percentageOfNodesToScore: 1, ties: 'random' }],
-  ['a custom policy', 60, {
-    weights: { LeastAllocated: -2 }, disabledFilters: ['TaintToleration'], ties: 'name',
-    filter: ({ pod }, node) => (hashText(pod.metadata.name + node.name) % 3 === 0 ? 'unlucky' : null),
-  }],
+  [
+    'a custom policy',
+    60,
+    {
+      weights: { LeastAllocated: -2 },
+      disabledFilters: ['TaintToleration'],
+      ties: 'name',
+      filter: ({ pod }, node) => (hashText(pod.metadata.name + node.name) % 3 === 0 ? 'unlucky' : null),
+    },
+  ],
 ]) {
   test(`the cached search equals a plain scan as pods and nodes change, with ${what}`, () => {
-    const names = namesOf(nodes), { random, pick, ...generate } = createGenerator(nodes, names, ['m', 'n']);
+    const names = namesOf(nodes),
+      { random, pick, ...generate } = createGenerator(nodes, names, ['m', 'n']);
     const templates = Array.from({ length: 30 }, () => generate.pod(''));
     // A policy with its own score always gets the plain scan.
-    const profile = profileOf(policy), plainProfile = { ...profile, evaluate: (_, all) => all.map(() => 0) };
-    const view = createView(), plainView = createView(), bound = [];
+    const profile = profileOf(policy),
+      plainProfile = { ...profile, evaluate: (_, all) => all.map(() => 0) };
+    const view = createView(),
+      plainView = createView(),
+      bound = [];
     const change = (...args) => [view, plainView].forEach((each) => see(each, ...args));
     function changeNode(name, type) {
       const node = generate.node(name);
@@ -40,19 +51,22 @@ for (const [what, nodes, policy] of [
     for (let step = 0; step < steps; step++) {
       if (random.chance(1, 10)) changeNode(pick(names), random.chance(1, 10) ? 'DELETED' : 'MODIFIED');
       if (bound.length > 0 && random.chance(1, 2)) change(resources.pods, pick(bound), 'DELETED');
-      const { metadata, spec } = pick(templates), ownerReferences = pick([[], [{ uid: pick('ab'), controller: true }]]);
+      const { metadata, spec } = pick(templates),
+        ownerReferences = pick([[], [{ uid: pick('ab'), controller: true }]]);
       // Pods that differ in a single field show whether the cache key covers it.
       const field = pick(['containers', 'tolerations', 'nodeSelector', 'affinity']);
       const pod = {
         metadata: { ...metadata, name: `p${step}`, uid: `u${step}`, ownerReferences },
         spec: random.chance(1, 4) ? { ...spec, [field]: pick(templates).spec[field] } : spec,
       };
-      const candidate = candidateOf(pod), placement = placePod(candidate, view, profile);
+      const candidate = candidateOf(pod),
+        placement = placePod(candidate, view, profile);
       plainView.topologies.clear();
       plainView.podsCounted = view.podsCounted;
       assert.equal(placement, placePod(candidate, plainView, plainProfile), `step ${step}`);
       if (placement.node === null) continue;
-      if (searchCached(candidate, view, profile, prepareChecks(candidate, view, profile))?.positions.length > 0) hits += 1;
+      if (searchCached(candidate, view, profile, prepareChecks(candidate, view, profile))?.positions.length > 0)
+        hits += 1;
       assert.equal(placePod(candidate, view, profile), placement, `step ${step}, with a warm cache`);
       assumePod(view, keyOf(resources.pods, pod), pod, placement.node);
       bound.push({ ...pod, spec: { ...pod.spec, nodeName: placement.node } });
@@ -64,7 +78,8 @@ for (const [what, nodes, policy] of [
 }
 
 test('each pod rates only the node that changed, and ties go by pod count and then by hash', () => {
-  const view = createView(), empty = new Set(namesOf(200));
+  const view = createView(),
+    empty = new Set(namesOf(200));
   const status = { allocatable: { cpu: '1' }, conditions: [{ type: 'Ready', status: 'True' }] };
   for (const name of empty) see(view, resources.nodes, { metadata: { name }, status });
   let rated = 0;

@@ -7,7 +7,8 @@ import { asking, cluster } from './placement-world.ts';
 const on = (node, cpu) => ({ ...asking(cpu), nodeName: node });
 
 test('a policy scores by the labels and requests of the pods on a node', () => {
-  const batchMilli = ({ pods }) => pods.reduce((sum, { labels, request }) => sum + (labels.app === 'batch') * request.cpuMilli, 0);
+  const batchMilli = ({ pods }) =>
+    pods.reduce((sum, { labels, request }) => sum + (labels.app === 'batch') * request.cpuMilli, 0);
   const { add, place } = cluster('aa', { score: (_, node) => -batchMilli(node) });
   add('batch-1', on('peer-1', '300m'));
   add('batch-2', on('peer-2', '200m'));
@@ -29,12 +30,16 @@ test('the list is sorted, agrees with the totals, and includes pods that are sti
   });
   for (const name of ['web-3', 'web-1', 'web-2']) add(name);
   assert.is(where('web-2'), 'peer-1');
-  assert.equal(seen.map((names) => names.split(',').filter(Boolean).length), [0, 1, 2]);
+  assert.equal(
+    seen.map((names) => names.split(',').filter(Boolean).length),
+    [0, 1, 2],
+  );
   assert.equal(seen[2].split(','), seen[2].split(',').sort());
 });
 
 test('preemption removes exactly the pods that a filter objects to', () => {
-  const filter = (pod, { pods }) => (pod.priority > 0 && pods.some(({ labels }) => labels.app === 'noisy') ? 'noisy' : null);
+  const filter = (pod, { pods }) =>
+    pod.priority > 0 && pods.some(({ labels }) => labels.app === 'noisy') ? 'noisy' : null;
   const { add, pod, world } = cluster('a', { filter });
   for (const name of ['noisy-1', 'quiet-1']) add(name, on('peer-1', '100m'));
   add('web-1', { priority: 10 });

@@ -4,16 +4,21 @@ import { resources } from '../../../../../cluster/objects/objects.ts';
 import { list } from '../../../../../cluster/state/query.ts';
 import { addNode, create, createWorld } from '../leader-world.ts';
 
-export const zone = 'topology.kubernetes.io/zone', host = 'kubernetes.io/hostname';
+export const zone = 'topology.kubernetes.io/zone',
+  host = 'kubernetes.io/hostname';
 export const hard = 'requiredDuringSchedulingIgnoredDuringExecution';
 export const soft = 'preferredDuringSchedulingIgnoredDuringExecution';
 
-export const term = (app, topologyKey = zone, more = {}) =>
-  ({ topologyKey, labelSelector: { matchLabels: { app } }, ...more });
+export const term = (app, topologyKey = zone, more = {}) => ({
+  topologyKey,
+  labelSelector: { matchLabels: { app } },
+  ...more,
+});
 export const near = (...terms) => ({ affinity: { podAffinity: { [hard]: terms } } });
 export const apart = (...terms) => ({ affinity: { podAntiAffinity: { [hard]: terms } } });
-export const spread = (app, more = {}) =>
-  ({ topologySpreadConstraints: [term(app, zone, { maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule', ...more })] });
+export const spread = (app, more = {}) => ({
+  topologySpreadConstraints: [term(app, zone, { maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule', ...more })],
+});
 export const asking = (cpu) => ({ containers: [{ name: 'c', image: 'x:1', resources: { requests: { cpu } } }] });
 
 /** Node `peer-N` is in the zone that the Nth letter names; `-` is a node without a zone. */

@@ -19,10 +19,16 @@ const matching = (key, operator, ...values) => ({ matchExpressions: [{ key, oper
 test('node affinity filters, prefers, and is retried when a node is relabelled', () => {
   const { world, place, where } = cluster('abc');
   const nodeAffinity = { [hard]: { nodeSelectorTerms: [{}, matching('cores', 'Gt', '8')] } };
-  assert.is(place('big', { affinity: { nodeAffinity } }), none(3, "3 node(s) didn't match Pod's node affinity/selector"));
+  assert.is(
+    place('big', { affinity: { nodeAffinity } }),
+    none(3, "3 node(s) didn't match Pod's node affinity/selector"),
+  );
   patch(world, 'nodes', 'peer-2', 'metadata: {labels: {cores: "16"}}');
   assert.is(where('big'), 'peer-2');
-  const preferred = [['a', 10], ['b', 90]].map(([name, weight]) => ({ weight, preference: matching(zone, 'In', name) }));
+  const preferred = [
+    ['a', 10],
+    ['b', 90],
+  ].map(([name, weight]) => ({ weight, preference: matching(zone, 'In', name) }));
   assert.is(place('fan', { affinity: { nodeAffinity: { [soft]: preferred } } }), 'peer-2');
 });
 
@@ -68,8 +74,10 @@ test('spread counts a tainted zone unless told otherwise, and matchLabelKeys sta
   patch(world, 'nodes', 'peer-2', 'spec: {taints: [{key: k, effect: NoSchedule}]}');
   assert.is(place('web-1', spread('web')), 'peer-1');
   const skewed = "1 node(s) didn't match pod topology spread constraints";
-  assert.is(place('web-2', spread('web')),
-    none(3, `${skewed}, ${skewed} (missing required label), 1 node(s) had untolerated taint {k: }`));
+  assert.is(
+    place('web-2', spread('web')),
+    none(3, `${skewed}, ${skewed} (missing required label), 1 node(s) had untolerated taint {k: }`),
+  );
   assert.is(place('web-3', spread('web', { nodeTaintsPolicy: 'Honor' })), 'peer-1');
   assert.is(place('web-4', spread('web', { matchLabelKeys: ['v'] }), { labels: { app: 'web', v: '2' } }), 'peer-1');
   remove(world, 'nodes', 'peer-2');
@@ -90,7 +98,10 @@ test('preemption evicts only the conflicting pod, and never one that the preempt
 
 test('a gated pod waits for its last gate', () => {
   const { world, place, where } = cluster('a');
-  assert.is(place('p', { schedulingGates: [{ name: 'x' }] }), 'Scheduling is blocked due to non-empty scheduling gates');
+  assert.is(
+    place('p', { schedulingGates: [{ name: 'x' }] }),
+    'Scheduling is blocked due to non-empty scheduling gates',
+  );
   patch(world, 'pods', 'p', 'spec: {schedulingGates: []}');
   assert.is(where('p'), 'peer-1');
 });
@@ -99,25 +110,39 @@ test('a sidecar adds to the containers that start after it', () => {
   const container = (cpu, more) => ({ ...asking(cpu).containers[0], ...more });
   const sidecar = container('1', { restartPolicy: 'Always', ports: [{ containerPort: 1, hostPort: 81 }] });
   const request = (...initContainers) => requestOf({ spec: { initContainers, containers: [container('2')] } });
-  assert.equal([request(sidecar), request(container('4'), sidecar), request(sidecar, container('4'))]
-    .map(({ cpuMilli }) => cpuMilli), [3_000, 4_000, 5_000]);
+  assert.equal(
+    [request(sidecar), request(container('4'), sidecar), request(sidecar, container('4'))].map(
+      ({ cpuMilli }) => cpuMilli,
+    ),
+    [3_000, 4_000, 5_000],
+  );
   assert.equal(request(sidecar).hostPorts, [{ protocolPort: 'TCP/81', ip: '0.0.0.0' }]);
 });
 
-const mounting = (...names) => ({ volumes: names.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })) });
+const mounting = (...names) => ({
+  volumes: names.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+});
 const storageClass = (provisioner, more) => ({
-  apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'disk' }, provisioner,
-  volumeBindingMode: 'WaitForFirstConsumer', ...more,
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'disk' },
+  provisioner,
+  volumeBindingMode: 'WaitForFirstConsumer',
+  ...more,
 });
 const diskSpec = { storageClassName: 'disk', accessModes: ['ReadWriteOnce'] };
 const claim = (name, more) => ({
-  kind: 'PersistentVolumeClaim', metadata: { name },
+  kind: 'PersistentVolumeClaim',
+  metadata: { name },
   spec: { ...diskSpec, resources: { requests: { storage: '1Gi' } }, ...more },
 });
 const volume = (name, inZone) => ({
-  kind: 'PersistentVolume', metadata: { name },
+  kind: 'PersistentVolume',
+  metadata: { name },
   spec: {
-    ...diskSpec, capacity: { storage: '1Gi' }, local: { path: '/d' },
+    ...diskSpec,
+    capacity: { storage: '1Gi' },
+    local: { path: '/d' },
     nodeAffinity: { required: { nodeSelectorTerms: [matching(zone, 'In', inZone)] } },
   },
 });
@@ -133,18 +158,26 @@ test('pods go where static volumes are, one volume per claim, and stay with them
   put(volume('b2', 'b'));
   assert.is(where('two'), 'peer-2');
   assert.equal([add('p', mounting('u')), add('q', mounting('v'))].map(where), ['peer-1', noVolume]);
-  assert.is(place('big', { ...mounting('x'), ...asking('4') }),
-    none(3, "1 node(s) didn't match PersistentVolume's node affinity, 2 Insufficient cpu"));
+  assert.is(
+    place('big', { ...mounting('x'), ...asking('4') }),
+    none(3, "1 node(s) didn't match PersistentVolume's node affinity, 2 Insufficient cpu"),
+  );
 });
 
 test('a pod keeps its room while an external provisioner works, also under a new leader', () => {
   const { world, put, place, where } = cluster('ab');
-  put(storageClass('example.com/slow', { allowedTopologies: [{ matchLabelExpressions: [{ key: zone, values: ['b'] }] }] }));
+  put(
+    storageClass('example.com/slow', {
+      allowedTopologies: [{ matchLabelExpressions: [{ key: zone, values: ['b'] }] }],
+    }),
+  );
   put(claim('x'));
   world.run(500);
   world.refusals.push({ ok: false, refusal: { reason: 'Conflict', message: 'test' } });
-  assert.is(place('db', { ...mounting('x'), ...asking('3') }),
-    'waiting for persistentvolumeclaim "x" to be bound on node peer-2');
+  assert.is(
+    place('db', { ...mounting('x'), ...asking('3') }),
+    'waiting for persistentvolumeclaim "x" to be bound on node peer-2',
+  );
   assert.match(place('another', { ...asking('3'), nodeSelector: { [zone]: 'b' } }), 'Insufficient cpu');
   world.lead();
   assert.match(where('another'), 'Insufficient cpu');
@@ -162,7 +195,8 @@ test('a ReadWriteOncePod claim serves one pod at a time', () => {
   assert.is(where('q'), first);
 });
 
-const see = (view, resource, object, type = 'MODIFIED') => updateView(view, { type, key: keyOf(resource, object), object });
+const see = (view, resource, object, type = 'MODIFIED') =>
+  updateView(view, { type, key: keyOf(resource, object), object });
 const nodeOf = (name, labels) => ({
   metadata: { name, labels: { [host]: name, ...labels } },
   status: { allocatable: { cpu: '64' }, conditions: [{ type: 'Ready', status: 'True' }] },
@@ -171,11 +205,13 @@ const nodeOf = (name, labels) => ({
 /** The rules as the Kubernetes manual states them, with no index. */
 function allowed(pod, node, nodes, pods) {
   const domain = (name, key) => nodes.get(name)?.metadata.labels[key];
-  const beside = (other, { topologyKey: key }) => domain(node, key) && domain(other.spec.nodeName, key) === domain(node, key);
+  const beside = (other, { topologyKey: key }) =>
+    domain(node, key) && domain(other.spec.nodeName, key) === domain(node, key);
   const selects = (owner, { labelSelector }, { metadata }) =>
     owner.metadata.namespace === metadata.namespace && matchesSelector(labelSelector, metadata.labels);
   const terms = ({ spec }, kind) => spec.affinity?.[kind]?.[hard] ?? [];
-  const repels = (a, b, placed) => terms(a, 'podAntiAffinity').some((each) => selects(a, each, b) && beside(placed, each));
+  const repels = (a, b, placed) =>
+    terms(a, 'podAntiAffinity').some((each) => selects(a, each, b) && beside(placed, each));
   if (pods.some((other) => repels(pod, other, other) || repels(other, pod, other))) return false;
   for (const each of terms(pod, 'podAffinity')) {
     const found = pods.filter((other) => selects(pod, each, other) && domain(other.spec.nodeName, each.topologyKey));
@@ -183,25 +219,40 @@ function allowed(pod, node, nodes, pods) {
     if (!isFirst && !found.some((other) => beside(other, each))) return false;
   }
   return (pod.spec.topologySpreadConstraints ?? []).every((each) => {
-    const { topologyKey: key } = each, domains = new Set([...nodes.keys()].flatMap((name) => domain(name, key) ?? []));
-    const count = (value) => pods.filter((other) =>
-      selects(pod, each, other) && !other.metadata.deletionTimestamp && domain(other.spec.nodeName, key) === value).length;
+    const { topologyKey: key } = each,
+      domains = new Set([...nodes.keys()].flatMap((name) => domain(name, key) ?? []));
+    const count = (value) =>
+      pods.filter(
+        (other) =>
+          selects(pod, each, other) && !other.metadata.deletionTimestamp && domain(other.spec.nodeName, key) === value,
+      ).length;
     const least = domains.size < each.minDomains ? 0 : Math.min(...[...domains].map(count));
     return domain(node, key) && count(domain(node, key)) + Number(selects(pod, each, pod)) - least <= each.maxSkew;
   });
 }
 
 test('the indexed filters agree with brute force as pods and nodes change, also in preemption trials', () => {
-  const random = createRandom(1), pick = (items) => items[random.below(items.length)];
-  const view = createView(), nodes = new Map(), pods = new Map(), verdicts = [];
+  const random = createRandom(1),
+    pick = (items) => items[random.below(items.length)];
+  const view = createView(),
+    nodes = new Map(),
+    pods = new Map(),
+    verdicts = [];
   // Trials add pods only while some pod is nominated.
   see(view, resources.pods, { ...draw('waiting'), status: { nominatedNodeName: '1' } });
   function draw(name, more) {
     const labelSelector = pick([
-      { matchLabels: { app: pick('xyz') } }, matching('app', pick(['In', 'NotIn']), pick('xy'), 'z'), matching('app', 'Exists'),
+      { matchLabels: { app: pick('xyz') } },
+      matching('app', pick(['In', 'NotIn']), pick('xy'), 'z'),
+      matching('app', 'Exists'),
     ]);
     const one = { labelSelector, topologyKey: pick([zone, host]) };
-    const rule = pick([{}, near(one), apart(one), spread('', { ...one, maxSkew: pick([1, 2]), minDomains: pick([1, 3]) })]);
+    const rule = pick([
+      {},
+      near(one),
+      apart(one),
+      spread('', { ...one, maxSkew: pick([1, 2]), minDomains: pick([1, 3]) }),
+    ]);
     const metadata = { name, uid: `${random.u32()}`, namespace: pick('mmn'), labels: pick([{}, { app: pick('xyz') }]) };
     return { metadata, spec: { ...asking('1m'), ...rule, ...more } };
   }
@@ -212,14 +263,22 @@ test('the indexed filters agree with brute force as pods and nodes change, also 
     see(view, resource, object, gone ? 'DELETED' : 'MODIFIED');
   }
   for (let step = 0; step < 3_000; step++) {
-    if (step % 5 === 0) change(nodes, resources.nodes, nodeOf(pick('12345'), pick([{}, ...[...'abc'].map((z) => ({ [zone]: z }))])));
-    const fresh = draw(`p${random.below(14)}`, { nodeName: pick('12345') }), old = pods.get(fresh.metadata.name);
+    if (step % 5 === 0)
+      change(nodes, resources.nodes, nodeOf(pick('12345'), pick([{}, ...[...'abc'].map((z) => ({ [zone]: z }))])));
+    const fresh = draw(`p${random.below(14)}`, { nodeName: pick('12345') }),
+      old = pods.get(fresh.metadata.name);
     if (old) fresh.metadata.namespace = old.metadata.namespace;
     const edit = pick([{ labels: fresh.metadata.labels }, { deletionTimestamp: 'now' }]);
-    change(pods, resources.pods, old && random.chance(1, 3) ? { ...old, metadata: { ...old.metadata, ...edit } } : fresh);
-    const pod = draw('new'), checks = prepareChecks(candidateOf(pod), view, defaultProfile);
+    change(
+      pods,
+      resources.pods,
+      old && random.chance(1, 3) ? { ...old, metadata: { ...old.metadata, ...edit } } : fresh,
+    );
+    const pod = draw('new'),
+      checks = prepareChecks(candidateOf(pod), view, defaultProfile);
     for (const node of view.ordered) {
-      const trial = trialOf(node), present = new Set(pods.values());
+      const trial = trialOf(node),
+        present = new Set(pods.values());
       if (!pod.spec.affinity?.podAffinity && random.chance(1, 2)) {
         const victim = [...present].find(({ spec }) => spec.nodeName === node.name);
         if (present.delete(victim)) countPod(trial, weightOf(victim), -1);
@@ -235,7 +294,8 @@ test('the indexed filters agree with brute force as pods and nodes change, also 
 });
 
 test('a search that scores only some nodes still finds the only one that will do', () => {
-  const view = createView(), pod = { metadata: { name: 'p', uid: 'u' }, spec: asking('1') };
+  const view = createView(),
+    pod = { metadata: { name: 'p', uid: 'u' }, spec: asking('1') };
   for (let n = 0; n < 300; n++) see(view, resources.nodes, nodeOf(`n${n}`));
   for (const { name } of view.ordered) {
     const evaluate = (_, nodes) => nodes.map((node) => (node.name === name && nodes.length === 100 ? 1 : 'no'));

@@ -13,23 +13,32 @@ import { openArchive } from '../../../../../runtime/admin/images/source.ts';
 import { digestOf } from '../../../../../runtime/engines/images/store/streams.ts';
 import { writeArchive } from '../../../../../runtime/engines/images/store/write-archive.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'shoal-archives-')), path = join(dir, 'image.tar');
-const json = (value) => Buffer.from(JSON.stringify(value)), hex = (data) => digestOf(data).slice(7);
+const dir = mkdtempSync(join(tmpdir(), 'shoal-archives-')),
+  path = join(dir, 'image.tar');
+const json = (value) => Buffer.from(JSON.stringify(value)),
+  hex = (data) => digestOf(data).slice(7);
 const compress = (random, data) => [(same) => same, gzipSync, zstdCompressSync][random.below(3)](data);
 const name = 'example.com/app:1';
 
 function randomImage(random) {
-  const pool = [0, 1, 2].map((n) => Buffer.from([n, ...Array.from({ length: random.below(1_500) }, () => random.below(256))]));
+  const pool = [0, 1, 2].map((n) =>
+    Buffer.from([n, ...Array.from({ length: random.below(1_500) }, () => random.below(256))]),
+  );
   const layers = Array.from({ length: random.below(5) }, () => pool[random.below(3)]);
   return { layers, config: json({ os: 'linux', architecture: 'arm64', rootfs: { diff_ids: layers.map(digestOf) } }) };
 }
 
 /** As Docker 20.10 writes it, with links for repeated layers. */
 function dockerFiles({ layers, config }, random) {
-  const long = 'x'.repeat(random.below(2) * 120), paths = layers.map((_, at) => `${long}${at}/layer.tar`);
+  const long = 'x'.repeat(random.below(2) * 120),
+    paths = layers.map((_, at) => `${long}${at}/layer.tar`);
   return [
-    ...layers.map((layer, at) => [paths[at], layers.indexOf(layer) < at ? `../${paths[layers.indexOf(layer)]}` : layer]),
-    [`${hex(config)}.json`, config], ['manifest.json', json([{ Config: `${hex(config)}.json`, RepoTags: [name], Layers: paths }])],
+    ...layers.map((layer, at) => [
+      paths[at],
+      layers.indexOf(layer) < at ? `../${paths[layers.indexOf(layer)]}` : layer,
+    ]),
+    [`${hex(config)}.json`, config],
+    ['manifest.json', json([{ Config: `${hex(config)}.json`, RepoTags: [name], Layers: paths }])],
   ];
 }
 
@@ -50,7 +59,8 @@ function ociFiles({ layers, config }, random) {
 }
 
 async function archiveOf(image, random) {
-  const out = pack(), prefix = random.chance(1, 2) ? './' : '';
+  const out = pack(),
+    prefix = random.chance(1, 2) ? './' : '';
   const files = (random.chance(1, 2) ? dockerFiles : ociFiles)(image, random);
   for (const [file, data] of random.chance(1, 2) ? files : files.toReversed()) {
     if (typeof data === 'string') out.entry({ name: prefix + file, type: 'symlink', linkname: data });
@@ -64,7 +74,13 @@ async function read(bytes) {
   writeFileSync(path, bytes);
   const source = await openArchive(path, () => undefined);
   try {
-    const [{ names, builds: [build] }] = source.images, layers = [];
+    const [
+        {
+          names,
+          builds: [build],
+        },
+      ] = source.images,
+      layers = [];
     for (const layer of build.layers) layers.push(await buffer(source.read(layer)));
     const image = { layers, config: await buffer(source.read(build.config)) };
     return { names, image, rewritten: await buffer(writeArchive('other:2', build, source.read)) };
@@ -75,7 +91,9 @@ async function read(bytes) {
 
 test('every format, compression and order gives the same image, which survives being written again', async () => {
   for (let seed = 0; seed < 25; seed++) {
-    const random = createRandom(seed), image = randomImage(random), found = await read(await archiveOf(image, random));
+    const random = createRandom(seed),
+      image = randomImage(random),
+      found = await read(await archiveOf(image, random));
     assert.equal([found.names, found.image], [[name], image], `seed ${seed}`);
     const again = await read(found.rewritten);
     assert.equal([again.names, again.image], [['other:2'], image], `seed ${seed}`);
@@ -85,7 +103,10 @@ test('every format, compression and order gives the same image, which survives b
 test('a cut or a changed byte gives an error or the original image', async () => {
   let refused = 0;
   for (let seed = 0; seed < 80; seed++) {
-    const random = createRandom(seed), image = randomImage(random), bytes = await archiveOf(image, random), at = random.below(bytes.length);
+    const random = createRandom(seed),
+      image = randomImage(random),
+      bytes = await archiveOf(image, random),
+      at = random.below(bytes.length);
     bytes[at] ^= 1 << random.below(8);
     const found = await read(random.chance(1, 2) ? bytes : bytes.subarray(0, at)).catch((error) => error);
     assert.not.instance(found, TypeError, `seed ${seed}`);
@@ -100,8 +121,11 @@ test('what is no image archive is named', async () => {
   exported.entry({ name: 'bin/sh' }, 'x');
   exported.finalize();
   const cases = [
-    [Buffer.alloc(0), 'it is empty'], [await buffer(exported), 'not `docker export`'], [Buffer.from('BZh91AY'), 'bzip2'],
-    [Buffer.from('\ufeffblobs', 'utf16le'), 'UTF-16'], [Buffer.alloc(2_000, 'text'), 'not a tar archive'],
+    [Buffer.alloc(0), 'it is empty'],
+    [await buffer(exported), 'not `docker export`'],
+    [Buffer.from('BZh91AY'), 'bzip2'],
+    [Buffer.from('\ufeffblobs', 'utf16le'), 'UTF-16'],
+    [Buffer.alloc(2_000, 'text'), 'not a tar archive'],
   ];
   for (const [bytes, message] of cases) assert.match(await read(bytes).catch(String), message);
 });

@@ -17,14 +17,23 @@ import { Blobs } from '../../../../../runtime/engines/images/store/blobs.ts';
 import { createServer } from '../../../../../runtime/engines/images/store/serve.ts';
 import { digestOf } from '../../../../../runtime/engines/images/store/streams.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'shoal-store-')), scratch = () => mkdtempSync(join(root, 'node-'));
-const data = Buffer.alloc(600_000, 'layer'), blob = { digest: digestOf(data), size: data.length };
+const root = mkdtempSync(join(tmpdir(), 'shoal-store-')),
+  scratch = () => mkdtempSync(join(root, 'node-'));
+const data = Buffer.alloc(600_000, 'layer'),
+  blob = { digest: digestOf(data), size: data.length };
 
 function node(reserved = 0) {
-  const dir = scratch(), blobs = new Blobs({ dir, reservedBytes: () => reserved, changed() {}, warn() {} });
+  const dir = scratch(),
+    blobs = new Blobs({ dir, reservedBytes: () => reserved, changed() {}, warn() {} });
   async function upload(bytes) {
     let answer;
-    const client = { signal: new AbortController().signal, body: () => Readable.from([bytes]), answer(given) { answer = given; } };
+    const client = {
+      signal: new AbortController().signal,
+      body: () => Readable.from([bytes]),
+      answer(given) {
+        answer = given;
+      },
+    };
     await createServer({ node: 'a', blobs, lender: () => null })({ type: 'upload', blob }, client);
     return answer;
   }
@@ -32,8 +41,15 @@ function node(reserved = 0) {
 }
 
 test('an upload that is damaged, or that the disk has no room for, is refused and leaves nothing', async () => {
-  const { dir, upload } = node(), full = node(2 ** 60), whole = zstdCompressSync(data);
-  for (const bytes of [zstdCompressSync(data.subarray(1)), zstdCompressSync(Buffer.alloc(data.length)), whole.subarray(0, -2), data]) {
+  const { dir, upload } = node(),
+    full = node(2 ** 60),
+    whole = zstdCompressSync(data);
+  for (const bytes of [
+    zstdCompressSync(data.subarray(1)),
+    zstdCompressSync(Buffer.alloc(data.length)),
+    whole.subarray(0, -2),
+    data,
+  ]) {
     assert.is((await upload(bytes)).status, 400);
   }
   assert.match((await full.upload(whole)).body, /a can't store the image: the disk of .* is too full.*"code":507/);
@@ -41,7 +57,9 @@ test('an upload that is damaged, or that the disk has no room for, is refused an
 });
 
 test('an upload is kept for an hour, or for as long as an image needs it', async () => {
-  const { dir, blobs, upload } = node(), none = new Set(), { now } = Date;
+  const { dir, blobs, upload } = node(),
+    none = new Set(),
+    { now } = Date;
   writeFileSync(join(dir, 'notes.txt'), '');
   await upload(zstdCompressSync(data));
   assert.equal(await blobs.sweep(none), [blobId(blob)]);
@@ -49,7 +67,9 @@ test('an upload is kept for an hour, or for as long as an image needs it', async
   assert.equal(await blobs.sweep(none), []);
   await upload(zstdCompressSync(data));
   Date.now = () => now() + 3_600_001;
-  await blobs.sweep(none).finally(() => { Date.now = now; });
+  await blobs.sweep(none).finally(() => {
+    Date.now = now;
+  });
   assert.equal(readdirSync(dir), ['notes.txt']);
 });
 
@@ -67,34 +87,62 @@ const denied = 'Head "https://r.test/v2/app/manifests/1": unauthorized: authenti
 
 test('only a registry that gives no answer, or a server error, is down', () => {
   const kinds = {
-    outage: [down, 'received unexpected HTTP status: 503 Service Unavailable', 'unexpected status code [manifests 1]: 502 Bad Gateway'],
-    refusal: [denied, `${denied}; ${down}`, 'r.test/app:1: not found', 'unexpected status code [manifests 1]: 403 Forbidden'],
-    other: ['toomanyrequests: rate limit', 'x509: certificate has expired', 'no space left on device', 'cannot unpack timeout:503'],
+    outage: [
+      down,
+      'received unexpected HTTP status: 503 Service Unavailable',
+      'unexpected status code [manifests 1]: 502 Bad Gateway',
+    ],
+    refusal: [
+      denied,
+      `${denied}; ${down}`,
+      'r.test/app:1: not found',
+      'unexpected status code [manifests 1]: 403 Forbidden',
+    ],
+    other: [
+      'toomanyrequests: rate limit',
+      'x509: certificate has expired',
+      'no space left on device',
+      'cannot unpack timeout:503',
+    ],
   };
-  for (const [kind, messages] of Object.entries(kinds)) for (const message of messages) assert.is(pullFailureKind(message), kind, message);
+  for (const [kind, messages] of Object.entries(kinds))
+    for (const message of messages) assert.is(pullFailureKind(message), kind, message);
 });
 
 test('while the registry is down, only credentials that it accepted get the image', async () => {
-  const dir = scratch(), image = 'r.test/app:1', login = { username: 'me', password: 'right' }, wrong = { ...login, password: 'wrong' };
-  let failure = null, lender;
+  const dir = scratch(),
+    image = 'r.test/app:1',
+    login = { username: 'me', password: 'right' },
+    wrong = { ...login, password: 'wrong' };
+  let failure = null,
+    lender;
   const store = {
     async pull(_name, [credential], _signal, accepted) {
       if (failure !== null) throw new Error(failure);
       accepted(credential);
       return 'id';
     },
-    find: async () => ({ id: 'id', repoDigests: [`r.test/app@${blob.digest}`] }), list: async () => [],
+    find: async () => ({ id: 'id', repoDigests: [`r.test/app@${blob.digest}`] }),
+    list: async () => [],
   };
-  const cluster = { node: 'a', pushed: () => null, store: async () => ({ offers: async () => [] }), lend(given) { lender = given; } };
+  const cluster = {
+    node: 'a',
+    pushed: () => null,
+    store: async () => ({ offers: async () => [] }),
+    lend(given) {
+      lender = given;
+    },
+  };
   const { pull } = podImages({ store, pulled: openPulledImages(dir) }, dir, cluster);
-  const offered = async (name, credential) => await lender.offer(name, [grantOf('r.test/app', credential)]) !== null;
+  const offered = async (name, credential) => (await lender.offer(name, [grantOf('r.test/app', credential)])) !== null;
   await pull(image, [login]);
   assert.equal(await Promise.all([login, wrong, null].map((each) => offered(image, each))), [true, false, false]);
   assert.ok(await offered(`r.test/app@${blob.digest}`, login));
 
   failure = down;
   assert.match((await pull(image, [login])).warning, `Using r.test/app@${blob.digest} from node a`);
-  for (const credentials of [[], [wrong]]) assert.match(await pull(image, credentials).catch(String), "with this pod's credentials");
+  for (const credentials of [[], [wrong]])
+    assert.match(await pull(image, credentials).catch(String), "with this pod's credentials");
   failure = denied;
   assert.is(await pull(image, [login]).catch(String), `Error: ${denied}`);
   failure = down;

@@ -5,12 +5,18 @@ import type { KubeconfigFlags } from '../../../../../runtime/client/kubeconfig-f
 
 export interface Kubeconfig {
   readonly 'current-context': string;
-  readonly contexts: readonly { readonly name: string;
-    readonly context: { readonly cluster: string; readonly user: string } }[];
-  readonly clusters: readonly { readonly name: string;
-    readonly cluster: { readonly server: string; readonly 'certificate-authority-data'?: string } }[];
-  readonly users: readonly { readonly name: string;
-    readonly user: { readonly 'client-certificate-data'?: string; readonly 'client-key-data'?: string } }[];
+  readonly contexts: readonly {
+    readonly name: string;
+    readonly context: { readonly cluster: string; readonly user: string };
+  }[];
+  readonly clusters: readonly {
+    readonly name: string;
+    readonly cluster: { readonly server: string; readonly 'certificate-authority-data'?: string };
+  }[];
+  readonly users: readonly {
+    readonly name: string;
+    readonly user: { readonly 'client-certificate-data'?: string; readonly 'client-key-data'?: string };
+  }[];
 }
 
 export const findKubeconfig = (flags: KubeconfigFlags): string => findKubeconfigs(flags)[0];

@@ -30,7 +30,12 @@ type Finding = readonly [Obstacle, string] | null;
 
 /** The first that applies is the explanation. */
 const explanations: readonly ((subject: Case) => Finding)[] = [
-  lostQuorum, barePod, strandedClaim, pinned, noRoom, notEvicted,
+  lostQuorum,
+  barePod,
+  strandedClaim,
+  pinned,
+  noRoom,
+  notEvicted,
   ({ cluster, workload }) => ['other', missingReason(cluster, workload)],
 ];
 
@@ -40,13 +45,16 @@ export function diagnose(subject: Case, result: ApplicationResult): Outcome | nu
   const finding = recovered ? blockedDrain(subject) : explanations.map((explain) => explain(subject)).find(Boolean);
   if (!finding && readySeconds === null) return null;
   // A drain within a budget takes one replica after another, so this can span several recoveries.
-  const degradedSeconds = timeline.reduce((sum, { at, ready, desired }, i) =>
-    ready < Math.min(subject.pods.length, desired) ? sum + (timeline[i + 1]?.at ?? at) - at : sum, 0);
+  const degradedSeconds = timeline.reduce(
+    (sum, { at, ready, desired }, i) =>
+      ready < Math.min(subject.pods.length, desired) ? sum + (timeline[i + 1]?.at ?? at) - at : sum,
+    0,
+  );
   return {
     downSeconds: !recovered && timeline.at(-1)?.ready === 0 ? null : downtimeSeconds,
     degradedSeconds: recovered ? Number(degradedSeconds.toFixed(3)) : null,
     obstacle: finding?.[0] ?? null,
-    why: [exposure(subject), ...finding ? [finding[1]] : []].join('; '),
+    why: [exposure(subject), ...(finding ? [finding[1]] : [])].join('; '),
     timeline,
   };
 }
@@ -54,9 +62,10 @@ export function diagnose(subject: Case, result: ApplicationResult): Outcome | nu
 const onFailedNodes = (pods: readonly Pod[], { nodes }: Failure): Pod[] =>
   pods.filter(({ spec }) => nodes.includes(spec.nodeName ?? ''));
 
-const survivors = ({ cluster, failure }: Case): SelectableNode[] => cluster.spec.nodes
-  .filter(({ name }) => !failure.nodes.includes(name) && !cluster.offline.has(name))
-  .map((metadata) => ({ metadata }));
+const survivors = ({ cluster, failure }: Case): SelectableNode[] =>
+  cluster.spec.nodes
+    .filter(({ name }) => !failure.nodes.includes(name) && !cluster.offline.has(name))
+    .map((metadata) => ({ metadata }));
 
 const leftBehind = ({ cluster, workload, failure }: Case): Pod[] =>
   onFailedNodes(podsOf(cluster.state(), workload), failure);
@@ -72,7 +81,8 @@ function exposure({ cluster, pods, failure }: Case): string {
   }
   if (hit.length === 0) return 'its pods are displaced by others';
   if (pods.length === 1) return `its only replica is on ${where}`;
-  if (hit.length === pods.length) return `${pods.length === 2 ? 'both' : `all ${pods.length}`} replicas are on ${where}`;
+  if (hit.length === pods.length)
+    return `${pods.length === 2 ? 'both' : `all ${pods.length}`} replicas are on ${where}`;
   return `${hit.length} of ${pods.length} replicas ${hit.length === 1 ? 'is' : 'are'} on ${where}`;
 }
 
@@ -86,12 +96,14 @@ function barePod({ workload }: Case): Finding {
 
 function strandedClaim(subject: Case): Finding {
   const { cluster, failure, workload, pods } = subject;
-  const stranded = onFailedNodes(pods, failure).flatMap(claimNamesOf).find((name) => {
-    const claim = get<PersistentVolumeClaim>(cluster.state(), claimKey(workload.metadata.namespace, name));
-    const volume = get<PersistentVolume>(cluster.state(), volumeKey(claim?.spec.volumeName ?? ''));
-    const required = volume?.spec.nodeAffinity?.required;
-    return required !== undefined && !survivors(subject).some((node) => matchesNodeSelector(required, node));
-  });
+  const stranded = onFailedNodes(pods, failure)
+    .flatMap(claimNamesOf)
+    .find((name) => {
+      const claim = get<PersistentVolumeClaim>(cluster.state(), claimKey(workload.metadata.namespace, name));
+      const volume = get<PersistentVolume>(cluster.state(), volumeKey(claim?.spec.volumeName ?? ''));
+      const required = volume?.spec.nodeAffinity?.required;
+      return required !== undefined && !survivors(subject).some((node) => matchesNodeSelector(required, node));
+    });
   if (stranded === undefined) return null;
   return ['claim', `its claim ${stranded} is on the ${failure.kind === 'drain' ? 'drained' : 'dead'} node`];
 }
@@ -128,8 +140,11 @@ function notEvicted(subject: Case): Finding {
   const [pod] = subject.failure.kind === 'drain' ? [] : leftBehind(subject);
   if (pod === undefined) return null;
   if (subject.workload.kind === 'StatefulSet') {
-    return ['identity', `${pod.metadata.name} is not replaced until its node returns or is removed with \`shoal leave\``
-      + `; ${fenceAnnotation} in its pod template would let it move by itself`];
+    return [
+      'identity',
+      `${pod.metadata.name} is not replaced until its node returns or is removed with \`shoal leave\`` +
+        `; ${fenceAnnotation} in its pod template would let it move by itself`,
+    ];
   }
   return isActive(pod) ? ['other', 'its pods are not evicted: they tolerate the outage, or most nodes are down'] : null;
 }

@@ -9,9 +9,11 @@ export function nestedMountPoints(pod: Pod, volume: string): readonly string[] {
   return containersOf(pod).flatMap(({ volumeMounts = [] }) => {
     const whole = volumeMounts.filter(({ subPath, subPathExpr }) => !subPath && !subPathExpr);
     const targets = whole.map(({ mountPath }) => mountTarget(mountPath));
-    return whole.filter(({ name }) => name === volume).flatMap(({ mountPath }) => {
-      const prefix = `${mountTarget(mountPath)}/`;
-      return targets.filter((target) => target.startsWith(prefix)).map((target) => target.slice(prefix.length));
-    });
+    return whole
+      .filter(({ name }) => name === volume)
+      .flatMap(({ mountPath }) => {
+        const prefix = `${mountTarget(mountPath)}/`;
+        return targets.filter((target) => target.startsWith(prefix)).map((target) => target.slice(prefix.length));
+      });
   });
 }
