@@ -5,7 +5,7 @@ import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { HostEventOf, HostPortName } from '../../cluster/ports/host.ts';
 import type { Concerns } from '../../cluster/state/concerns.ts';
 import type { Change } from '../../cluster/state/types.ts';
-import type { PeerServices } from '../services.ts';
+import type { PeerServices } from '../core/services.ts';
 
 /** An agent implements only what it needs. Any of these can be called before `start`. */
 export interface Agent {

@@ -2,7 +2,7 @@
 
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type { Core } from '../core/core.ts';
-import type { HostServices } from '../services.ts';
+import type { HostServices } from '../core/services.ts';
 
 export interface HostCalls extends HostServices {
   /** A reply that arrives after its timeout is dropped. */

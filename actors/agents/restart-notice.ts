@@ -9,7 +9,7 @@ import { restartAnnotation } from '../../cluster/objects/outages.ts';
 import { isActive } from '../../cluster/objects/pod-state.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { get, podsOnNode } from '../../cluster/state/query.ts';
-import type { PeerServices } from '../services.ts';
+import type { PeerServices } from '../core/services.ts';
 import type { Agent } from './agent.ts';
 
 export interface RestartNotice extends Agent {

@@ -4,7 +4,7 @@ import { limits } from '../../cluster/limits.ts';
 import { newDistribution, observe } from '../../cluster/metrics.ts';
 import type { Distribution, Family } from '../../cluster/metrics.ts';
 import type { ContainersEvent, RuntimeCall } from '../../cluster/ports.ts';
-import type { RuntimeResult } from '../services.ts';
+import type { RuntimeResult } from '../core/services.ts';
 import type { Core } from '../core/core.ts';
 
 export interface RuntimeCalls {

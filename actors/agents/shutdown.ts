@@ -10,7 +10,7 @@ import { mobilityOf } from '../../cluster/state/mobility.ts';
 import { podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { isEnded } from '../../cluster/objects/pod-state.ts';
-import type { PeerServices } from '../services.ts';
+import type { PeerServices } from '../core/services.ts';
 import type { PodActor } from './kubelet/pod-actor.ts';
 import { containersOf } from './pod/context.ts';
 import type { Verdict } from './pod/context.ts';

@@ -60,10 +60,10 @@ import type { LeaseAges } from './node/lease-ages.ts';
 import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
-import { createRecorder } from '../recorder.ts';
+import { createRecorder } from '../core/recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
 import type { SchedulerFigures } from './scheduler/machine.ts';
-import type { PeerServices } from '../services.ts';
+import type { PeerServices } from '../core/services.ts';
 import { volumeTaskController } from './controllers/volume-task/controller.ts';
 
 export interface LeaderActors {

@@ -2,7 +2,7 @@
 
 import type { PeerId, Term } from '../../cluster/ids.ts';
 import type { Applied } from '../../cluster/state/types.ts';
-import type { PeerServices } from '../services.ts';
+import type { PeerServices } from '../core/services.ts';
 import { createLeaderActors } from './leader.ts';
 import type { LeaderActors, LeaderFigures } from './leader.ts';
 import { createLeaseAges } from './node/lease-ages.ts';

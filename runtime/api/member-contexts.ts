@@ -1,8 +1,8 @@
 // The other members' API servers and the virtual IP, for a kubeconfig that outlives the peer that wrote it.
 
 import { apiPortKey } from '../../actors/agents/kubelet/registration.ts';
-import type { Peer } from '../../actors/peer.ts';
-import { nodeOf } from '../../actors/replication/member-nodes.ts';
+import type { Peer } from '../../actors/member/member.ts';
+import { nodeOf } from '../../actors/member/status/member-nodes.ts';
 import { floatingIpAt, floatingIpSettingsOf } from '../../cluster/state/floating-ips.ts';
 import type { KubeconfigPeer } from './http/kubeconfig.ts';
 

@@ -2,8 +2,8 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
-import type { CertificatesAnswer } from '../../actors/serving/certificates.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
+import type { CertificatesAnswer } from '../../actors/member/serving/certificates.ts';
 import { certificateLimits } from '../../cluster/limits/certificates.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import { openClient } from '../client/requests.ts';

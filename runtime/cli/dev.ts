@@ -19,7 +19,7 @@ import { refuseForeignDevFiles, resolveRuntime, trafficNotice } from '../admin/d
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { createNetworkIdentity } from '../replication/libp2p.ts';
 import { portMax, WrongCall } from './arguments.ts';

@@ -1,6 +1,6 @@
 // What `shoal status` and `shoal token create` print about floating addresses.
 
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 
 export const floatingIpColumns = ['FLOATING IP', 'FOR', 'HELD BY'];
 

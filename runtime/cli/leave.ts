@@ -2,7 +2,7 @@
 // What always holds: a peer that may be alive leaves only where somebody typed its name, or said --yes.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { owningPeer } from '../api/http/revocation.ts';
 import { agreed } from './ask.ts';
 import { localWorker } from '../client/kubeconfig-files.ts';

@@ -5,7 +5,7 @@ import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { agreed } from './ask.ts';
 import { awaitRedundancy } from './redundancy.ts';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 
 /** Enough for a slow machine to restart and copy a large state. */
 const timeoutMs = 300_000;

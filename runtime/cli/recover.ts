@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import pc from 'picocolors';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { agreed } from './ask.ts';
 import { openClient } from '../client/requests.ts';

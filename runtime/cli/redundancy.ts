@@ -2,7 +2,7 @@
 // votes, so Ready nodes alone don't answer that.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { quorum, votersFor } from '../../cluster/log/voters.ts';
 import type { Client } from '../client/requests.ts';
 

@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
-import { givenUpReason, leftReason, promotedReason } from '../../actors/membership/departures.ts';
+import { givenUpReason, leftReason, promotedReason } from '../../actors/peer/departures.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import { maxSizeMBDefault } from '../peer/audit.ts';

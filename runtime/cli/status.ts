@@ -1,7 +1,7 @@
 // `shoal status`: who is in the cluster, who leads, how far each has got, and what it can still lose.
 
 import pc from 'picocolors';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { certificateWarnings } from './certs.ts';
 import { localWorker } from '../client/kubeconfig-files.ts';
 import { openClient } from '../client/requests.ts';

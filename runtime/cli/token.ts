@@ -3,7 +3,7 @@
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { secretFromToken, tokenFromSecret } from '../../cluster/join.ts';
 import type { Secret } from '../../cluster/objects/types.ts';
 import { humanDuration } from '../../cluster/objects/time.ts';

@@ -2,7 +2,7 @@
 // The unit goes last, so the command can be repeated after a failure.
 
 import { join } from 'node:path';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { readSettings } from '../peer/settings.ts';
 import { agreed } from './ask.ts';
 import { closeFirewall } from '../admin/firewall/host-firewall.ts';

@@ -1,6 +1,6 @@
 // What `shoal status` says about workers: on a member, and on a worker's own machine.
 
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 
 type Workers = NonNullable<PeerStatus['workers']>;
 

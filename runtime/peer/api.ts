@@ -1,7 +1,7 @@
 // Keeps a peer's HTTPS listeners, its kubeconfig and its copy of the CA in line with the cluster state.
 
 import { join } from 'node:path';
-import type { Peer } from '../../actors/peer.ts';
+import type { Peer } from '../../actors/member/member.ts';
 import { keyRingOf } from '../../cluster/api/access/keys.ts';
 import { clientAuthorities, joinPem, trustIn } from '../../cluster/api/certificates/trust.ts';
 import type { Trust } from '../../cluster/api/certificates/trust.ts';

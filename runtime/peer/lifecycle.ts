@@ -1,13 +1,7 @@
 // Logs a peer's lifecycle, and records in its settings whether it belongs to a cluster.
 
-import {
-  givenUpReason,
-  leftReason,
-  promotedReason,
-  refusedPrefix,
-  toldReason,
-} from '../../actors/membership/departures.ts';
-import type { Lifecycle } from '../../actors/peer.ts';
+import { givenUpReason, leftReason, promotedReason, refusedPrefix, toldReason } from '../../actors/peer/departures.ts';
+import type { Lifecycle } from '../../actors/member/member.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { atLevel } from '../host/logging.ts';
 import type { LogLevel } from '../host/logging.ts';

@@ -2,7 +2,7 @@
 
 import { statfsSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
-import type { NodeCapacity } from '../../actors/services.ts';
+import type { NodeCapacity } from '../../actors/core/services.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Settings } from './settings.ts';
 

@@ -90,7 +90,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'event-dropped', area: 'api', oracle: 'watch-is-history',
     what: 'a watch with much to tell at once drops some of it',
     edits: [{
-      file: 'actors/serving/watches.ts', find: '    group.outgoing += text;',
+      file: 'actors/member/serving/watches.ts', find: '    group.outgoing += text;',
       replace: '    if (group.outgoing.length < 6_000) group.outgoing += text;',
     }],
     draw: { classes: ['partition', 'pause', 'clog', 'links'] },

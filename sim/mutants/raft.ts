@@ -11,7 +11,7 @@ const votes: readonly Mutant[] = [
     name: 'term-and-vote-apart', area: 'raft', oracle: 'promises-are-durable',
     what: 'term and vote are persisted apart, and only the first is waited for',
     edits: [{
-      file: 'actors/replication/consensus.ts',
+      file: 'actors/member/replication/consensus.ts',
       find: "case 'persist': return core.ports.disk.write(effect);",
       replace: `case 'persist': {
         const { hard } = effect;
@@ -108,7 +108,7 @@ const promises: readonly Mutant[] = [
     name: 'newcomer-keeps-vote', area: 'raft', oracle: 'newcomers-learn',
     what: 'a voter that lost its log is let in again as the voter that it was',
     edits: [{
-      file: 'actors/membership/wishes.ts', find: 'if (known.voter && !wish.renews) return false;', replace: '',
+      file: 'actors/member/membership/wishes.ts', find: 'if (known.voter && !wish.renews) return false;', replace: '',
     }],
     draw: { classes: ['wipe', 'crash', 'partition'], users: writers, chaosOnly: true },
   },
@@ -265,7 +265,7 @@ const membership: readonly Mutant[] = [
         replace: 'leading.transfer !== null',
       },
       {
-        file: 'actors/membership/members.ts', find: "view?.role === 'leader' && view.ready;",
+        file: 'actors/member/membership/members.ts', find: "view?.role === 'leader' && view.ready;",
         replace: "view?.role === 'leader';",
       },
     ],

@@ -11,7 +11,7 @@ export const upgradeMutants: readonly Mutant[] = [
     what: 'the leader trusts what the Nodes said, though a member that is away may have been rolled back since',
     edits: [
       {
-        file: 'actors/membership/activation.ts',
+        file: 'actors/member/membership/activation.ts',
         find: ' || !members.every(({ id }) => open.confirmed.has(id))',
         replace: '',
       },

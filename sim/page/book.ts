@@ -3,7 +3,7 @@
 // What always holds: at most twice as many items as are wanted are in it; nothing in it changes the run.
 
 import type { PeerEvent } from '../../cluster/ports.ts';
-import type { Peer } from '../../actors/peer.ts';
+import type { Peer } from '../../actors/member/member.ts';
 import type { FaultPlan } from '../faults/plan.ts';
 import type { World } from '../world/world.ts';
 import { createActorNotes, isSame, lookAt, noProcess, podsOf } from './look.ts';

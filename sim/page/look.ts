@@ -2,7 +2,7 @@
 // at what the peer says of itself, at what it has noted, and at what truly runs on the machine.
 // What always holds: looking changes nothing.
 
-import type { Peer } from '../../actors/peer.ts';
+import type { Peer } from '../../actors/member/member.ts';
 import type { SimHost } from '../ports/containers.ts';
 import type { Note } from '../ports/trace.ts';
 import type { PeerState } from './data.ts';

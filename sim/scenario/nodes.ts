@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
 import type { KubeObject, Taint } from '../../cluster/objects/types.ts';
-import type { NodeCapacity } from '../../actors/services.ts';
+import type { NodeCapacity } from '../../actors/core/services.ts';
 import { scenarioLimits } from './limits.ts';
 import { labelKey, labelValue, objectName, quantity } from './values.ts';
 import { workerLabel } from '../../cluster/objects/workers.ts';

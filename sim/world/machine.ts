@@ -13,8 +13,8 @@ import type {
 } from '../../cluster/ports.ts';
 import { noContacts } from '../../cluster/ports/contacts.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
-import { createPeer } from '../../actors/peer.ts';
-import type { Lifecycle, Peer } from '../../actors/peer.ts';
+import { createPeer } from '../../actors/member/member.ts';
+import type { Lifecycle, Peer } from '../../actors/member/member.ts';
 import type { PeerConfig } from '../../actors/core/core.ts';
 import type { Canary } from './canary.ts';
 import { spoilDisk } from './canary.ts';
@@ -62,7 +62,7 @@ import { foundingLevel, initialRelease, releaseConfig } from './upgrade.ts';
 import { createSimWatchdog } from '../ports/watchdog.ts';
 import type { SimWatchdog } from '../ports/watchdog.ts';
 import { startsAsWorker, withWorkers, workerDisk, workerLinks } from './workers.ts';
-import { createWorker } from '../../actors/workers/worker.ts';
+import { createWorker } from '../../actors/worker/worker.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 
 export interface Machine {

@@ -6,7 +6,7 @@ import { probersIn } from '../../actors/agents/paths/targets.ts';
 import { networkPlan } from '../../actors/agents/podnetwork/plan.ts';
 import { routesOf } from '../../actors/agents/service/routes.ts';
 import type { PeerConfig } from '../../actors/core/core.ts';
-import type { Worker } from '../../actors/workers/worker.ts';
+import type { Worker } from '../../actors/worker/worker.ts';
 import { resourceName } from '../../cluster/ids.ts';
 import type { DiskPort, DiskRecovery, WorkerLinks } from '../../cluster/ports.ts';
 import { workerTokenSecret } from '../../cluster/workers/tokens.ts';

@@ -7,8 +7,8 @@ import { votersFor } from '../../cluster/log/voters.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
 import type { ShutdownGrace } from '../../actors/agents/shutdown.ts';
-import { toldReason } from '../../actors/peer.ts';
-import { givenUpReason, leftReason, promotedReason } from '../../actors/membership/departures.ts';
+import { toldReason } from '../../actors/member/member.ts';
+import { givenUpReason, leftReason, promotedReason } from '../../actors/peer/departures.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
 import { createRandom, hash32, hashText, hexOf } from '../../cluster/random.ts';
 import { spoilState } from './canary.ts';
@@ -46,7 +46,7 @@ import { createLevelCheck } from '../check/log/levels.ts';
 import { isWaived } from './waivers.ts';
 import { releases } from './upgrade.ts';
 import { becomeMember, createWorkerCheck } from './workers.ts';
-import type { Worker } from '../../actors/workers/worker.ts';
+import type { Worker } from '../../actors/worker/worker.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 
 export interface World {

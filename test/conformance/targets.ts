@@ -5,7 +5,7 @@ import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { startCluster, until } from '../e2e/cluster.ts';
 import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 

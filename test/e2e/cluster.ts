@@ -11,7 +11,7 @@ import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { openClient } from '../../runtime/client/requests.ts';
 import { removePods } from '../../runtime/admin/remove-pods.ts';
 import { makeToken } from '../../runtime/cli/token.ts';

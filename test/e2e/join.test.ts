@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import type { NetworkEvent } from '../../cluster/ports.ts';
 import { createNetwork } from '../../runtime/replication/libp2p.ts';
 import { freePort } from '../ports.ts';

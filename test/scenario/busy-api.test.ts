@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createWatches } from '../../actors/serving/watches.ts';
+import { createWatches } from '../../actors/member/serving/watches.ts';
 import { createApiWorld } from '../unit/cluster/api/api-world.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 

@@ -2,7 +2,7 @@
 // any peer has, no request through a healthy node may fail. Arguments select faults by name.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { count, printTable } from '../../bench/figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';

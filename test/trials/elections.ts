@@ -2,7 +2,7 @@
 // under a write load. Arguments select parts: disk-stalls, slow-network, pod-starts, process-dies, host-silent.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { printTable } from '../../bench/figures.ts';
 import { assert, present } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';

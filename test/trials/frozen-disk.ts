@@ -2,7 +2,7 @@
 // within 15 s, and from then on no request through a healthy node may fail. Arguments: `follower`, `leader`, or both.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { count, printTable } from '../../bench/figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { printTable } from '../../bench/figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';

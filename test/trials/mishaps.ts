@@ -3,7 +3,7 @@
 import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { assert, present } from '../../cluster/assert.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';

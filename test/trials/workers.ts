@@ -4,7 +4,7 @@
 
 import { readFileSync } from 'node:fs';
 import { assert, present } from '../../cluster/assert.ts';
-import type { PeerStatus } from '../../actors/replication/status.ts';
+import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { until } from '../e2e/cluster.ts';
 import { printLogs } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';

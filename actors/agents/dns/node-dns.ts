@@ -8,7 +8,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
 import { lowerBound } from '../../../cluster/state/order.ts';
 import { list } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { isWorkerNode } from '../../../cluster/objects/workers.ts';
 

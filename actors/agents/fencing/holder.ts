@@ -9,8 +9,8 @@ import { leaseSecondsOf } from '../../../cluster/objects/fencing.ts';
 import type { LeaseTerms } from '../../../cluster/objects/fencing.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { GuardOrder } from '../../../cluster/ports/watchdog.ts';
-import type { Recorder } from '../../recorder.ts';
-import type { PeerServices, RuntimeResult } from '../../services.ts';
+import type { Recorder } from '../../core/recorder.ts';
+import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import { isGranted, renewalOp } from './renewal.ts';
 
 export interface LeaseHolder {

@@ -8,7 +8,7 @@ import type { Lease, Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Op } from '../../../cluster/state/types.ts';
-import type { PeerServices, SubmitOutcome } from '../../services.ts';
+import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 
 /**
  * A lease of fixed length expects no revision, so that a slow renewal doesn't make the next one conflict. That of a

@@ -7,8 +7,8 @@ import { updateOp } from '../../../cluster/objects/objects.ts';
 import type { FloatingIpPort, FloatingIpReply } from '../../../cluster/ports/floating-ip.ts';
 import { floatingIpAt } from '../../../cluster/state/floating-ips.ts';
 import { get } from '../../../cluster/state/query.ts';
-import type { Recorder } from '../../recorder.ts';
-import type { HostServices, PeerServices } from '../../services.ts';
+import type { Recorder } from '../../core/recorder.ts';
+import type { HostServices, PeerServices } from '../../core/services.ts';
 
 /**
  * Returns a function that takes the records which this node should check. `finished` is called after each check that

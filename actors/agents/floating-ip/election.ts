@@ -9,7 +9,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 /** The reason in the heartbeat of a peer that is about to stop. It doesn't make the node NotReady. */
 export const stoppingReason = 'the peer is stopping';

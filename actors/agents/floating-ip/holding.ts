@@ -2,7 +2,7 @@
 
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
 import type { FloatingIpPort } from '../../../cluster/ports/floating-ip.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 export interface AddressHolder {
   /**

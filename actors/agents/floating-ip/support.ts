@@ -6,7 +6,7 @@ import type { FloatingIpSupport } from '../../../cluster/objects/floating-ip.ts'
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 export interface SupportReport {
   set(support: FloatingIpSupport): void;

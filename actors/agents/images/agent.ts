@@ -10,8 +10,8 @@ import type { StoredImage } from '../../../cluster/objects/stored-images.ts';
 import type { ImageStoreEvent, ImageStorePort } from '../../../cluster/ports/image-store.ts';
 import { imagesIn } from '../../../cluster/state/images.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { startRoot } from '../../root.ts';
-import type { HostServices, PeerServices } from '../../services.ts';
+import { startRoot } from '../../core/root.ts';
+import type { HostServices, PeerServices } from '../../core/services.ts';
 import type { Agent } from '../agent.ts';
 import { blobsToKeep, dutiesOf, withoutCopy, withResult } from './duties.ts';
 

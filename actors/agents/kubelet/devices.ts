@@ -5,7 +5,7 @@ import { quantityValue } from '../../../cluster/objects/quantity.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
 import type { DeviceAccess, DeviceInventory, DevicesEvent } from '../../../cluster/ports/devices.ts';
-import type { PeerServices, RuntimeResult } from '../../services.ts';
+import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import { containerNamed, initContainersOf, roleOf } from '../pod/context.ts';
 
 export interface DeviceManager {

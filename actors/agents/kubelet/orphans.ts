@@ -4,7 +4,7 @@
 // sweep that fails is begun again by the next list.
 
 import type { ContainerFact, RuntimeCall, SandboxFact } from '../../../cluster/ports.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 export interface Sweeper {
   /** `owns`: does a live pod have this uid? */

@@ -6,8 +6,8 @@
 import { limits } from '../../../cluster/limits.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { RuntimeCall } from '../../../cluster/ports.ts';
-import type { Recorder } from '../../recorder.ts';
-import type { PeerServices, RuntimeResult } from '../../services.ts';
+import type { Recorder } from '../../core/recorder.ts';
+import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import { readPullSecrets } from './pull-secrets.ts';
 
 /** `beganMs`: when the runtime was asked. */

@@ -14,7 +14,7 @@ import { get } from '../../../cluster/state/query.ts';
 import { withRestoredSettings } from '../../../cluster/state/restore.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
-import type { PeerServices, SubmitOutcome } from '../../services.ts';
+import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
 import { workerLabel } from '../../../cluster/objects/workers.ts';

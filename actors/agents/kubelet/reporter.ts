@@ -16,7 +16,7 @@ import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { PodView } from '../pod/status.ts';
 import { podStatus } from '../pod/status.ts';
-import type { PeerServices, SubmitOutcome } from '../../services.ts';
+import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeOf } from '../pod/runtime-fit.ts';
 
 export interface Reporter {

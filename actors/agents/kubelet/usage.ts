@@ -9,7 +9,7 @@
 import { limits } from '../../../cluster/limits.ts';
 import type { NodeUsage, PodUsage, RuntimeUsage, Usage, UsageCounters } from '../../../cluster/usage.ts';
 import type { PodContext } from '../pod/context.ts';
-import type { PeerServices, RuntimeResult } from '../../services.ts';
+import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 
 /** Null: the runtime did not tell. */
 export type UsageDone = (usage: NodeUsage | null) => void;

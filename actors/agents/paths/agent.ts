@@ -14,7 +14,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { withPathConditions } from './conditions.ts';
 import { withPlace } from './place.ts';

@@ -10,7 +10,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { backendOf } from '../../../cluster/state/network-settings.ts';
 import { list } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { natAddressFrom } from './nat.ts';
 
 /** What the host hasn't found out yet stays as it is. Returns the same object if nothing changes. */

@@ -10,7 +10,7 @@ import type { Detour } from '../../../cluster/objects/node-wireguard.ts';
 import type { PathsPort } from '../../../cluster/ports/paths.ts';
 import { podPathsIn } from '../../../cluster/state/pod-paths.ts';
 import type { ChosenPath, PathEnd, PodPaths } from '../../../cluster/state/pod-paths.ts';
-import type { HostServices, PeerServices } from '../../services.ts';
+import type { HostServices, PeerServices } from '../../core/services.ts';
 import { afterTrial, detourFor, detourOnTrial, withDetour } from './detours.ts';
 import { batchOf } from './targets.ts';
 import type { Path } from './verdict.ts';

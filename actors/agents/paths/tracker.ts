@@ -5,7 +5,7 @@ import { checksIn } from '../../../cluster/objects/node-checks.ts';
 import { describePaths } from '../../../cluster/objects/path-report.ts';
 import type { BrokenPath } from '../../../cluster/objects/path-report.ts';
 import type { PathsPort, PathTarget } from '../../../cluster/ports/paths.ts';
-import type { HostServices, PeerServices } from '../../services.ts';
+import type { HostServices, PeerServices } from '../../core/services.ts';
 import { batchOf, endpointsToTry, podsToTry, probersIn } from './targets.ts';
 import type { Prober } from './targets.ts';
 import { afterProbe, afterTest, needsTest } from './verdict.ts';

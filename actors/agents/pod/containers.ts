@@ -1,8 +1,8 @@
 // The container actors of one pod, and a plain view of each for the pod machine and the pod's status.
 
 import type { SnapshotFrom } from 'xstate';
-import { startRoot } from '../../root.ts';
-import type { RootActor } from '../../root.ts';
+import { startRoot } from '../../core/root.ts';
+import type { RootActor } from '../../core/root.ts';
 import { crashDelayMs } from './backoff.ts';
 import { latest, restarts } from './container-context.ts';
 import { containerMachine } from './container-machine.ts';

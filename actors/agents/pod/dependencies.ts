@@ -2,7 +2,7 @@
 
 import type { RuntimeCall } from '../../../cluster/ports.ts';
 import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts';
-import type { ActorClock, NodeCapacity, RuntimeResult } from '../../services.ts';
+import type { ActorClock, NodeCapacity, RuntimeResult } from '../../core/services.ts';
 import type { Lookup, PodContext, Time } from './context.ts';
 import type { KubeletSettings } from '../../core/kubelet-settings.ts';
 import type { ProbeRun } from './probe-counts.ts';

@@ -6,7 +6,7 @@
 import { decodeBase64 } from '../../../cluster/api/resources/base64.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Container, EnvVar, Pod, Service } from '../../../cluster/objects/types.ts';
-import type { NodeCapacity } from '../../services.ts';
+import type { NodeCapacity } from '../../core/services.ts';
 import { containersOf } from './context.ts';
 import type { Lookup } from './context.ts';
 import { resourceValue } from '../../../cluster/objects/resource-value.ts';

@@ -1,7 +1,7 @@
 // Takes the kubelet's decision on a pod's resize, and runs a resize machine for as long as there is work for one.
 
-import { startRoot } from '../../root.ts';
-import type { RootActor } from '../../root.ts';
+import { startRoot } from '../../core/root.ts';
+import type { RootActor } from '../../core/root.ts';
 import { isDeleted } from './context.ts';
 import type { PodContext, Trouble } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';

@@ -1,7 +1,7 @@
 // Records what the result of a runtime call says about a pod's sandboxes and containers.
 
 import type { ContainerFact, ContainerSpec, RuntimeCall, RuntimeFailure } from '../../../cluster/ports.ts';
-import type { RuntimeResult } from '../../services.ts';
+import type { RuntimeResult } from '../../core/services.ts';
 import type { PodContext, Time } from './context.ts';
 import { cannotRun, containerGone, containerStopped, recordContainer, recordSandbox, sandboxGone } from './facts.ts';
 

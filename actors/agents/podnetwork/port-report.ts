@@ -7,7 +7,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 /** Returns a function that updates the Node if it is out of date. A failed update is made up for by the next call. */
 export function createPortReport(services: PeerServices): (ports: readonly string[]) => void {

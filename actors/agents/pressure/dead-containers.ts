@@ -4,7 +4,7 @@
 // containers is started, whatever the runtime remembers.
 
 import type { PressureReading } from '../../../cluster/ports/pressure.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
 import { shortagesIn } from './conditions.ts';
 import { readPressure } from './measure.ts';

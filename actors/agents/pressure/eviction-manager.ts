@@ -4,10 +4,10 @@
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
-import type { Recorder } from '../../recorder.ts';
-import { startRoot } from '../../root.ts';
-import type { RootActor } from '../../root.ts';
-import type { PeerServices } from '../../services.ts';
+import type { Recorder } from '../../core/recorder.ts';
+import { startRoot } from '../../core/root.ts';
+import type { RootActor } from '../../core/root.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { PodContext, Verdict } from '../pod/context.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
 import { areDisksClear, pressureConditions, pressures, shortagesIn } from './conditions.ts';

@@ -6,7 +6,7 @@ import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import type { ImageFact } from '../../../cluster/ports.ts';
 import type { Supply } from '../../../cluster/ports/pressure.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';

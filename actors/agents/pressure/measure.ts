@@ -2,8 +2,8 @@
 
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import type { PressureReading } from '../../../cluster/ports/pressure.ts';
-import type { Recorder } from '../../recorder.ts';
-import type { PeerServices } from '../../services.ts';
+import type { Recorder } from '../../core/recorder.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
 import { noFootprint } from '../pod/volumes/footprint.ts';
 import type { Footprint } from '../pod/volumes/footprint.ts';

@@ -12,7 +12,7 @@ import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { isReplicatedClaim, recordOf } from '../../../cluster/state/replicated-volumes.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { Agent } from '../agent.ts';
 import { createCapacityReporter } from './capacity.ts';
 import type { CapacityReporter } from './capacity.ts';

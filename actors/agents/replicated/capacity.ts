@@ -7,8 +7,8 @@ import { storageNodeKey, storageNodes } from '../../../cluster/objects/replicate
 import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { startRoot } from '../../root.ts';
-import type { PeerServices } from '../../services.ts';
+import { startRoot } from '../../core/root.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { syncMachine } from '../pod/volumes/sync-machine.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
 

@@ -1,7 +1,7 @@
 // Ends the containers that still use a replicated volume's mount.
 
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { ContainersCommand } from './view.ts';
 
 /** Succeeds if none of the pods' containers is left. Killed ones are restarted by the kubelet, on the next mount. */

@@ -8,7 +8,7 @@ import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import type { StorageReply, StorageStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
 import { attachmentTasks, withObservations } from './attachment-tasks.ts';
 import { primaryTasks } from './primary-tasks.ts';

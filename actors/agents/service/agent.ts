@@ -1,6 +1,6 @@
 // Runs the Service actor once the state is complete. Until then the kernel keeps the rules of the previous run.
 
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { createServiceActor } from './machine.ts';
 import type { ServiceActor } from './machine.ts';

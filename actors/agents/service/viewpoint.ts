@@ -9,7 +9,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { nodesOfPeer } from '../../../cluster/state/node-index.ts';
 import { get } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { Reachability } from '../agent.ts';
 
 export interface Viewpoint {

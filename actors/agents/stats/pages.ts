@@ -3,7 +3,7 @@
 import { kubeletPageLimits } from '../../../cluster/limits/kubelet-pages.ts';
 import { metricsText } from '../../../cluster/metrics.ts';
 import type { NodeUsage, RuntimeUsage } from '../../../cluster/usage.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
 import { measureDisks, readPressure } from '../pressure/measure.ts';
 import type { DiskMeterParts } from '../pressure/measure.ts';

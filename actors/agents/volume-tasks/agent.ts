@@ -4,7 +4,7 @@ import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
 import { finished, volumeTasks } from '../../../cluster/objects/volume-task.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import type { Agent } from '../agent.ts';
 import { startAttempt } from './attempt.ts';
 import type { Attempt } from './attempt.ts';

@@ -14,7 +14,7 @@ import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { TaskCall, TaskReply } from '../../../cluster/ports/volume-tasks.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { boundVolumeOf, claimOfTask, podsUsing } from '../../../cluster/state/volume-tasks.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { jobOf } from './jobs.ts';
 import type { Job } from './jobs.ts';
 

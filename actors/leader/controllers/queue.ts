@@ -7,8 +7,8 @@
 // was added is looked at again at some time, unless the queue overflowed, which `overflowed` then says.
 
 import { limits } from '../../../cluster/limits.ts';
-import { createHeap, peek, pop, push } from '../../heap.ts';
-import type { Heap } from '../../heap.ts';
+import { createHeap, peek, pop, push } from '../../core/heap.ts';
+import type { Heap } from '../../core/heap.ts';
 
 export interface WorkQueue {
   /** By key; a key always holds a slash, so none is integer-like. */

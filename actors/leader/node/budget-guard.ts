@@ -9,7 +9,7 @@ import { isActive } from '../../../cluster/objects/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 /** Returns whether the pod's budgets can spare it. If so, it counts as gone from now on. */
 export type BudgetGuard = (pod: Pod) => boolean;

@@ -26,7 +26,7 @@ import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { isRestarting } from '../../../cluster/objects/outages.ts';
 import { timingsKey } from '../../../cluster/state/timings.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { defaultTolerationsOf } from './default-tolerations.ts';
 import { countNotReady } from './failed-checks.ts';
 import { createFailover } from './failover.ts';

@@ -11,7 +11,7 @@ import { isReplaceable, isRestarting } from '../../../cluster/objects/outages.ts
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { timingsOf } from '../../../cluster/state/timings.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { createBudgetGuard } from './budget-guard.ts';
 import type { BudgetGuard } from './budget-guard.ts';
 import { areMostNodesDown, checkGraceSeconds } from './failed-checks.ts';

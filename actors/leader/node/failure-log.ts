@@ -9,7 +9,7 @@ import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Condition, Node, Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 
 type Services = Pick<PeerServices, 'state' | 'trace' | 'wallMs'>;
 

@@ -30,7 +30,7 @@ import { mobilityOf } from '../../../cluster/state/mobility.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controllers/controller.ts';
 import { warningOf } from '../controllers/steps.ts';

@@ -19,7 +19,7 @@ import { claimable, dependents, get, list } from '../../../cluster/state/query.t
 import { isSpreadingAfterRestore } from '../../../cluster/state/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsKey, timingsOf } from '../../../cluster/state/timings.ts';
-import type { PeerServices } from '../../services.ts';
+import type { PeerServices } from '../../core/services.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, Step } from '../controllers/controller.ts';
 import { noteOf } from '../controllers/pod-creation.ts';

@@ -4,8 +4,8 @@
 // Plain data that the machine's context holds; the functions change it in place.
 
 import { limits } from '../../../cluster/limits.ts';
-import { createHeap, peek, pop, push } from '../../heap.ts';
-import type { Heap } from '../../heap.ts';
+import { createHeap, peek, pop, push } from '../../core/heap.ts';
+import type { Heap } from '../../core/heap.ts';
 
 export interface PodQueue {
   readonly items: Record<string, QueuedPod>;

@@ -1,6 +1,6 @@
 // Checks of the pod network that depend on the cluster: its range, its broken paths, WireGuard, and the MTU.
 
-import type { PeerStatus } from '../../../actors/replication/status.ts';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import {

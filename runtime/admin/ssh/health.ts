@@ -1,6 +1,6 @@
 // Judges from a cluster's status whether a node may be restarted, and whether it has come back.
 
-import type { PeerStatus } from '../../../actors/replication/status.ts';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
 
 /** Earlier releases report no problems. */
 export type ClusterStatus = Pick<PeerStatus, 'name' | 'quorum' | 'survives' | 'members' | 'workers'> &

@@ -1,6 +1,6 @@
 // Keeps a worker's certificates, its kubeconfig and its kubelet port in line with the cluster's CA and members.
 
-import type { Worker } from '../../../actors/workers/worker.ts';
+import type { Worker } from '../../../actors/worker/worker.ts';
 import { joinPem } from '../../../cluster/api/certificates/pem.ts';
 import { workerHostLimits } from '../../../cluster/limits/worker-host.ts';
 import { publicTrustIn } from '../../../cluster/workers/keys.ts';

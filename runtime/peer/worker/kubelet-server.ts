@@ -1,7 +1,7 @@
 // Answers the requests to a worker's kubelet port.
 
 import type { Socket } from 'node:net';
-import type { Worker } from '../../../actors/workers/worker.ts';
+import type { Worker } from '../../../actors/worker/worker.ts';
 import { clientAuthorities, joinPem } from '../../../cluster/api/certificates/trust.ts';
 import type { TrustedCertificates } from '../../../cluster/api/certificates/trust.ts';
 import { kubeletPortPage, pageResponse } from '../../../cluster/api/verbs/kubelet-pages.ts';

@@ -1,9 +1,9 @@
 // One worker in the real world: settings → ports → createWorker. It has no API, no commit feed and no key of the
 // cluster, and must not import the code for them.
 
-import { promotedReason } from '../../../actors/membership/departures.ts';
-import { createWorker } from '../../../actors/workers/worker.ts';
-import type { Worker } from '../../../actors/workers/worker.ts';
+import { promotedReason } from '../../../actors/peer/departures.ts';
+import { createWorker } from '../../../actors/worker/worker.ts';
+import type { Worker } from '../../../actors/worker/worker.ts';
 import { releaseMemoryWhenIdle } from '../../host/idle-memory.ts';
 import { atLevel } from '../../host/logging.ts';
 import { countBuffersWithHeap, exposeCollector, releaseStartupMemory } from '../../host/node-flags.ts';

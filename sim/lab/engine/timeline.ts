@@ -4,7 +4,7 @@
 
 import { policyPlugin } from '../../../actors/leader/scheduler/profile.ts';
 import { filters } from '../../../actors/leader/scheduler/filters.ts';
-import { createFlapTracker } from '../../../actors/replication/flaps.ts';
+import { createFlapTracker } from '../../../actors/member/replication/flaps.ts';
 import { Heap } from '../../../cluster/heap.ts';
 import { peerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';

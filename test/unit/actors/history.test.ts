@@ -3,8 +3,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Core } from '../../../actors/core/core.ts';
-import { createCompaction } from '../../../actors/replication/compaction.ts';
-import { expireHistory } from '../../../actors/replication/history.ts';
+import { createCompaction } from '../../../actors/member/replication/compaction.ts';
+import { expireHistory } from '../../../actors/member/replication/history.ts';
 import { index, objectKey, peerId, revision, term } from '../../../cluster/ids.ts';
 import { memoryLimits } from '../../../cluster/limits/memory.ts';
 import { dropUnusedTexts, jsonOf, keptBytes } from '../../../cluster/objects/encoded.ts';

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createInterest } from '../../../actors/serving/interest.ts';
+import { createInterest } from '../../../actors/member/serving/interest.ts';
 import type { WatchRequest } from '../../../cluster/protocol/request.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import { changesSince } from '../../../cluster/state/watch.ts';

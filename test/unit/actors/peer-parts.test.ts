@@ -3,13 +3,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createCommands } from '../../../actors/replication/commands.ts';
-import type { Batch, Commands } from '../../../actors/replication/commands.ts';
+import { createCommands } from '../../../actors/member/replication/commands.ts';
+import type { Batch, Commands } from '../../../actors/member/replication/commands.ts';
 import type { Core } from '../../../actors/core/core.ts';
-import { createReads } from '../../../actors/replication/reads.ts';
+import { createReads } from '../../../actors/member/replication/reads.ts';
 import { createRuntimeCalls } from '../../../actors/agents/runtime.ts';
-import { createLogStreams } from '../../../actors/serving/streams.ts';
-import type { RuntimeResult, SubmitOutcome } from '../../../actors/services.ts';
+import { createLogStreams } from '../../../actors/node-api/streams.ts';
+import type { RuntimeResult, SubmitOutcome } from '../../../actors/core/services.ts';
 import { index, objectKey, peerId, resourceName, revision } from '../../../cluster/ids.ts';
 import type { LogsRequest } from '../../../cluster/protocol/request.ts';
 import { limits } from '../../../cluster/limits.ts';

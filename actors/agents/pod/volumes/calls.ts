@@ -2,7 +2,7 @@
 
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
 import type { VolumeCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 
 export const hasVolumesPort = ({ host }: PeerServices): boolean => host?.ports.volumes !== undefined;
 

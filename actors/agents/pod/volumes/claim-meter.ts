@@ -9,9 +9,9 @@ import { claimKey, localVolumeOf, volumeKey, volumeSize } from '../../../../clus
 import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
 import { mebibytes } from '../../../../cluster/objects/volume-files.ts';
 import { get } from '../../../../cluster/state/query.ts';
-import { createRecorder } from '../../../recorder.ts';
-import { startRoot } from '../../../root.ts';
-import type { PeerServices } from '../../../services.ts';
+import { createRecorder } from '../../../core/recorder.ts';
+import { startRoot } from '../../../core/root.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import type { Agent } from '../../agent.ts';
 import { callVolumes, hasVolumesPort } from './calls.ts';
 import { localVolumesOn, recordData } from './local-data.ts';

@@ -2,7 +2,7 @@
 
 import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.ts';
 import type { StorageCall, StorageReply } from '../../../../cluster/ports/replicated-storage.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 
 const longCalls: readonly StorageCall['call'][] = [
   'publish',

@@ -2,7 +2,7 @@
 // so they are not part of it.
 
 import { etcVolumeName, spaceFor } from '../../../../cluster/objects/volume-files.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 import type { Prepared } from './pod-volumes.ts';
 

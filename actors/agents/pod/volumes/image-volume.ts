@@ -2,7 +2,7 @@
 
 import type { ImageSource, SetUpCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
 import { pushedImage } from '../../../../cluster/state/images.ts';
-import type { PeerServices, RuntimeResult } from '../../../services.ts';
+import type { PeerServices, RuntimeResult } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 
 export interface ImageVolumeRequest {

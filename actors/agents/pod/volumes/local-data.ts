@@ -7,7 +7,7 @@ import { localVolumeOf, storage } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
 import type { LocalSource, SetUpCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
 import { list } from '../../../../cluster/state/query.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 
 export const localVolumesOn = ({ state, self }: PeerServices): PersistentVolume[] =>

@@ -1,8 +1,8 @@
 // Measures a pod's emptyDir volumes, each by itself, so that one failure doesn't hide the size of the others.
 
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import type { Recorder } from '../../../recorder.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { Recorder } from '../../../core/recorder.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 
 export function measureEmptyDirs(

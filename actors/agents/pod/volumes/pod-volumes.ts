@@ -3,9 +3,9 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { VolumeCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
-import type { Recorder } from '../../../recorder.ts';
-import { startRoot } from '../../../root.ts';
-import type { PeerServices, RuntimeResult } from '../../../services.ts';
+import type { Recorder } from '../../../core/recorder.ts';
+import { startRoot } from '../../../core/root.ts';
+import type { PeerServices, RuntimeResult } from '../../../core/services.ts';
 import { nodeDns } from '../../dns/node-dns.ts';
 import { callEach, callVolumes, writesEtcFiles } from './calls.ts';
 import type { CsiVolumes } from './csi/node-volumes.ts';

@@ -5,7 +5,7 @@ import { inSyncSet, isOpen } from '../../../../cluster/objects/replicated-volume
 import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
 import type { SetUpCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 import { callEngine } from './engine-calls.ts';
 

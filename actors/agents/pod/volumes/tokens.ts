@@ -10,7 +10,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { defaultTokenSeconds, isApiAccessVolume } from '../../../../cluster/objects/volumes.ts';
 import type { TokenProjection, Volume } from '../../../../cluster/objects/volumes.ts';
 import { get } from '../../../../cluster/state/query.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import type { TokenRequest } from '../../../../cluster/protocol/workers.ts';

@@ -15,7 +15,7 @@ import { updateOp } from '../../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../../cluster/objects/time.ts';
 import type { Condition } from '../../../../cluster/objects/types.ts';
 import { get } from '../../../../cluster/state/query.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';

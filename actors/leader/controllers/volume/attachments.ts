@@ -39,7 +39,7 @@ import {
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices } from '../../../core/services.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';

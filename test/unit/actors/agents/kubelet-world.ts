@@ -15,8 +15,8 @@ import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { encodeCommand } from '../../../../cluster/wire.ts';
 import { createKubelet } from '../../../../actors/agents/kubelet/kubelet.ts';
 import type { Kubelet } from '../../../../actors/agents/kubelet/kubelet.ts';
-import { createRecorder } from '../../../../actors/recorder.ts';
-import type { NodeCapacity, PeerServices, RuntimeResult, SubmitOutcome } from '../../../../actors/services.ts';
+import { createRecorder } from '../../../../actors/core/recorder.ts';
+import type { NodeCapacity, PeerServices, RuntimeResult, SubmitOutcome } from '../../../../actors/core/services.ts';
 import { createSimContainers, createSimHost } from '../../../../sim/ports/containers.ts';
 import type { ContainerFaults, SimHost } from '../../../../sim/ports/containers.ts';
 

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { claimProblems } from '../../../../actors/replication/claim-problems.ts';
+import { claimProblems } from '../../../../actors/member/status/claim-problems.ts';
 import { parseToken } from '../../../../cluster/api/access/jwt.ts';
 import { foundingKeys, tokenKeysResource } from '../../../../cluster/api/access/keys.ts';
 import { isUnused } from '../../../../cluster/objects/local-data.ts';

@@ -28,7 +28,7 @@ import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { encodeCommand } from '../../../../cluster/wire.ts';
 import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
-import type { PeerServices, SubmitOutcome } from '../../../../actors/services.ts';
+import type { PeerServices, SubmitOutcome } from '../../../../actors/core/services.ts';
 import { localServices } from '../../../../actors/leader/controllers/apiservices.ts';
 import { createLeaderActors } from '../../../../actors/leader/leader.ts';
 import type { LeaderActors } from '../../../../actors/leader/leader.ts';

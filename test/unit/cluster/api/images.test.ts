@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { imageController } from '../../../../actors/leader/controllers/images/controller.ts';
-import { imageProblems, lastImageCopyOn } from '../../../../actors/replication/image-problems.ts';
+import { imageProblems, lastImageCopyOn } from '../../../../actors/member/status/image-problems.ts';
 import { handle } from '../../../../cluster/api/handle.ts';
 import { keyOf, newborn, resources } from '../../../../cluster/objects/objects.ts';
 import { imageKey } from '../../../../cluster/objects/stored-images.ts';

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket, WebSocketServer } from 'ws';
-import { createForwarding } from '../../../../actors/serving/forwarding.ts';
+import { createForwarding } from '../../../../actors/member/serving/forwarding.ts';
 import { handle } from '../../../../cluster/api/handle.ts';
 import { isProxyable } from '../../../../cluster/api/verbs/proxy-target.ts';
 import { limits } from '../../../../cluster/limits.ts';

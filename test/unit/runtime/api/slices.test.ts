@@ -11,7 +11,7 @@ import type { RequestId } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import type { Exchange } from '../../../../runtime/api/http/exchange.ts';
 import { pull, takesGzip } from '../../../../runtime/api/http/slices.ts';
-import { paceLargeBodies } from '../../../../actors/serving/large-bodies.ts';
+import { paceLargeBodies } from '../../../../actors/member/serving/large-bodies.ts';
 import type { ApiRequest } from '../../../../cluster/protocol/request.ts';
 import { createTurns } from '../../../../runtime/api/http/turns.ts';
 import { serveClients } from './serving-bench.ts';

@@ -2,7 +2,7 @@
 
 import { csiLimits } from '../../../../../cluster/limits/csi.ts';
 import type { CsiCall, CsiReply } from '../../../../../cluster/ports/csi.ts';
-import type { PeerServices } from '../../../../services.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 
 export const hasCsiPort = ({ host }: PeerServices): boolean => host?.ports.csi !== undefined;
 

@@ -12,8 +12,8 @@ import type { CsiReply, RegisteredDriver } from '../../../../../cluster/ports/cs
 import type { CsiSource } from '../../../../../cluster/ports/volumes.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
-import type { Recorder } from '../../../../recorder.ts';
-import type { PeerServices } from '../../../../services.ts';
+import type { Recorder } from '../../../../core/recorder.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 import { callCsi } from './calls.ts';
 import { expandRequest } from './requests.ts';
 

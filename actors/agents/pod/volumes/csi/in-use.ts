@@ -5,8 +5,8 @@ import { sameContent } from '../../../../../cluster/canonical.ts';
 import { resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../../cluster/objects/types.ts';
 import { attachmentsOnNode } from '../../../../../cluster/state/csi.ts';
-import { startRoot } from '../../../../root.ts';
-import type { PeerServices } from '../../../../services.ts';
+import { startRoot } from '../../../../core/root.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 import { syncMachine } from '../sync-machine.ts';
 import { ownNode } from './own-node.ts';
 

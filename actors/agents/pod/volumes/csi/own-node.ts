@@ -4,7 +4,7 @@ import { objectKey } from '../../../../../cluster/ids.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../../cluster/objects/types.ts';
 import { get } from '../../../../../cluster/state/query.ts';
-import type { PeerServices } from '../../../../services.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 
 /** Null if there is none, and until the state has caught up after a restart. */
 export const ownNode = (services: PeerServices): Node | null =>

@@ -5,7 +5,7 @@ import { csiLimits } from '../../../../../cluster/limits/csi.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import type { CsiMount } from '../../../../../cluster/ports/csi.ts';
 import type { CsiSource, SetUpCall, VolumeReply } from '../../../../../cluster/ports/volumes.ts';
-import type { PeerServices } from '../../../../services.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 import { callVolumes } from '../calls.ts';
 import { callCsi } from './calls.ts';
 import type { CsiVolumes } from './node-volumes.ts';

@@ -14,9 +14,9 @@ import type { CsiMount, CsiMountId, CsiReply, RegisteredDriver } from '../../../
 import type { CsiSource } from '../../../../../cluster/ports/volumes.ts';
 import { driverSpecOf, needsAttachment } from '../../../../../cluster/state/csi.ts';
 import { podsOnNode } from '../../../../../cluster/state/query.ts';
-import type { Recorder } from '../../../../recorder.ts';
-import { startRoot } from '../../../../root.ts';
-import type { PeerServices } from '../../../../services.ts';
+import type { Recorder } from '../../../../core/recorder.ts';
+import { startRoot } from '../../../../core/root.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 import { callVolumes } from '../calls.ts';
 import { syncMachine } from '../sync-machine.ts';
 import { callCsi, notRegistered } from './calls.ts';

@@ -37,7 +37,7 @@ import type { Pod } from '../../../../../cluster/objects/types.ts';
 import { isLeased } from '../../../../../cluster/state/fencing.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
-import type { PeerServices } from '../../../../services.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 import { nothing } from '../../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../../controller.ts';
 import { keysOfAll, writeOne } from '../../steps.ts';

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { standingOf } from '../../../../../actors/agents/paths/standing.ts';
 import { batchOf } from '../../../../../actors/agents/paths/targets.ts';
 import { afterProbe, afterTest, needsTest, nodesToSkip } from '../../../../../actors/agents/paths/verdict.ts';
-import { pathProblems } from '../../../../../actors/replication/path-problems.ts';
+import { pathProblems } from '../../../../../actors/member/status/path-problems.ts';
 import { conditionFor, reportOf } from '../../../../../cluster/objects/path-report.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 

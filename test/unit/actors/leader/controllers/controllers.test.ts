@@ -13,7 +13,7 @@ import { everything, get, list } from '../../../../../cluster/state/query.ts';
 import { objectKey, resourceName, revision } from '../../../../../cluster/ids.ts';
 import { add, createQueue, done, hasReady, nextDueMs, take } from '../../../../../actors/leader/controllers/queue.ts';
 import { deletionOrder } from '../../../../../cluster/objects/pod-state.ts';
-import { createRecorder } from '../../../../../actors/recorder.ts';
+import { createRecorder } from '../../../../../actors/core/recorder.ts';
 import { transcripts } from '../../../../transcript.ts';
 import { commands } from '../leader-commands.ts';
 import { addNode, create, createWorld, kubelet, patch } from '../leader-world.ts';

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { asKubelet } from '../../../../../actors/writer.ts';
+import { asKubelet } from '../../../../../actors/core/writer.ts';
 import { resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import { barePod, claimSpec, createCluster, withImage, workload } from './workload-world.ts';
 

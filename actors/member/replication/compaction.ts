@@ -1,0 +1,96 @@
+// When the state is saved as a snapshot, so that the log before it can be forgotten. The disk asks for one
+// piece after the other as it writes them, so that neither the peer falls silent meanwhile nor a second copy
+// of the state is held in memory.
+//
+// What always holds: one snapshot is being saved at a time; it is of one revision, whatever is applied
+// meanwhile; what is written for snapshots stays within a constant factor of what is written at all, for the
+// next one is due when the log has grown by as much as the last one's size.
+
+import { limits } from '../../../cluster/limits.ts';
+import { memoryLimits } from '../../../cluster/limits/memory.ts';
+import type { Index } from '../../../cluster/ids.ts';
+import type { Entry, SnapshotMeta } from '../../../cluster/protocol/log.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { encodeChunks } from '../../../cluster/state/snapshot.ts';
+import { contentsOf } from '../../../cluster/state/state.ts';
+import type { Core } from '../../core/core.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+
+export interface Compaction {
+  applied(entry: Entry): void;
+  /** Between events: begins a snapshot if one is due. */
+  review(): void;
+  /** Little is being written: begins a snapshot early, so that the log's entries leave memory. */
+  quiet(): void;
+  /** The disk has the snapshot of this index. */
+  saved(at: Index): void;
+  /** The whole state was replaced by a snapshot, which is on disk. */
+  replaced(bytes: number): void;
+  /** The state is as large as it may become, by the last snapshot. */
+  isFull(): boolean;
+}
+
+export function createCompaction(core: Core, entriesHeld: number, meta: () => SnapshotMeta): Compaction {
+  const bounds = core.config.logBounds ?? {};
+  const entriesKept = bounds.logEntriesKept ?? limits.logEntriesKept;
+  const entriesMax = bounds.logEntriesBeforeSnapshot ?? limits.logEntriesBeforeSnapshot;
+  let entries = entriesHeld, bytes = 0, lastBytes = 0;
+  /** The snapshot under way; another one, or none, takes its place when the state is replaced. */
+  let under: SnapshotMeta | null = null;
+  let savedLevel = levelOf(core.state);
+
+  const bytesMax = (): number => stateBytesMax(levelOf(core.state), core.config.heapBytesMax);
+
+  function due(): boolean {
+    if (under !== null) return false;
+    // The snapshot tells an older release why it can't open this directory any more.
+    if (core.config.release !== undefined && levelOf(core.state) > savedLevel) return true;
+    // Near its end, how large it is has to be known better.
+    if (lastBytes + bytes >= bytesMax() && bytes >= limits.logBytesBeforeSnapshot) return true;
+    if (bytes < lastBytes) return false;
+    return entries >= entriesMax || bytes >= limits.logBytesBeforeSnapshot;
+  }
+
+  function begin(): void {
+    const of = meta(), chunks = core.once.pieces(contentsOf(core.state), () => encodeChunks(core.state, core.once.json));
+    under = of;
+    savedLevel = levelOf(core.state);
+    entries = 0;
+    bytes = 0;
+    lastBytes = 0;
+    function* counted(): Generator<Uint8Array, void, void> {
+      for (const chunk of chunks) {
+        if (under === of) lastBytes += chunk.length;
+        yield chunk;
+      }
+    }
+    core.ports.disk.saveSnapshot(of, counted(), Math.max(0, of.index - entriesKept) as Index);
+  }
+
+  return {
+    applied(entry) {
+      entries += 1;
+      bytes += entry.data.length;
+    },
+    review() { if (due()) begin(); },
+    quiet() {
+      const isLong = entries >= memoryLimits.quietLogEntries || bytes >= memoryLimits.quietLogBytes;
+      if (under === null && isLong && entries >= core.state.objects.size) begin();
+    },
+    saved(at) { if (under?.index === at) under = null; },
+    replaced(size) {
+      under = null;
+      entries = 0;
+      bytes = 0;
+      lastBytes = size;
+      savedLevel = levelOf(core.state);
+    },
+    isFull: () => lastBytes >= bytesMax(),
+  };
+}
+
+/** How large the encoded state may grow. Earlier releases refuse a snapshot of over 1 GiB. */
+export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
+  const fitting = level < featureLevels.nodeHealth ? 0 : Math.min(limits.largeStateBytesMax, heapBytesMax * limits.stateShareOfHeap);
+  return Math.max(limits.stateBytesMax, fitting);
+}

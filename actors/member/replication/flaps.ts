@@ -1,0 +1,44 @@
+// Remembers which members were away briefly a moment ago. When such a member goes silent again, it will probably
+// be back before its pods could be replaced.
+
+import type { PeerId } from '../../../cluster/ids.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
+import type { Liveness } from '../../../cluster/protocol/gossip.ts';
+
+export interface FlapTracker {
+  liveness(peer: PeerId, status: Liveness, nowMs: number): void;
+  /** Forgets everyone else. */
+  retain(members: readonly { readonly id: PeerId }[]): void;
+  /** Whether the member's latest absence followed closely on a brief one. */
+  isFlapping(peer: PeerId): boolean;
+}
+
+interface Absence {
+  readonly sinceMs: number;
+  readonly isRepeat: boolean;
+  untilMs: number | null;
+}
+
+export function createFlapTracker(): FlapTracker {
+  const latest = new Map<PeerId, Absence>();
+  return {
+    liveness(peer, status, nowMs) {
+      const last = latest.get(peer);
+      if (status === 'alive') {
+        if (last !== undefined) last.untilMs ??= nowMs;
+        return;
+      }
+      if (last?.untilMs === null) return;
+      const isRepeat =
+        last !== undefined &&
+        nowMs - last.untilMs <= failoverLimits.flapMemoryMs &&
+        last.untilMs - last.sinceMs <= failoverLimits.briefOutageSeconds * 1000;
+      latest.set(peer, { sinceMs: nowMs, isRepeat, untilMs: null });
+    },
+    retain(members) {
+      const ids = new Set(members.map(({ id }) => id));
+      for (const peer of latest.keys()) if (!ids.has(peer)) latest.delete(peer);
+    },
+    isFlapping: (peer) => latest.get(peer)?.isRepeat === true,
+  };
+}

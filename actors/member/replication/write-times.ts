@@ -1,0 +1,40 @@
+// Measures how long the log's writes take to reach stable storage, and reports slow ones.
+
+import { limits } from '../../../cluster/limits.ts';
+import type { Durable } from '../../../cluster/log/durable.ts';
+import { newDistribution, observe } from '../../../cluster/metrics.ts';
+import type { Family } from '../../../cluster/metrics.ts';
+import type { Core } from '../../core/core.ts';
+
+export interface WriteTimes {
+  /** Call before the log learns that this token is persisted. */
+  persisted(token: number): void;
+  family(): Family;
+}
+
+/** In seconds, from 1 ms to 8 s, as in etcd's histogram of the same thing. */
+export const latencyBounds = Array.from({ length: 14 }, (_, power) => 2 ** power / 1_000);
+
+export function createWriteTimes(core: Core, durable: Pick<Durable, 'writes'>): WriteTimes {
+  const seconds = newDistribution(latencyBounds);
+  let reportedMs = -Infinity;
+  return {
+    persisted(token) {
+      // One sync covers many writes. The oldest has waited longest.
+      const [oldest] = durable.writes;
+      if (oldest === undefined || oldest.token > token) return;
+      const nowMs = core.now(),
+        tookMs = nowMs - oldest.sinceMs;
+      observe(seconds, tookMs / 1_000);
+      if (tookMs < limits.slowWriteMs || nowMs - reportedMs < limits.slowWriteNoticeIntervalMs) return;
+      reportedMs = nowMs;
+      core.trace('disk', 'slow', { tookMs });
+    },
+    family: () => ({
+      name: 'shoal_log_fsync_duration_seconds',
+      type: 'histogram',
+      help: 'Time until a write to the log is on stable storage.',
+      samples: [{ labels: {}, value: seconds }],
+    }),
+  };
+}

@@ -1,0 +1,181 @@
+// What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`, `/shoal/v1/promote`,
+// `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
+// administrators (`system:masters`) alone.
+
+import { workerOf } from '../../../cluster/api/access/workers.ts';
+import type { PeerId } from '../../../cluster/ids.ts';
+import { failure } from '../../../cluster/protocol/status.ts';
+import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
+import type { LogMember } from '../../../cluster/protocol/log.ts';
+import type { Op } from '../../../cluster/state/types.ts';
+import type { SubmitOutcome } from '../../core/services.ts';
+import type { Core } from '../../core/core.ts';
+import { recoveryOf } from '../membership/recovery.ts';
+import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
+import { rotateTokenKeys } from './rotation.ts';
+import { lastImageCopyOn } from '../status/image-problems.ts';
+import type { PeerStatus } from '../status/status.ts';
+import { setUpgradeMode } from './upgrade.ts';
+import { backupResponse } from './backup.ts';
+import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
+import { serveVolumes } from './volumes.ts';
+import { promote } from './workers.ts';
+import { deleteOp } from '../../../cluster/objects/objects.ts';
+import { workerRecords } from '../../../cluster/objects/workers.ts';
+import { workerNamed, workersIn } from '../../../cluster/state/workers.ts';
+
+export interface AdminHooks {
+  status(): PeerStatus;
+  members(): readonly LogMember[];
+  remove(peer: PeerId): void;
+  /** The log goes on with these members, this peer their only voter. */
+  recover(left: readonly LogMember[]): void;
+  /** Why this member can't be taken out just now; null if it can. */
+  obstacle(peer: PeerId): string | null;
+  /** The names of the voters that can't be reached. */
+  unreachable(): readonly string[];
+  submit(ops: readonly Op[], done: (outcome: SubmitOutcome) => void): void;
+  /** Calls back once the state is the newest; false where nobody could say. */
+  fresh(done: (fresh: boolean) => void): void;
+}
+
+/** True where the request was one of these. */
+export type Admin = (request: ApiRequest, respond: (response: ApiResponse) => void) => boolean;
+
+export function createAdmin(core: Core, hooks: AdminHooks): Admin {
+  const { loop } = core.config;
+
+  /** Null if the request must be decided again, once `write` has committed. */
+  function leave(name: string, fresh: boolean, isForced: boolean, write: (op: Op, then?: ApiResponse) => void): ApiResponse | null {
+    const wanted = name === '' ? core.config.name : name;
+    const member = hooks.members().find((each) => each.name === wanted);
+    const worker = workerNamed(core.state, wanted);
+    // A worker may have joined through another peer a moment ago.
+    if (member === undefined && worker === null && (fresh || workersIn(core.state).length === 0)) return failure(404, 'NotFound', `no member is named "${wanted}"`);
+    if (!fresh) {
+      return failure(503, 'ServiceUnavailable',
+        `no leader; unreachable voters: ${hooks.unreachable().join(', ') || 'none known'}`);
+    }
+    const obstacle = (member && hooks.obstacle(member.id)) ?? lastImageCopyOn(core.state, wanted);
+    if (obstacle !== null) return failure(409, 'Conflict', `${wanted} cannot leave: ${obstacle}`);
+    const copies = isForced ? null : leaveObstacle(core.state, wanted);
+    if (copies?.passes === false) {
+      return failure(409, 'Conflict', `${wanted} cannot leave: ${copies.message}; bring back or add a node with room for `
+        + 'a copy, or pass --force to give this one up');
+    }
+    const op = isForced ? null : cordonBeforeLeaving(core.state, wanted);
+    if (op !== null) {
+      write(op);
+      return null;
+    }
+    if (copies !== null) {
+      return failure(429, 'TooManyRequests', `${wanted} is cordoned, and waits for another node to take over: ${copies.message}`);
+    }
+    const accepted = json({ message: `${wanted} leaves the cluster` }, 202);
+    if (worker === null) {
+      if (member !== undefined) hooks.remove(member.id);
+      return accepted;
+    }
+    // A peer that is being promoted is both, and its record would let it join again.
+    write(deleteOp(workerRecords, worker), member === undefined ? accepted : undefined);
+    return null;
+  }
+
+  function answerLeave(name: string, isForced: boolean, respond: (response: ApiResponse) => void): void {
+    hooks.fresh((fresh) => {
+      const response = leave(name, fresh, isForced, (op, then) => hooks.submit([op], ({ ok }) => {
+        if (ok && then !== undefined) respond(then);
+        else if (ok) answerLeave(name, isForced, respond);
+        else respond(failure(429, 'TooManyRequests', op.op === 'delete' ? 'the worker could not be removed yet' : 'the node could not be cordoned yet'));
+      }));
+      if (response !== null) respond(response);
+    });
+  }
+
+  function recover(names: readonly string[]): ApiResponse {
+    const found = recoveryOf(hooks.status(), hooks.members(), names);
+    if ('obstacle' in found) return failure(409, 'Conflict', `not recovered: ${found.obstacle}`);
+    core.trace('log', 'recover', { members: found.members.map(({ name }) => name).join(',') });
+    const before = hooks.status().epoch;
+    hooks.recover(found.members);
+    const { epoch } = hooks.status();
+    // The log has the last word: it may have heard of a leader, or not be caught up.
+    if (epoch === before) {
+      return failure(409, 'Conflict', 'not recovered: this peer has heard from a leader or never caught up; see `shoal status`');
+    }
+    return json({ message: `${core.config.name} is now the only voter, in epoch ${epoch}` }, 202);
+  }
+
+  return (request, respond) => {
+    if (!request.path.startsWith('/shoal/v1/')) return false;
+    const worker = request.path === '/shoal/v1/leave' && request.method === 'POST' ? workerOf(request.user) : null;
+    // These paths are the cluster administrator's alone, whatever roles there are. A worker may only remove itself.
+    if (worker !== null && (nameIn(request.body) === '' || nameIn(request.body) === worker) && workerNamed(core.state, worker) !== null) {
+      if (objectIn(request.body)?.['force'] === true) respond(failure(403, 'Forbidden', 'only an administrator may pass --force; run this on a member'));
+      else answerLeave(worker, false, respond);
+    } else if (!request.user.groups.includes('system:masters')) {
+      respond(failure(403, 'Forbidden', `forbidden: User ${JSON.stringify(request.user.name)} cannot `
+        + `${request.method.toLowerCase()} path ${JSON.stringify(request.path)}`));
+    } else if (request.path === '/shoal/v1/status' && request.method === 'GET') {
+      respond(json(hooks.status(), 200));
+    } else if (request.path === '/shoal/v1/loop' && request.method === 'GET' && loop !== undefined) {
+      respond(json(loop(), 200));
+    } else if (request.path === '/shoal/v1/leave' && request.method === 'POST') {
+      const name = nameIn(request.body);
+      if (name === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
+      else answerLeave(name, objectIn(request.body)?.['force'] === true, respond);
+    } else if (request.path === '/shoal/v1/promote' && request.method === 'POST') {
+      const name = nameIn(request.body);
+      if (name === null || name === '') respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
+      else promote(core, hooks, name, respond);
+    } else if (request.path === '/shoal/v1/recover' && request.method === 'POST') {
+      const names = namesIn(request.body);
+      if (names === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with "members"'));
+      else respond(recover(names));
+    } else if (request.path === '/shoal/v1/rotate-token-keys' && request.method === 'POST') {
+      rotateTokenKeys(core, hooks.submit, respond);
+    } else if (request.path === '/shoal/v1/certificates' && request.method === 'GET') {
+      respond(describeCertificates(core));
+    } else if (request.path === '/shoal/v1/certificates/renew' && request.method === 'POST') {
+      renewCertificate(core, hooks, objectIn(request.body), respond);
+    } else if (request.path === '/shoal/v1/certificates/rotate' && request.method === 'POST') {
+      rotateCertificates(core, hooks, objectIn(request.body), respond);
+    } else if (request.path === '/shoal/v1/upgrade' && request.method === 'POST') {
+      setUpgradeMode(core, hooks, objectIn(request.body)?.['mode'], respond);
+    } else if (request.path === '/shoal/v1/backup' && request.method === 'GET') {
+      hooks.fresh((fresh) => respond(backupResponse(core.state, fresh)));
+    } else if (request.path.startsWith(volumesPath)) {
+      serveVolumes(core, hooks, request, objectIn(request.body), respond);
+    } else respond(failure(404, 'NotFound', `no such path: ${request.method} ${request.path}`));
+    return true;
+  };
+}
+
+const json = (value: unknown, status: number): ApiResponse =>
+  ({ status, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(value)}\n` });
+
+/** Empty where none is given; null for what can't be read. */
+function nameIn(body: Uint8Array | null): string | null {
+  const value = objectIn(body);
+  if (value === null || value['name'] === undefined) return value === null ? null : '';
+  return typeof value['name'] === 'string' ? value['name'] : null;
+}
+
+function namesIn(body: Uint8Array | null): readonly string[] | null {
+  const value = objectIn(body), names: unknown = value?.['members'] ?? [];
+  if (value === null || !Array.isArray(names)) return null;
+  return names.every((name): name is string => typeof name === 'string') ? names : null;
+}
+
+/** No body says as much as an empty object. */
+function objectIn(body: Uint8Array | null): Readonly<Record<string, unknown>> | null {
+  if (body === null || body.length === 0) return {};
+  try {
+    const value: unknown = JSON.parse(new TextDecoder().decode(body));
+    return typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? value as Record<string, unknown> : null;
+  } catch {
+    return null;
+  }
+}

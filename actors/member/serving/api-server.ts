@@ -1,0 +1,196 @@
+// The serving subsystem: API requests, watches, and the log, exec and proxy streams that clients open.
+
+import type { PeerId } from '../../../cluster/ids.ts';
+import type { Finding } from '../../../cluster/objects/node-checks.ts';
+import type { ClientsEvent } from '../../../cluster/ports.ts';
+import type { Applied } from '../../../cluster/state/types.ts';
+import type { PathAgent } from '../../agents/paths/agent.ts';
+import { withFloatingIps } from '../status/floating-ip-status.ts';
+import { withPathProblems } from '../status/path-problems.ts';
+import type { Kubelet } from '../../agents/kubelet/kubelet.ts';
+import type { Callouts } from '../../core/callouts.ts';
+import type { Core } from '../../core/core.ts';
+import { senderOf } from '../../core/send.ts';
+import type { LeaderFigures } from '../../leader/leader.ts';
+import type { Membership } from '../membership/membership.ts';
+import type { Replication } from '../replication/replication.ts';
+import type { PeerStatus } from '../status/status.ts';
+import { createAdmin } from './admin.ts';
+import { createActorQueries } from '../../node-api/actor-queries.ts';
+import type { ActorQueries } from '../../node-api/actor-queries.ts';
+import { createDashboardRoutes } from './dashboard/routes.ts';
+import { createUsageCache } from './dashboard/usage.ts';
+import { createFlows } from './flows.ts';
+import type { Flows } from './flows.ts';
+import { kubeletMetricsPage, metricsPage } from './metrics.ts';
+import type { MetricsSources } from './metrics.ts';
+import { createProxies } from './proxies.ts';
+import type { Proxies } from './proxies.ts';
+import { createRequestFigures } from './requests.ts';
+import { createServing } from './serving.ts';
+import type { Serving } from './serving.ts';
+import { createLogStreams } from '../../node-api/streams.ts';
+import type { LogStreams } from '../../node-api/streams.ts';
+import { createUsages } from '../../node-api/usage.ts';
+import type { Usages } from '../../node-api/usage.ts';
+import { createWatches } from './watches.ts';
+import { createKubeletPages } from '../../node-api/kubelet-pages.ts';
+import type { KubeletPages } from '../../node-api/kubelet-pages.ts';
+import { withWorkers } from './workers.ts';
+import type { WorkerLookup } from './workers.ts';
+import type { PeerServices } from '../../core/services.ts';
+
+export interface ApiServer {
+  readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
+  readonly flows: Pick<Flows, 'message' | 'container'>;
+  readonly actors: Pick<ActorQueries, 'message'>;
+  readonly pages: Pick<KubeletPages, 'message'>;
+  readonly usages: Pick<Usages, 'message' | 'find'>;
+  readonly proxies: Pick<Proxies, 'event'>;
+  client(event: ClientsEvent): void;
+  applied(applied: readonly Applied[]): void;
+  /** A snapshot replaced the state. */
+  replaced(): void;
+  /** The state no longer follows the log. */
+  logLost(): void;
+  disconnected(peer: PeerId): void;
+  status(): PeerStatus;
+}
+
+export interface ApiServerDependencies {
+  readonly replication: Replication;
+  readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'obstacle'>;
+  readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures' | 'page'>;
+  readonly callouts: Callouts;
+  readonly worker?: WorkerLookup;
+  readonly paths?: Pick<PathAgent, 'report' | 'families'>;
+  readonly runtimeMetrics: MetricsSources['runtime'];
+  leaderFigures(): LeaderFigures | null;
+  readonly liveness?: PeerServices['liveness'];
+  phase(): string;
+  findings?(): readonly Finding[];
+}
+
+export function createApiServer(core: Core, dependencies: ApiServerDependencies): ApiServer {
+  const { replication, membership, kubelet, callouts, phase } = dependencies;
+  const { commands, reads } = replication;
+  const send = senderOf(core);
+  const worker: WorkerLookup = (peer) => (membership.has(peer) ? undefined : dependencies.worker?.(peer));
+  const lives = (peer: PeerId): boolean =>
+    membership.has(peer)
+      ? replication.gossip.liveness(peer).status !== 'dead'
+      : (worker(peer)?.servedBy ?? null) !== null;
+  const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
+  const observer = {
+    state: () => core.state,
+    liveness: dependencies.liveness ?? replication.gossip.liveness,
+    isStale: () => phase() !== 'running',
+  };
+  const status = (): PeerStatus =>
+    withFloatingIps(
+      withPathProblems(
+        withWorkers(replication.status(phase()), core, worker, observer.liveness),
+        core.state,
+        dependencies.paths?.report(),
+      ),
+      observer,
+    );
+
+  const streams = createLogStreams(core, {
+    send,
+    lives,
+    ended,
+    container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),
+  });
+  const flows = createFlows(core, { send, lives, ended, target: kubelet.target });
+  const usages = createUsages(core, { send, lives, measure: kubelet.usage.measure });
+  const pages = createKubeletPages(
+    core,
+    (path, done) => {
+      if (path === '/metrics') done(200, kubeletMetricsPage(core, kubelet.figures(), dependencies.runtimeMetrics()));
+      else kubelet.page(path, done);
+    },
+    lives,
+  );
+  const proxies = createProxies(core, { ended, began: (id) => serving.began(id) });
+  const watches = createWatches(core, { ended, callouts, think: (id) => serving.think(id) });
+  const figures = createRequestFigures(core);
+  const actors = createActorQueries(core);
+  const dashboard = createDashboardRoutes(core, {
+    status,
+    actors,
+    timeline: replication.timeline.entries,
+    usage: createUsageCache(core, pages),
+    staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
+  });
+  const admin = createAdmin(core, {
+    status,
+    members: membership.list,
+    remove: membership.remove,
+    obstacle: membership.obstacle,
+    recover: (members) => replication.log.feed({ type: 'recover', members }),
+    unreachable: replication.unreachableVoters,
+    fresh: (done) => reads.read((result) => done(result === 'fresh')),
+    submit: (ops, done) => commands.submit(ops, null, done),
+  });
+  const serving: Serving = createServing(core, {
+    figures,
+    callouts,
+    proxies,
+    commands,
+    reads,
+    watches,
+    streams,
+    flows,
+    usages,
+    pages,
+    readiness,
+    own: (request, respond) => dashboard(request, respond) || admin(request, respond),
+    metrics: () =>
+      metricsPage(core, {
+        status,
+        requests: () => [...figures.families(), ...replication.families()],
+        runtime: () => [...dependencies.runtimeMetrics(), ...(dependencies.paths?.families() ?? [])],
+        workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
+      }),
+    hasLostLog: replication.progress.isLost,
+    findings: () => dependencies.findings?.() ?? [],
+    beatAtMs: (peer) => (worker(peer)?.servedBy ? core.now() : membership.heartbeatAtMs(peer)),
+    isCurrent: () => phase() === 'running' && replication.isCurrent(),
+    isolation: () => ({
+      // Hearing the leader says nothing about the age of a state that has never caught up.
+      sinceMs: phase() === 'running' ? replication.ageMs() : null,
+      unreachable: replication.unreachableVoters(),
+      hasLeader: replication.hasLeader(),
+    }),
+  });
+
+  /** A peer that has just lost its leader stays ready for as long as an election may take. */
+  function readiness(): { readonly ready: boolean; readonly reason: string } {
+    if (phase() !== 'running') return { ready: false, reason: 'the state is not caught up with the cluster' };
+    if (!reads.alone()) return { ready: true, reason: '' };
+    const voters = replication.unreachableVoters().join(', ');
+    return { ready: false, reason: voters === '' ? 'no leader' : `no leader: cannot reach voters ${voters}` };
+  }
+
+  return {
+    logs: streams,
+    actors,
+    flows,
+    usages,
+    pages,
+    proxies,
+    status,
+    client: serving.event,
+    applied(applied) {
+      if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));
+    },
+    replaced: watches.expireAll,
+    logLost: watches.dismissAll,
+    disconnected(peer) {
+      flows.disconnected(peer);
+      usages.disconnected(peer);
+      streams.disconnected(peer);
+    },
+  };
+}

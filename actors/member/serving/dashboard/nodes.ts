@@ -1,0 +1,76 @@
+// Joins the Node objects with what the log and gossip know about their peers.
+
+import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
+import { conditionOf, isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { pathCondition } from '../../../../cluster/objects/path-report.ts';
+import { cpuMilli, memoryBytes } from '../../../../cluster/objects/quantity.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import type { NodeView } from '../../../../cluster/protocol/dashboard.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { apiPortKey } from '../../../agents/kubelet/registration.ts';
+import { nodeOf } from '../../status/member-nodes.ts';
+import type { MemberStatus, WorkerStatus } from '../../status/status.ts';
+
+export function nodesOf(
+  state: State,
+  members: readonly MemberStatus[],
+  workers: readonly WorkerStatus[] = [],
+): NodeView[] {
+  const byName = new Map([...workers, ...members].map((member) => [member.name, member]));
+  const names = new Set([...byName.keys(), ...list(state, resources.nodes).map(({ metadata }) => metadata.name)]);
+  return [...names].map((name) => {
+    const node = nodeOf(state, name);
+    const member = byName.get(name);
+    return {
+      name,
+      role: member === undefined ? null : roleOf(member),
+      ...(member !== undefined && 'servedBy' in member && { servedBy: member.servedBy }),
+      status: statusOf(node, member),
+      zone: node?.metadata.labels?.['topology.kubernetes.io/zone'] ?? '',
+      address: addressOf(node),
+      version: member?.version ?? '',
+      cpuMilli: cpuMilli(node?.status?.allocatable),
+      memoryBytes: memoryBytes(node?.status?.allocatable),
+      capacity: { cpuMilli: cpuMilli(node?.status?.capacity), memoryBytes: memoryBytes(node?.status?.capacity) },
+      // The conditions of a dead member are out of date.
+      brokenPaths: member?.liveness === 'dead' ? [] : brokenPathsOf(node),
+    };
+  });
+}
+
+function brokenPathsOf(node: Node | null): string[] {
+  const condition = conditionOf(node?.status?.conditions, pathCondition);
+  return condition?.status === 'False' ? (condition.message?.split('; ') ?? []) : [];
+}
+
+/** The API servers of some members: live ones first, and among those the voters. */
+export function serversOf(state: State, members: readonly MemberStatus[]): string[] {
+  const rank = ({ liveness, voter }: MemberStatus): number => (liveness === 'alive' ? 0 : 2) + (voter ? 0 : 1);
+  return members
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(0, dashboardLimits.serversMax)
+    .flatMap(({ name }) => {
+      const node = nodeOf(state, name);
+      const port = node?.metadata.annotations?.[apiPortKey];
+      return port === undefined || addressOf(node) === '' ? [] : [`https://${addressOf(node)}:${port}`];
+    });
+}
+
+const addressOf = (node: Node | null): string =>
+  node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '';
+
+function roleOf(peer: MemberStatus | WorkerStatus): NodeView['role'] {
+  if ('servedBy' in peer) return 'worker';
+  if (peer.leader) return 'leader';
+  return peer.voter ? 'voter' : 'learner';
+}
+
+/** Gossip comes first: without a quorum, nobody updates the Node's conditions. */
+function statusOf(node: Node | null, member: Pick<MemberStatus, 'liveness'> | undefined): NodeView['status'] {
+  if (member?.liveness === 'dead') return 'Unreachable';
+  if (member?.liveness === 'suspect') return 'Suspect';
+  if (node === null || !isReadyNode(node)) return 'NotReady';
+  return node.spec?.unschedulable === true ? 'Cordoned' : 'Ready';
+}

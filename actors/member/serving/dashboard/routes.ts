@@ -1,0 +1,211 @@
+// Serves /shoal/v1/dashboard/. Each answer holds only what the user's roles let them read, and comes from local
+// state, so that it needs no quorum.
+
+import { authorize } from '../../../../cluster/api/access/authorize.ts';
+import { forbid } from '../../../../cluster/api/access/forbid.ts';
+import { parseQuery } from '../../../../cluster/api/model/query.ts';
+import { objectKey, resourceName } from '../../../../cluster/ids.ts';
+import type { ResourceName } from '../../../../cluster/ids.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import type { Overview, TimelineEntry, UsageView } from '../../../../cluster/protocol/dashboard.ts';
+import type { ApiRequest, ApiResponse, UserInfo } from '../../../../cluster/protocol/request.ts';
+import {
+  failure,
+  isProblem,
+  methodNotAllowed,
+  noSuchPath,
+  problemResponse,
+} from '../../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../../cluster/protocol/status.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import type { Core } from '../../../core/core.ts';
+import { nodeOf } from '../../status/member-nodes.ts';
+import type { MemberStatus, PeerStatus, WorkerStatus } from '../../status/status.ts';
+import type { ActorQueries } from '../../../node-api/actor-queries.ts';
+import { eventsOf } from './events.ts';
+import { nodesOf, serversOf } from './nodes.ts';
+import type { UsageCache } from './usage.ts';
+import { workloadsOf } from './workloads.ts';
+import type { MayList } from './workloads.ts';
+
+export interface DashboardSources {
+  status(): PeerStatus;
+  timeline(): readonly TimelineEntry[];
+  readonly actors: Pick<ActorQueries, 'ask'>;
+  readonly usage?: UsageCache;
+  staleness?(): Pick<Overview, 'staleMs'>;
+}
+
+type Respond = (response: ApiResponse) => void;
+
+export const dashboardPrefix = '/shoal/v1/dashboard/';
+/** The ids of a pod's actors start with KIND/NAMESPACE/NAME/. */
+const podActorKinds = ['pod', 'container', 'volumes', 'resize'];
+/** The actors of a node whose ids name no object. */
+const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'eviction/'];
+
+/** Returns a handler that says whether the request was for the dashboard. */
+export function createDashboardRoutes(
+  core: Core,
+  sources: DashboardSources,
+): (request: ApiRequest, respond: Respond) => boolean {
+  function route({ method, path, query: text, user }: ApiRequest, respond: Respond): void {
+    if (method !== 'GET') return respond(problemResponse(methodNotAllowed()));
+    const query = parseQuery(text);
+    if (isProblem(query)) return respond(problemResponse(query));
+    const { namespace = '', name = '', kind = '', revision = '' } = Object.fromEntries(query);
+    if (namespace.includes('/') || name.includes('/')) {
+      return respond(failure(400, 'BadRequest', 'a namespace or name may not contain "/"'));
+    }
+    const unless = (refusal: Problem | null, serve: () => void): void =>
+      refusal === null ? serve() : respond(problemResponse(refusal));
+
+    switch (path.slice(dashboardPrefix.length)) {
+      case 'overview':
+        return respond(json(JSON.stringify(overview(user, namespace, revision))));
+      case 'events':
+        return unless(refused(user, 'list', resources.events, namespace), () =>
+          respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))),
+        );
+      case 'usage':
+        return respond(json(JSON.stringify(usage(user, namespace, name))));
+      case 'pod-actors':
+        return unless(refused(user, 'get', resources.pods, namespace, name), () => podActors(namespace, name, respond));
+      case 'node-actors':
+        return unless(refused(user, 'get', resources.nodes, '', name), () => actorsOn(name, nodeAgents, respond));
+      case 'node-lifecycle':
+        return unless(refused(user, 'get', resources.nodes, '', name), () => nodeLifecycle(name, respond));
+      case 'controllers':
+        return unless(refused(user, 'list', resources.nodes, ''), () =>
+          leaderActors(['scheduler', 'controllers/'], respond),
+        );
+      default:
+        return respond(problemResponse(noSuchPath()));
+    }
+  }
+
+  function refused(user: UserInfo, verb: string, of: ResourceName, namespace: string, name = ''): Problem | null {
+    const [group = '', resource = ''] = of.replace(/^core\//, '/').split('/');
+    const attributes = { verb, group, version: 'v1', resource, subresource: '', namespace, name };
+    const { allowed, reason } = authorize(attributes, user, core.state);
+    return allowed ? null : forbid(attributes, user, reason);
+  }
+
+  function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
+    const { state } = core;
+    const { name: peer, quorum, term, survives, members, workers, problems } = sources.status();
+    const decisions = new Map<string, boolean>();
+    const mayList: MayList = (resource, within) => {
+      const key = `${resource} ${within}`;
+      if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
+      return decisions.get(key) === true;
+    };
+    const cluster = !mayList(resources.nodes, '')
+      ? null
+      : {
+          term,
+          survives,
+          nodes: nodesOf(state, members, workers),
+          problems: problems.map(({ message }) => message),
+          timeline: sources.timeline(),
+        };
+    return {
+      peer,
+      quorum,
+      cluster,
+      ...sources.staleness?.(),
+      user: user.name,
+      nowMs: core.ports.clock.wallMs(),
+      servers: serversOf(state, members),
+      revision: state.revision,
+      workloads: knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList),
+    };
+  }
+
+  /** Of the pod `namespace/name`; of the node `name` and its pods; or of all nodes. It takes the rights of `kubectl top`. */
+  function usage(user: UserInfo, namespace: string, name: string): UsageView {
+    const read = sources.usage ?? ((): [] => []);
+    const may = (verb: string, of: string, within: string, named = ''): boolean =>
+      refused(user, verb, resourceName(`metrics.k8s.io/${of}`), within, named) === null;
+    if (namespace !== '') {
+      const node = get<Pod>(core.state, objectKey(resources.pods, namespace, name))?.spec.nodeName;
+      const readings = node && may('get', 'pods', namespace, name) ? read([node]) : [];
+      return {
+        nodes: [],
+        pods: readings.flatMap(({ pods }) => pods).filter((pod) => pod.namespace === namespace && pod.name === name),
+      };
+    }
+    if (!may('list', 'nodes', '')) return { nodes: [], pods: [] };
+    const readings = read(
+      peers()
+        .map((peer) => peer.name)
+        .filter((each) => name === '' || each === name),
+    );
+    return {
+      nodes: readings.map(({ node }) => node),
+      pods: name === '' ? [] : readings.flatMap(({ pods }) => pods).filter((pod) => may('list', 'pods', pod.namespace)),
+    };
+  }
+
+  function peers(): readonly (MemberStatus | WorkerStatus)[] {
+    const { members, workers = [] } = sources.status();
+    return [...members, ...workers];
+  }
+
+  function podActors(namespace: string, name: string, respond: Respond): void {
+    const pod = get<Pod>(core.state, objectKey(resources.pods, namespace, name));
+    if (pod === null) return respond(failure(404, 'NotFound', `pods "${name}" not found`));
+    if (!pod.spec.nodeName) return respond(failure(404, 'NotFound', 'the pod has no actor until it is scheduled'));
+    actorsOn(
+      pod.spec.nodeName,
+      podActorKinds.map((kind) => `${kind}/${namespace}/${name}/`),
+      respond,
+    );
+  }
+
+  function nodeLifecycle(name: string, respond: Respond): void {
+    if (nodeOf(core.state, name) === null) respond(failure(404, 'NotFound', `nodes "${name}" not found`));
+    else leaderActors([`nodes/${name}`], respond);
+  }
+
+  function leaderActors(selectors: readonly string[], respond: Respond): void {
+    const leader = sources.status().members.find((member) => member.leader);
+    if (leader === undefined)
+      respond(unavailable('there is no leader, so the scheduler and controllers are not running'));
+    else actorsOn(leader.name, selectors, respond);
+  }
+
+  function actorsOn(node: string, selectors: readonly string[], respond: Respond): void {
+    const member = peers().find(({ name }) => name === node);
+    if (member === undefined) return respond(failure(404, 'NotFound', `node "${node}" has no peer`));
+    if (member.liveness === 'dead') return respond(unavailable(`node "${node}" is unreachable`));
+    sources.actors.ask(member.id, selectors, (report) =>
+      respond(
+        report !== null
+          ? json(report)
+          : unavailable(`node "${node}" did not answer; it may be down, busy, or on an older release`),
+      ),
+    );
+  }
+
+  return (request, respond) => {
+    if (!request.path.startsWith(dashboardPrefix)) return false;
+    try {
+      route(request, respond);
+    } catch (error) {
+      // These routes only read, so a failure need not stop the peer.
+      core.trace('api', 'panicked', { request: `${request.method} ${request.path}`, why: String(error) });
+      respond(failure(500, 'InternalError', "Internal error occurred: see this peer's log"));
+    }
+    return true;
+  };
+}
+
+const unavailable = (message: string): ApiResponse => failure(503, 'ServiceUnavailable', message);
+
+const json = (body: string): ApiResponse => ({
+  status: 200,
+  headers: { 'content-type': 'application/json', 'cache-control': 'no-store' },
+  body,
+});

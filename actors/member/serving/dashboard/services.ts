@@ -1,0 +1,106 @@
+// Summarizes Services and Ingresses, and says why one leads nowhere.
+
+import { objectKey, resourceName } from '../../../../cluster/ids.ts';
+import type { ResourceName } from '../../../../cluster/ids.ts';
+import { at, listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { KubeObject, Service, ServicePort } from '../../../../cluster/objects/types.ts';
+import type { IngressView, RouteView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import { slicesOfService } from '../../../../cluster/state/service-slices.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+
+/** Whether the user may list a resource in the object's namespace. */
+type MayList = (resource: ResourceName) => boolean;
+
+export const ingresses = resourceName('networking.k8s.io/ingresses');
+
+export function serviceView(state: State, service: Service, mayList: MayList): ServiceView {
+  const {
+    metadata: { namespace = '', name },
+    spec,
+  } = service;
+  const endpoints = mayList(resources.endpointSlices) ? endpointsOf(state, service) : null;
+  const external = [...balancerAddresses(service), ...(spec.externalIPs ?? [])];
+  const isUnassigned = spec.type === 'LoadBalancer' && external.length === 0;
+  return {
+    namespace,
+    name,
+    endpoints,
+    external,
+    type: spec.clusterIP === 'None' ? 'Headless' : (spec.type ?? 'ClusterIP'),
+    address: spec.externalName ?? (spec.clusterIP === 'None' ? '' : (spec.clusterIP ?? '')),
+    ports: (spec.ports ?? []).map(portText),
+    cause: endpointsCause(service, endpoints) || (isUnassigned ? 'it has no external address yet' : ''),
+  };
+}
+
+const portText = ({ port, nodePort, protocol = 'TCP' }: ServicePort): string =>
+  `${port}${nodePort ? `:${nodePort}` : ''}/${protocol}`;
+
+const balancerAddresses = (object: KubeObject): string[] =>
+  listAt(object, 'status.loadBalancer.ingress').map((each) => textAt(each, 'ip') || textAt(each, 'hostname'));
+
+function endpointsOf(state: State, service: Service): ServiceView['endpoints'] {
+  if (service.spec.type === 'ExternalName') return null;
+  const all = slicesOfService(state, service).flatMap(({ endpoints = [] }) => endpoints);
+  return { ready: all.filter(({ conditions }) => conditions?.ready !== false).length, total: all.length };
+}
+
+function endpointsCause({ spec: { selector = {} } }: Service, endpoints: ServiceView['endpoints']): string {
+  if (endpoints === null || endpoints.ready > 0) return '';
+  if (endpoints.total > 0) return 'none of its endpoints is ready';
+  const labels = Object.entries(selector)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(',');
+  return labels === '' ? 'it has neither a selector nor endpoints' : `no running pod matches its selector ${labels}`;
+}
+
+export function ingressView(state: State, ingress: KubeObject, mayList: MayList): IngressView {
+  const { namespace = '', name } = ingress.metadata;
+  const route = (host: string, path: string, backend: unknown): RouteView => ({
+    host,
+    path,
+    ...backendOf(state, namespace, backend, mayList),
+  });
+  const routes = listAt(ingress, 'spec.rules').flatMap((rule) =>
+    listAt(rule, 'http.paths').map((each) => route(textAt(rule, 'host'), textAt(each, 'path'), at(each, 'backend'))),
+  );
+  const fallback = at(ingress, 'spec.defaultBackend');
+  if (fallback !== undefined) routes.push(route('', '', fallback));
+  const addresses = balancerAddresses(ingress);
+  const unclaimed = addresses.length === 0 ? 'no ingress controller has given it an address' : '';
+  return {
+    namespace,
+    name,
+    routes,
+    addresses,
+    className: textAt(ingress, 'spec.ingressClassName'),
+    cause: routes.find(({ cause }) => cause !== '')?.cause ?? unclaimed,
+  };
+}
+
+function backendOf(
+  state: State,
+  namespace: string,
+  backend: unknown,
+  mayList: MayList,
+): Pick<RouteView, 'backend' | 'cause'> {
+  const name = textAt(backend, 'service.name');
+  if (name === '')
+    return { backend: `${textAt(backend, 'resource.kind')}/${textAt(backend, 'resource.name')}`, cause: '' };
+  const port = numberAt(backend, 'service.port.number') ?? textAt(backend, 'service.port.name');
+  const cause = mayList(resources.services) ? backendCause(state, namespace, name, port, mayList) : '';
+  return { backend: `${name}:${port}`, cause };
+}
+
+function backendCause(state: State, namespace: string, name: string, port: number | string, mayList: MayList): string {
+  const service = get<Service>(state, objectKey(resources.services, namespace, name));
+  if (service === null) return `the Service ${name} does not exist`;
+  if (service.spec.type === 'ExternalName') return '';
+  if (!service.spec.ports?.some((each) => each.port === port || each.name === port))
+    return `the Service ${name} has no port ${port}`;
+  return mayList(resources.endpointSlices) && endpointsOf(state, service)?.ready === 0
+    ? `the Service ${name} has no ready endpoint`
+    : '';
+}

@@ -1,0 +1,164 @@
+// Summarizes what a user may list: workloads and pods, grouped into applications, and their Services and claims.
+
+import { podState } from '../../../../cluster/api/resources/podprint.ts';
+import { objectKey, resourceName } from '../../../../cluster/ids.ts';
+import type { ResourceName } from '../../../../cluster/ids.ts';
+import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
+import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { numberAt } from '../../../../cluster/objects/fields.ts';
+import { allowsManyNodes, csiVolumeOf } from '../../../../cluster/objects/csi.ts';
+import { failsOver } from '../../../../cluster/objects/fencing.ts';
+import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
+import { isReplaceable } from '../../../../cluster/objects/outages.ts';
+import { isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { claimNamesOf, storage } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import type { KubeObject, Pod, Service } from '../../../../cluster/objects/types.ts';
+import type { ApplicationView, PodView, Workloads } from '../../../../cluster/protocol/dashboard.ts';
+import { boundVolumesOf, needsAttachment } from '../../../../cluster/state/csi.ts';
+import { leaseTermsOf } from '../../../../cluster/state/fencing.ts';
+import { mobilityOf } from '../../../../cluster/state/mobility.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { volumeSummaries } from '../../../../cluster/state/volume-summaries.ts';
+import { jobOutcome, podCause, workloadCause } from './causes.ts';
+import { claimView } from './claims.ts';
+import { ingresses, ingressView, serviceView } from './services.ts';
+
+/** An empty namespace stands for all of them. */
+export type MayList = (resource: ResourceName, namespace: string) => boolean;
+
+/** Owners come before the kinds that they own. */
+const workloadKinds: ReadonlyMap<string, ResourceName> = new Map([
+  ['Deployment', resources.deployments],
+  ['StatefulSet', resourceName('apps/statefulsets')],
+  ['DaemonSet', resourceName('apps/daemonsets')],
+  ['CronJob', resources.cronJobs],
+  ['Job', resources.jobs],
+  ['ReplicaSet', resources.replicaSets],
+  ['ReplicationController', resourceName('core/replicationcontrollers')],
+]);
+
+export function workloadsOf(state: State, namespace: string, mayList: MayList): Workloads {
+  const allNamespaces = list(state, resources.namespaces).map(({ metadata }) => metadata.name);
+  const allowed = (resource: ResourceName): string[] =>
+    mayList(resource, '') ? allNamespaces : allNamespaces.filter((each) => mayList(resource, each));
+  const visible = <T extends KubeObject>(resource: ResourceName): T[] =>
+    allowed(resource)
+      .filter((each) => namespace === '' || each === namespace)
+      .flatMap((each) => list<T>(state, resource, each));
+
+  const applications = new Map<string, ApplicationView>();
+  function add(within: string, kind: string, name: string, workload: KubeObject | null): string {
+    const id = `${within}/${kind}/${name}`;
+    if (applications.has(id)) return id;
+    const details =
+      workload === null
+        ? { desired: null }
+        : {
+            desired: desiredOf(workload),
+            cause: workloadCause(workload),
+            outcome: kind === 'Job' ? jobOutcome(workload) : null,
+          };
+    applications.set(id, { id, namespace: within, kind, name, ...details });
+    return id;
+  }
+
+  const applicationByUid = new Map<string, string>();
+  const inherited = (object: KubeObject): string | undefined => applicationByUid.get(controllerOf(object)?.uid ?? '');
+  let omitted = 0;
+  for (const [kind, resource] of workloadKinds) {
+    for (const object of visible(resource)) {
+      const { namespace: within = '', name, uid } = object.metadata;
+      const owner = inherited(object);
+      if (owner === undefined && applications.size === dashboardLimits.objectsMax) omitted += 1;
+      else applicationByUid.set(uid, owner ?? add(within, kind, name, object));
+    }
+  }
+
+  function shown<T extends KubeObject>(resource: ResourceName): T[] {
+    const all = visible<T>(resource);
+    omitted += Math.max(0, all.length - dashboardLimits.objectsMax);
+    return all.slice(0, dashboardLimits.objectsMax);
+  }
+  const pods = shown<Pod>(resources.pods).map((pod) => {
+    const { kind, name } = declaredOwner(pod);
+    return podView(state, pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
+  });
+  const beside =
+    ({ metadata }: KubeObject) =>
+    (resource: ResourceName): boolean =>
+      mayList(resource, metadata.namespace ?? '');
+  const volumes = new Map(volumeSummaries(state).map((volume) => [volume.name, volume]));
+  // The right to list all pods reveals only those namespaces that have some.
+  const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
+  return {
+    namespace,
+    pods,
+    namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
+    applications: [...applications.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
+    services: shown<Service>(resources.services).map((service) => serviceView(state, service, beside(service))),
+    ingresses: shown(ingresses).map((ingress) => ingressView(state, ingress, beside(ingress))),
+    claims: shown<PersistentVolumeClaim>(storage.claims).map((claim) =>
+      claimView(state, claim, claim.status?.phase === 'Bound' ? volumes.get(claim.spec.volumeName ?? '') : undefined),
+    ),
+    omitted,
+  };
+}
+
+export function findWorkload(state: State, namespace: string, kind: string, name: string): KubeObject | null {
+  const resource = workloadKinds.get(kind);
+  return resource === undefined ? null : get(state, objectKey(resource, namespace, name));
+}
+
+const desiredOf = (workload: KubeObject): number | null =>
+  numberAt(workload, 'spec.replicas') ?? numberAt(workload, 'status.desiredNumberScheduled') ?? null;
+
+/** The application as far as the pod itself tells, for a user who may not list its owner. */
+function declaredOwner(pod: Pod): { readonly kind: string; readonly name: string } {
+  const owner = controllerOf(pod) ?? { kind: 'Pod', name: pod.metadata.name };
+  const suffix = `-${pod.metadata.labels?.['pod-template-hash']}`;
+  const isOfDeployment = owner.kind === 'ReplicaSet' && owner.name.endsWith(suffix);
+  return isOfDeployment ? { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) } : owner;
+}
+
+function podView(state: State, pod: Pod, application: string): PodView {
+  const { namespace = '', name, creationTimestamp: created = '' } = pod.metadata;
+  const status = podState(pod),
+    health = healthOf(pod, status),
+    claims = claimNamesOf(pod);
+  const containers = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
+  return {
+    namespace,
+    name,
+    application,
+    status,
+    created,
+    node: pod.spec.nodeName ?? '',
+    health,
+    cause: health === 'waiting' || health === 'failing' ? podCause(pod) : '',
+    isReplaceable: isReplaceable(pod) || isFailedOver(state, pod),
+    ...(claims.length > 0 && { claims }),
+    restarts: containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0),
+  };
+}
+
+const isFailedOver = (state: State, pod: Pod): boolean =>
+  failsOver(pod) &&
+  leaseTermsOf(state, pod) !== null &&
+  mobilityOf(state, pod) === 'movable' &&
+  !holdsAttachment(state, pod);
+
+/** Such a volume stays attached to a lost node until an operator gives that node up. */
+const holdsAttachment = (state: State, pod: Pod): boolean =>
+  boundVolumesOf(state, pod).some((volume) => {
+    const driver = csiVolumeOf(volume)?.driver;
+    return driver !== undefined && !allowsManyNodes(volume) && needsAttachment(state, driver);
+  });
+
+function healthOf(pod: Pod, status: string): PodView['health'] {
+  if (isTerminating(pod) || pod.status?.phase === 'Succeeded') return 'ended';
+  if (isReady(pod)) return 'ready';
+  if (pod.status?.phase === 'Failed') return 'failing';
+  return /Err|BackOff|Invalid|OOMKilled|ExitCode|Signal/.test(status) ? 'failing' : 'waiting';
+}

@@ -1,0 +1,173 @@
+// Checks a request to back up or move a claim, and turns it into a task.
+
+import { objectKey } from '../../../cluster/ids.ts';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { at, textAt } from '../../../cluster/objects/fields.ts';
+import { isDeleting } from '../../../cluster/objects/finalizers.ts';
+import { isObject } from '../../../cluster/objects/json.ts';
+import type { Json } from '../../../cluster/objects/json.ts';
+import { dataAnnotation, usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
+import { controllerOf, newborn, resources } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
+import { quantityValue } from '../../../cluster/objects/quantity.ts';
+import {
+  isReplicatedVolume,
+  replicatedClassName,
+  replicatedProvisioner,
+} from '../../../cluster/objects/replicated-class.ts';
+import { claimKey, classKey, localVolumeOf, volumeSize } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { mebibytes } from '../../../cluster/objects/volume-files.ts';
+import { claimText, finished, isRepositoryVariable, taskNameFor } from '../../../cluster/objects/volume-task.ts';
+import type {
+  BackupTask,
+  ClaimReference,
+  MoveTask,
+  Repository,
+  VolumeTask,
+} from '../../../cluster/objects/volume-task.ts';
+import { badRequest, problem } from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { recordOf, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { allTasks, boundVolumeOf, podsUsing, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
+
+interface Subject {
+  readonly claim: PersistentVolumeClaim;
+  readonly reference: ClaimReference;
+  readonly volume: PersistentVolume;
+}
+
+const conflict = (message: string): Problem => problem(409, 'Conflict', message);
+
+/** `request` should be a `TaskRequest`. */
+export function newTask(state: State, request: unknown, birth: Birth): VolumeTask | Problem {
+  const action = textAt(request, 'action'),
+    text = textAt(request, 'claim'),
+    [namespace = '', name = ''] = text.split('/');
+  if (action !== 'backup' && action !== 'move') return badRequest('"action" must be "backup" or "move"');
+  if (levelOf(state) < featureLevels.nodeHealth) {
+    return conflict(
+      `this needs feature level ${featureLevels.nodeHealth}; upgrade every member, and see \`shoal status\``,
+    );
+  }
+  if (allTasks(state).length >= volumeTaskLimits.tasksMax)
+    return conflict('too many volume tasks are under way; try again later');
+  const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name)),
+    volume = boundVolumeOf(state, claim);
+  if (claim === null) return problem(404, 'NotFound', `there is no claim ${text}`);
+  if (volume === null) return conflict(`claim ${text} has no volume yet`);
+  if (unfinishedTask(state, 'restore', claim.metadata.uid) !== null)
+    return conflict(`claim ${text} is still being restored`);
+  const subject = { claim, volume, reference: { namespace, name, uid: claim.metadata.uid } };
+  return action === 'backup' ? newBackup(state, subject, request, birth) : newMove(state, subject, request, birth);
+}
+
+const newMetadata = (name: string, birth: Birth): Pick<VolumeTask, 'apiVersion' | 'kind' | 'metadata'> =>
+  newborn({ apiVersion: 'v1', kind: 'VolumeTask', metadata: { name } }, birth);
+
+function newBackup(state: State, { volume, reference }: Subject, request: unknown, birth: Birth): BackupTask | Problem {
+  const repository = parseRepository(at(request, 'repository')),
+    pauseMsMax = at(request, 'pauseMsMax');
+  if (repository === null || typeof pauseMsMax !== 'number' || !(pauseMsMax >= 0)) {
+    return badRequest('a backup needs a "repository" with a location and a password, and "pauseMsMax"');
+  }
+  const task: BackupTask = {
+    ...newMetadata(`backup-${birth.uid}`, birth),
+    action: 'backup',
+    claim: reference,
+    phase: 'running',
+    node: null,
+    attempts: 0,
+    message: '',
+    repository,
+    pauseMsMax,
+  };
+  const local = localVolumeOf(volume),
+    record = recordOf(state, volume.metadata.name);
+  if (local === null && !isReplicatedVolume(volume))
+    return conflict('only local and replicated claims can be backed up');
+  const isUnused =
+    local === null ? record?.formattedBytes === 0 : volume.metadata.annotations?.[dataAnnotation] === 'pending';
+  if (isUnused) return finished(task, null, birth.nowWallMs);
+  if (local !== null) return unreadyNode(state, local.node) ?? { ...task, node: local.node };
+  // The snapshot slows its store down, and the primary serves the reads.
+  const good =
+    record === null
+      ? []
+      : volumeHealth(state, record)
+          .copies.filter((copy) => copy.state === 'InSync' && unreadyNode(state, copy.node) === null)
+          .map(({ node }) => node);
+  const node = good.find((each) => each !== record?.primary) ?? good[0];
+  return node === undefined
+    ? conflict('it has no good copy on a node that is ready; see `shoal volume`')
+    : { ...task, node };
+}
+
+function parseRepository(value: unknown): Repository | null {
+  const location = textAt(value, 'location'),
+    password = textAt(value, 'password'),
+    given = at(value, 'environment') as Json | undefined;
+  const variables = Object.entries(isObject(given) ? given : {}).filter(
+    (entry): entry is [string, string] => isRepositoryVariable(entry[0]) && typeof entry[1] === 'string',
+  );
+  if (location === '' || password === '') return null;
+  return { location, password, environment: Object.fromEntries(variables), id: textAt(value, 'id') || null };
+}
+
+function newMove(
+  state: State,
+  { claim, volume, reference }: Subject,
+  request: unknown,
+  birth: Birth,
+): MoveTask | Problem {
+  const local = localVolumeOf(volume),
+    subject = `claim ${claimText(reference)}`;
+  const className = textAt(request, 'className') || replicatedClassName,
+    size = textAt(request, 'size') || volumeSize(volume);
+  const sizeBytes = quantityValue(size) ?? 0,
+    usedBytes = Number(volume.metadata.annotations?.[usedBytesAnnotation] ?? 0);
+  if (local === null) return conflict(`${subject} is not of the local class`);
+  if (isDeleting(claim)) return conflict(`${subject} is being deleted`);
+  if (controllerOf(claim)?.kind === 'Pod')
+    return conflict(`${subject} is ephemeral; change the class in its pod's template`);
+  if (get<StorageClass>(state, classKey(className))?.provisioner !== replicatedProvisioner) {
+    return conflict(`there is no StorageClass "${className}" with the provisioner ${replicatedProvisioner}`);
+  }
+  const shared = claim.spec.accessModes?.find((mode) => mode.endsWith('Many'));
+  if (shared !== undefined) return conflict(`${subject} is ${shared}, which replicated volumes don't support`);
+  if (sizeBytes < (quantityValue(volumeSize(volume)) ?? 0)) {
+    return badRequest(`the size must be a quantity of at least ${volumeSize(volume)}, not "${size}"`);
+  }
+  if (usedBytes > sizeBytes)
+    return conflict(`${subject} holds ${mebibytes(usedBytes)}, more than ${size}; pass a larger --size`);
+  const once = podsUsing(state, reference).find((pod) => ['Job', undefined].includes(controllerOf(pod)?.kind));
+  if (once !== undefined) {
+    return conflict(`pod ${once.metadata.name} uses ${subject} and would not be replaced; let it finish, or delete it`);
+  }
+  return (
+    unreadyNode(state, local.node) ?? {
+      ...newMetadata(taskNameFor('move', reference.uid), birth),
+      action: 'move',
+      claim: reference,
+      phase: 'preparing',
+      node: local.node,
+      attempts: 0,
+      message: '',
+      className,
+      size,
+      source: volume.metadata.name,
+      stopping: [],
+    }
+  );
+}
+
+function unreadyNode(state: State, name: string): Problem | null {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  return node !== null && isReadyNode(node) ? null : conflict(`its data is on node ${name}, which is not ready`);
+}

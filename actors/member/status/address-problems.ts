@@ -1,0 +1,41 @@
+// Node addresses at which the other members can't reach the node, as `shoal status` lists them.
+
+import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { internalAddress, natAddress } from '../../../cluster/objects/node-network.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { nodeOf } from './member-nodes.ts';
+
+interface AddressProblem {
+  readonly reason: 'BadAddress';
+  readonly message: string;
+}
+
+/** A dead member is left out, because its address may have gone to another machine. */
+export function addressProblems(
+  state: State,
+  members: readonly { readonly name: string; readonly liveness: string }[],
+): AddressProblem[] {
+  const nodes = members.flatMap(({ name, liveness }) => {
+    const node = liveness === 'dead' ? null : nodeOf(state, name),
+      address = node && internalAddress(node);
+    return node === null || address === null ? [] : [{ name, address, site: natAddress(node) }];
+  });
+  // Such a cluster is on one machine.
+  if (nodes.every(({ address }) => isLoopback(address))) return [];
+  const fix = 'with `--node-ip auto`, or with the address at which the others reach it.';
+  // Behind different NATs, one private address may occur twice.
+  return [...Map.groupBy(nodes, ({ address, site }) => `${address} ${site}`).values()]
+    .flatMap((holders) => {
+      const names = holders.map(({ name }) => name),
+        address = holders[0]?.address ?? '';
+      if (isLoopback(address) || address.startsWith('0.')) {
+        return names.map(
+          (name) => `${name} has the address ${address}, which other machines can't reach. Restart it ${fix}`,
+        );
+      }
+      return names.length < 2
+        ? []
+        : [`${names.join(' and ')} have the same address, ${address}. Restart the wrong one ${fix}`];
+    })
+    .map((message) => ({ reason: 'BadAddress', message }));
+}

@@ -1,0 +1,31 @@
+// The claims that hold more than their size, as `shoal status` lists them.
+
+import { usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
+import { quantityValue } from '../../../cluster/objects/quantity.ts';
+import { localVolumeOf, storage, volumeSize } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
+import { mebibytes } from '../../../cluster/objects/volume-files.ts';
+import { list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+
+/** More would bury the other problems. The largest come first. */
+const claimsMax = 5;
+
+export function claimProblems(state: State): { reason: 'VolumeOverCapacity'; message: string }[] {
+  const usedBytes = ({ metadata }: PersistentVolume): number => Number(metadata.annotations?.[usedBytesAnnotation]);
+  return list<PersistentVolume>(state, storage.volumes)
+    .filter(
+      (volume) => localVolumeOf(volume) !== null && usedBytes(volume) > (quantityValue(volumeSize(volume)) ?? Infinity),
+    )
+    .sort((a, b) => usedBytes(b) - usedBytes(a))
+    .slice(0, claimsMax)
+    .map((volume) => {
+      const { claimRef } = volume.spec;
+      const subject =
+        claimRef === undefined ? `Volume ${volume.metadata.name}` : `Claim ${claimRef.namespace}/${claimRef.name}`;
+      const message =
+        `${subject} holds ${mebibytes(usedBytes(volume))} on ${localVolumeOf(volume)?.node}, more than its size of ` +
+        `${volumeSize(volume)}. Delete some of its data, or expand it if the disk has room.`;
+      return { reason: 'VolumeOverCapacity', message };
+    });
+}

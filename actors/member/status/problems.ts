@@ -1,0 +1,152 @@
+// What is wrong with the cluster and what to do about it, as `shoal status` lists it.
+
+import { wellConnected } from '../../../cluster/log/connectivity.ts';
+import { domainLabels } from '../../../cluster/log/domains.ts';
+import { quorum } from '../../../cluster/log/voters.ts';
+import { checksIn, fixes } from '../../../cluster/objects/node-checks.ts';
+import type { DuplicateMember } from '../../../cluster/ports.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { claimProblems } from './claim-problems.ts';
+import { addressProblems } from './address-problems.ts';
+import { imageProblems } from './image-problems.ts';
+import { domainsOf, natSitesOf, nodeOf } from './member-nodes.ts';
+import { networkProblems } from './network-problems.ts';
+import type { LivenessOf, MemberStatus } from './status.ts';
+import { subnetProblems } from './subnet-problems.ts';
+import { volumeProblems } from './volume-problems.ts';
+import type { VolumeProblem } from './volume-problems.ts';
+
+export interface Problem {
+  readonly reason:
+    | VolumeProblem['reason']
+    | 'NoPodSubnet'
+    | 'PodNetwork'
+    | 'TooFewVoters'
+    | 'TooFewMembers'
+    | 'Unreachable'
+    | 'Behind'
+    | 'NotReady'
+    | 'NodeDeleted'
+    | 'DuplicateMember'
+    | 'ImageShortOfCopies'
+    | 'QuorumInOneDomain'
+    | 'VolumeOverCapacity'
+    | 'ProcessRuntime'
+    | 'Pressure'
+    | 'BrokenPath'
+    | 'BadAddress'
+    | 'FloatingIP'
+    | 'ClockSkew';
+  readonly message: string;
+}
+
+export function problemsOf(
+  state: State,
+  members: readonly MemberStatus[],
+  livenessOf: LivenessOf,
+  duplicates: readonly DuplicateMember[],
+): Problem[] {
+  const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  return [
+    ...sorted.flatMap((member) => ofMember(state, member, livenessOf) ?? []),
+    ...addressProblems(state, sorted),
+    ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
+    ...(members.length < 3 ? [tooFew(members.length)] : (ofVoters(state, sorted) ?? ofDomains(state, sorted))),
+    ...networkProblems(state),
+    ...subnetProblems(state),
+    ...volumeProblems(state),
+    ...claimProblems(state),
+    ...imageProblems(state),
+    ...ofRuntimes(state, sorted),
+  ];
+}
+
+export function ofMember(
+  state: State,
+  member: Pick<MemberStatus, 'id' | 'name' | 'liveness' | 'voter' | 'keepsUp'>,
+  livenessOf: LivenessOf,
+): Problem | null {
+  const { name, liveness } = member;
+  const { beat } = livenessOf(member.id);
+  if (nodeOf(state, name) === null && (liveness === 'dead' || beat?.ready === true)) {
+    const message =
+      `${name} has no Node object but is still a member. ` +
+      `Remove it with \`shoal leave ${name}\`, or restart its peer to register it again.`;
+    return { reason: 'NodeDeleted', message };
+  }
+  if (liveness !== 'alive') {
+    const message = `${name} is unreachable. Start its peer, or run \`shoal leave ${name}\` if it is gone for good.`;
+    return { reason: 'Unreachable', message };
+  }
+  const failed = checksIn(beat?.reason ?? '');
+  if (failed.length > 0) {
+    // A peer with a failing disk soon loses the log too, which needs no fix of its own.
+    const causes = failed.includes('disk') ? failed.filter((check) => check !== 'log') : failed;
+    const message = `${name} is not ready: ${beat?.reason}. ${causes.map((check) => fixes[check]).join(' ')}`;
+    return { reason: member.voter && !member.keepsUp ? 'Behind' : 'NotReady', message };
+  }
+  if (member.voter && !member.keepsUp) {
+    const message =
+      `${name} is not known to be up to date, so it is not counted. ` +
+      'If this lasts, check its log, disk and network.';
+    return { reason: 'Behind', message };
+  }
+  if (beat?.ready === false) return { reason: 'NotReady', message: `${name} is not ready: ${beat.reason}.` };
+  const pressure = nodeOf(state, name)?.status?.conditions?.find(
+    ({ type, status }) => type.endsWith('Pressure') && status === 'True',
+  );
+  if (pressure === undefined) return null;
+  const message = `${name} reports ${pressure.type} and may evict pods. See \`kubectl describe node ${name}\`.`;
+  return { reason: 'Pressure', message };
+}
+
+function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly MemberStatus[]): Problem {
+  const name = members.find((member) => member.id === id)?.name ?? id;
+  const message =
+    `${name} runs at ${kept}, and a copy of it at ${refused} was refused. ` +
+    'On the copy, run `shoal reset` and then `shoal join`.';
+  return { reason: 'DuplicateMember', message };
+}
+
+function tooFew(count: number): Problem {
+  const risk = count === 2 ? ' With two, only the voter is sure to hold every write.' : '';
+  const message = `Surviving a failure takes three machines.${risk} Add ${count === 2 ? 'one' : 'two'} with \`shoal join\`.`;
+  return { reason: 'TooFewMembers', message };
+}
+
+function ofVoters(state: State, members: readonly MemberStatus[]): Problem[] | null {
+  if (wellConnected(members, natSitesOf(state, members)).length >= 3) return null;
+  const message =
+    'Only one member votes, because members behind different NATs reach each other only through it. ' +
+    'To survive its failure, add a member that all others can connect to.';
+  return [{ reason: 'TooFewVoters', message }];
+}
+
+/** Reports the widest kind of domain of which the cluster has several, if it can't lose one of them. */
+function ofDomains(state: State, members: readonly MemberStatus[]): Problem[] {
+  const domains = domainsOf(state, members);
+  const voters = members.filter(({ voter }) => voter);
+  for (const [level, label] of domainLabels.entries()) {
+    const domainOf = ({ id }: MemberStatus): string => domains.get(id)?.[level] ?? '';
+    const names = [...new Set(members.map(domainOf))];
+    if (names.length < 2) continue;
+    const outside = (name: string): number => voters.filter((voter) => domainOf(voter) !== name).length;
+    const critical = names.find((name) => name !== '' && outside(name) < quorum(voters.length));
+    if (critical === undefined) return [];
+    const kind = label.slice(label.indexOf('/') + 1);
+    const message = `Losing ${kind} ${critical} would stop writes. Spread the machines evenly over at least three ${kind}s.`;
+    return [{ reason: 'QuorumInOneDomain', message }];
+  }
+  return [];
+}
+
+function ofRuntimes(state: State, members: readonly MemberStatus[]): Problem[] {
+  const names = members
+    .map(({ name }) => name)
+    .filter((name) => nodeOf(state, name)?.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:'));
+  if (names.length === 0) return [];
+  const message =
+    `Pods on ${names.join(', ')} run as host processes, without isolation. ` +
+    'To run containers there, install Docker and restart with `--runtime docker`.';
+  return [{ reason: 'ProcessRuntime', message }];
+}

@@ -1,0 +1,74 @@
+// The replicated volumes that lack copies and the claims that await their data, as `shoal status` lists them.
+
+import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
+import { volumeText } from '../../../cluster/state/last-copies.ts';
+import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
+import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
+import { list } from '../../../cluster/state/query.ts';
+
+export interface VolumeProblem {
+  readonly reason: 'VolumeDegraded' | 'VolumeBlocked' | 'VolumeUnavailable' | 'VolumeRestoring';
+  readonly message: string;
+}
+
+/** More would bury the other problems. The worst come first. */
+const volumesMax = 5;
+const severities = ['Unavailable', 'Blocked', 'Degraded'] as const;
+
+export function volumeProblems(state: State): VolumeProblem[] {
+  const volumes = volumeSummaries(state).filter(({ type }) => type === 'replicated');
+  const problems = [
+    ...severities.flatMap((severity) =>
+      volumes
+        .filter(({ health }) => health === severity)
+        .map((volume): VolumeProblem => ({ reason: `Volume${severity}`, message: describe(state, volume) })),
+    ),
+    ...allTasks(state)
+      .filter((task) => task.action === 'restore' && !isFinished(task))
+      .map(({ claim, message }): VolumeProblem => ({
+        reason: 'VolumeRestoring',
+        message: `The claim ${claimText(claim)} is being restored, and its pods wait.${message && ` The last attempt failed: ${message}.`}`,
+      })),
+  ];
+  const [next, ...rest] = problems.splice(volumesMax);
+  if (next === undefined) return problems;
+  return [
+    ...problems,
+    rest.length === 0
+      ? next
+      : { ...next, message: `${rest.length + 1} more volumes have problems. See \`shoal volume\`.` },
+  ];
+}
+
+function describe(state: State, volume: VolumeHealth): string {
+  const { health, copies, goodCopies, wantedCopies, requiredCopies } = volume,
+    subject = `The ${volumeText(volume)}`;
+  if (volume.epoch === 0 && copies.length === 0) {
+    return `${subject} has no copies. Restore a backup that holds its contents, or delete the claim to start empty.`;
+  }
+  const causes = copies
+    .filter((copy) => copy.state !== 'InSync')
+    .map(({ node, state: condition, message }) => `The copy on ${node} is ${condition}${message && `: ${message}`}.`);
+  const effect =
+    health === 'Degraded'
+      ? ''
+      : health === 'Blocked'
+        ? `, so writes wait until it has ${requiredCopies}`
+        : ", so it can't be used";
+  return [
+    `${subject} has ${goodCopies} of ${wantedCopies} good copies${effect}.`,
+    ...causes,
+    ...(copies.length < wantedCopies ? [missingNodeAdvice(state)] : []),
+  ].join(' ');
+}
+
+function missingNodeAdvice(state: State): string {
+  const unfit = list<StorageNode>(state, storageNodes).find(({ problem }) => problem !== null);
+  return unfit === undefined
+    ? 'Add a node that has room for another.'
+    : `${unfit.metadata.name} can't hold one: ${unfit.problem}.`;
+}

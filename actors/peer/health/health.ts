@@ -1,0 +1,92 @@
+// Runs this node's self-checks. Their findings make it NotReady through its heartbeat, which needs neither the disk
+// nor the log, and fail its /readyz.
+
+import type { PeerId } from '../../../cluster/ids.ts';
+import { healthLimits } from '../../../cluster/limits/health.ts';
+import { checksIn, describeFinding, fixes } from '../../../cluster/objects/node-checks.ts';
+import type { Finding, NodeCheck } from '../../../cluster/objects/node-checks.ts';
+import type { Beat } from '../../../cluster/protocol/gossip.ts';
+import type { Agents } from '../../agents/agents.ts';
+import type { RuntimeCalls } from '../../agents/runtime.ts';
+import type { Core } from '../../core/core.ts';
+import type { Replication } from '../../member/replication/replication.ts';
+import { createDiskCheck } from './disk-check.ts';
+import type { DiskCheck } from './disk-check.ts';
+import { createEngineCheck } from './engine-check.ts';
+
+export interface Health {
+  readonly disk: Pick<DiskCheck, 'event'>;
+  start(): void;
+  /** Collects the findings now, rather than at the next tick. */
+  review(): void;
+  findings(): readonly Finding[];
+  /** Whether pods can run here and, if not, why. */
+  readiness(): Pick<Beat, 'ready' | 'reason'>;
+  /** A member's heartbeat arrived, or this peer made its own. */
+  heartbeat(peer: PeerId): void;
+}
+
+export interface HealthSources {
+  /** A worker follows no log, so it has no `progress`. */
+  readonly replication: Partial<Pick<Replication, 'progress'>> & {
+    readonly gossip: Pick<Replication['gossip'], 'liveness' | 'beatNow'>;
+  };
+  readonly agents: Pick<Agents, 'kubelet' | 'findings' | 'liveness'>;
+  readonly runtime: Pick<RuntimeCalls, 'call' | 'answers'>;
+}
+
+export function createHealth(core: Core, { replication, agents, runtime }: HealthSources): Health {
+  const disk = createDiskCheck(core.ports.disk);
+  const engine = createEngineCheck(runtime, agents.kubelet.ready);
+  const failingSinceMs = new Map<NodeCheck, number>();
+  const failingPeers = new Set<PeerId>();
+  let findings: readonly Finding[] = [];
+
+  function tick(): void {
+    core.arm('health', healthLimits.tickMs, tick);
+    disk.tick();
+    engine.tick();
+    replication.progress?.tick();
+    review();
+  }
+
+  function review(): void {
+    const before = textOf(findings);
+    findings = [disk.finding(), engine.finding(), ...agents.findings(), replication.progress?.finding() ?? null].filter(
+      (finding) => finding !== null,
+    );
+    if (textOf(findings) === before) return;
+    logChanges();
+    replication.gossip.beatNow();
+  }
+
+  function logChanges(): void {
+    for (const finding of findings) {
+      if (failingSinceMs.has(finding.check)) continue;
+      failingSinceMs.set(finding.check, core.now());
+      core.trace('health', 'failed', { problem: describeFinding(finding), fix: fixes[finding.check] });
+    }
+    for (const [check, sinceMs] of failingSinceMs) {
+      if (findings.some((finding) => finding.check === check)) continue;
+      failingSinceMs.delete(check);
+      core.trace('health', 'recovered', { check, seconds: Math.round((core.now() - sinceMs) / 1000) });
+    }
+  }
+
+  return {
+    disk,
+    review,
+    start: () => core.arm('health', healthLimits.tickMs, tick),
+    findings: () => findings,
+    readiness: () => (findings.length === 0 ? agents.kubelet.ready() : { ready: false, reason: textOf(findings) }),
+    heartbeat(peer) {
+      const fails = checksIn(replication.gossip.liveness(peer).beat?.reason ?? '').length > 0;
+      if (fails === failingPeers.has(peer)) return;
+      if (fails) failingPeers.add(peer);
+      else failingPeers.delete(peer);
+      agents.liveness(peer);
+    },
+  };
+}
+
+const textOf = (findings: readonly Finding[]): string => findings.map(describeFinding).join('; ');

@@ -1,0 +1,46 @@
+// A worker's side of joining: the members' handshake, inside the workers' own messages.
+
+import type { PeerId } from '../../cluster/ids.ts';
+import { index, term } from '../../cluster/ids.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
+import type { DoorMessage } from '../../cluster/protocol/workers.ts';
+import { decodeMessage, encodeMessage, isRefusal } from '../../cluster/wire.ts';
+import { encodeWorkerMessage } from '../../cluster/wire/workers.ts';
+import type { Core } from '../core/core.ts';
+import { createJoining } from '../peer/joining.ts';
+import type { Joining } from '../peer/joining.ts';
+
+export interface Admission extends Omit<Joining, 'message'> {
+  message(from: PeerId, message: DoorMessage): void;
+}
+
+export interface AdmissionHooks {
+  admitted(members: readonly LogMember[]): void;
+  refused(reason: string): void;
+}
+
+export function createAdmission(core: Core, hooks: AdmissionHooks): Admission {
+  const joining = createJoining(core, {
+    sendJoin: (to, message) =>
+      core.ports.network.sendJoin(
+        to,
+        encodeWorkerMessage({ type: 'handshake', frame: encodeMessage({ kind: 'join', message }) }),
+      ),
+    admitted: (members) => hooks.admitted(members.filter(({ id }) => id !== core.self)),
+    failed: hooks.refused,
+    // Thousands may be turned away at once.
+    retryMs: (attempts) => core.random.between(500, 1_000 * Math.min(2 ** attempts, 16)),
+  });
+  return {
+    ...joining,
+    message(from, message) {
+      if (message.type === 'admitted') {
+        // The handshake ends with a list that names the joiner.
+        const members = [...message.members, { id: core.self, name: core.config.name, addresses: [], voter: false }];
+        joining.message(from, { type: 'admitted', clusterId: '', term: term(0), index: index(0), members });
+      }
+      const inner = message.type === 'handshake' ? decodeMessage(message.frame) : null;
+      if (inner !== null && !isRefusal(inner) && inner.kind === 'join') joining.message(from, inner.message);
+    },
+  };
+}
