@@ -26,3 +26,8 @@ export function present<T>(value: T | undefined | null, what: string): T {
 export class AssertionFailure extends Error {
   override name = 'AssertionFailure';
 }
+
+/** No supervisor contains this: the log or the state may be inconsistent, so the process must stop. */
+export class FatalError extends Error {
+  override name = 'FatalError';
+}

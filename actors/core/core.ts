@@ -19,6 +19,8 @@ import { assert } from '../../cluster/assert.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { Family } from '../../cluster/metrics.ts';
+import { createFailureLog } from './failures.ts';
+import type { Failure, FailureLog, SupervisionOptions } from './failures.ts';
 import type { KubeletSettings } from './kubelet-settings.ts';
 import type { WorkerRecord } from '../../cluster/objects/workers.ts';
 import type { CertificateResult } from '../../cluster/protocol/workers.ts';
@@ -70,6 +72,7 @@ export interface PeerConfig {
   readonly heapBytesMax?: number;
   /** Replaces `limits.leaderSilenceMs`. */
   readonly electionTimeoutMs?: number | undefined;
+  readonly supervision?: SupervisionOptions | undefined;
   /** Used while this peer leads. */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
 }
@@ -82,6 +85,8 @@ export interface ActorClock {
   readonly seen?: (id: string, state: string | null) => void;
   /** The root actors that are running on this clock. */
   readonly actors?: Set<AnyActorRef>;
+  /** On a supervised child's clock: functions that stop what must end with the child. */
+  readonly owned?: Set<() => void>;
 }
 
 /** What a machine offers to pods; the disk where its size is known. */
@@ -124,6 +129,9 @@ export interface Core {
   readonly runs: Runs;
   /** This peer's running root actors, for inspection. */
   readonly actors?: ReadonlySet<AnyActorRef> | undefined;
+  readonly failures: FailureLog;
+  /** Hears of each contained failure. */
+  failed?: (failure: Failure, object: KubeObject | null) => void;
   state: State;
   /** Takes frames for peers that the network doesn't reach directly. Returns false for all others. */
   relay?: (to: PeerId, frame: Uint8Array) => boolean;
@@ -142,6 +150,14 @@ export function createCore(ports: Ports, config: PeerConfig, state: State, incar
   const core: Core = {
     ports, once: ports.once ?? alone, config, incarnation, state, runs: createRuns(ports.disk),
     self: ports.network.self, random: randomOf(ports), actors: timers.actorClock.actors,
+    failures: createFailureLog(
+      {
+        nowMs: () => core.now(),
+        trace: (area, what, fields) => core.trace(area, what, fields),
+        failed: (failure, object) => core.failed?.(failure, object),
+      },
+      config.supervision,
+    ),
     defer: deferrals.defer, arm: timers.arm, disarm: timers.disarm,
     // The core counts whole milliseconds, on every clock.
     now: () => Math.floor(ports.clock.nowMs()),

@@ -1,7 +1,7 @@
 // How every XState actor of Shoal is started: as a root of its own, on the peer's clock, under an explicit
 // id. XState turns a throwing action into a stopped actor and an error that surfaces later, or nowhere;
-// here it is thrown again from the very `send` or timer that caused it, so that a broken invariant stops
-// the peer. What always holds: an actor that failed takes the event's caller down with it.
+// here it is thrown again from the very `send` or timer that caused it, so that it reaches the supervisor.
+// What always holds: an actor that failed takes the event's caller down with it.
 
 import { createActor } from 'xstate';
 import type {
@@ -58,19 +58,32 @@ export function startRoot<Machine extends AnyStateMachine>(
     options.input === undefined
       ? createActor(machine, { id, clock } as never)
       : createActor(machine, { id, clock, input: options.input } as never);
+  let stopped = false;
+  function release(): void {
+    options.clock.actors?.delete(actor);
+    options.clock.owned?.delete(stop);
+  }
+  function stop(): void {
+    stopped = true;
+    actor.stop();
+    tell?.(null);
+  }
   actor.subscribe({
     error: (error: unknown) => {
       failure = { error };
+      release();
+      // An invoked actor's callback has no `send` to throw from.
+      options.clock.setTimeout(rethrow, 0);
     },
-    complete: () => options.clock.actors?.delete(actor),
+    complete: release,
   });
+  options.clock.owned?.add(stop);
   options.clock.actors?.add(actor);
   const tell = options.clock.seen === undefined ? null : toldOf(options.clock.seen, id);
   if (tell !== null) actor.subscribe({ next: (is) => tell(stateOf(is)), complete: () => tell(null) });
   actor.start();
   tell?.(stateOf(actor.getSnapshot()));
   rethrow();
-  let stopped = false;
   const active = (): boolean => (actor.getSnapshot() as { readonly status: string }).status === 'active';
   return {
     id,
@@ -81,10 +94,6 @@ export function startRoot<Machine extends AnyStateMachine>(
       rethrow();
     },
     snapshot: () => actor.getSnapshot(),
-    stop() {
-      stopped = true;
-      actor.stop();
-      tell?.(null);
-    },
+    stop,
   };
 }

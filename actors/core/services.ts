@@ -13,6 +13,7 @@ import type { Beat, Liveness } from '../../cluster/protocol/gossip.ts';
 import type { RuntimeUsage, UsageFound, UsageWanted } from '../../cluster/usage.ts';
 import type { Callouts } from './callouts.ts';
 import type { ActorClock, NodeCapacity } from './core.ts';
+import type { Failures } from './failures.ts';
 import type { KubeletSettings } from './kubelet-settings.ts';
 import type { IssuedToken, TokenRequest } from '../../cluster/protocol/workers.ts';
 
@@ -103,6 +104,8 @@ export interface PeerServices {
   /** Whether the member's latest absence followed closely on a brief one. */
   isFlapping?(peer: PeerId): boolean;
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
+  /** Where supervisors report. Without it, a throw is not contained. */
+  readonly failures?: Failures | undefined;
   /** Set if the operator chose one. */
   readonly electionTimeoutMs?: number | undefined;
   /** Used while this peer leads. */

@@ -54,6 +54,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     ping: replication.gossip.ask,
     isFlapping: replication.isFlapping,
     trace: core.trace,
+    failures: core.failures,
     electionTimeoutMs: config.electionTimeoutMs,
     schedulingPolicy: config.schedulingPolicy,
   };

@@ -67,6 +67,7 @@ export function createWorkerServices(core: Core, clock: ActorClock, sources: Wor
     cancelRuntime: runtime.cancel,
     traffic: (routes) => core.ports.traffic.apply(routes),
     trace: core.trace,
+    failures: core.failures,
     electionTimeoutMs: config.electionTimeoutMs,
   };
 }

@@ -13,6 +13,10 @@ type Line = readonly [level: LogLevel, text: string];
 const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   'health/failed': ({ problem, fix }) => ['warn', `this node is not ready: ${problem}. ${fix}`],
   'health/recovered': ({ check, seconds }) => ['info', `this node's ${check} check passes again after ${seconds} s`],
+  'supervisor/failed': ({ unit, object, stack }) => [
+    'error',
+    `internal error in ${unit}${object === '' ? '' : ` on ${object}`}, please report it: ${stack}`,
+  ],
   ...consensusLines,
   ...pathLines,
   ...floatingIpLines,

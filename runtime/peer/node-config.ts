@@ -24,6 +24,8 @@ export function nodeConfig(dir: string, settings: Settings, runtimeVersion: stri
     version: versionInfo.gitVersion,
     release: thisRelease,
     capacity: nodeCapacity(dir, settings),
+    // Shoal's own tests set this, so that a contained failure can't go unnoticed.
+    supervision: { strict: process.env['SHOAL_STRICT'] === '1' },
     labels: {
       ...settings.nodeLabels,
       'kubernetes.io/hostname': settings.name,

@@ -321,7 +321,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
   const calls = fused(ports, machine.fuse), door = (): string => world.doorOf(machine);
   const given = { ...withSetup(configOf(machine, plan, door), plan, number), ...world.nodes?.[number - 1]?.config };
-  const config = withWorkers(given, plan, machine, recovery, door);
+  const config = { ...withWorkers(given, plan, machine, recovery, door), supervision: { strict: true } };
   life.peer = (isWorker ? createWorker : createPeer)(calls, config, found, (event) => follow(world, machine, life, event));
   machine.life = life;
   world.witness?.started(number);

@@ -16,6 +16,7 @@ export async function runJob({ files, kind, user }, slot) {
     ...(user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`]),
     `SHOAL_TEST_SLOT=${slot}`,
     'SHOAL_SHARED_HOST=1',
+    'SHOAL_STRICT=1',
   ];
   const child = place.spawn([
     ...priority,

@@ -5,6 +5,8 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+process.env.SHOAL_STRICT ??= '1';
+
 const pathOf = (name) => join(import.meta.dirname, `${name}.ts`);
 const names = readdirSync(import.meta.dirname)
   .filter((file) => file.endsWith('.ts') && file !== 'main.ts')

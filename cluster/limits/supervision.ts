@@ -1,0 +1,19 @@
+// Limits of the supervisor, which contains the failures of agents, controllers and their objects.
+
+export const supervisionLimits = {
+  /** The pause before the first restart. It doubles with each further failure. */
+  restartMsMin: 200,
+  restartMsMax: 10_000,
+  /** Fencing and floating addresses lose what they hold after a pause of a few seconds. */
+  urgentRestartMsMax: 800,
+  /** A failure is forgotten when it hasn't recurred for this long. Whatever retries must do so more often. */
+  rememberMs: 60_000,
+  /** Failures that a peer keeps apart. Beyond this, those of one controller or agent count as one. */
+  failuresMax: 100,
+  /** Failures that a peer publishes on its Node, for `shoal status`. */
+  publishedMax: 8,
+  messageLengthMax: 200,
+  /** An agent keeps failing when it has failed this often, and for this long. That gives other nodes time to report. */
+  persistentCount: 3,
+  persistentMs: 15_000,
+} as const;
