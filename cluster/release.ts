@@ -8,6 +8,8 @@ export const featureLevels = {
   podResize: 2,
   /** Release 0.3.0: peers exchange that release's messages, such as the results of their health checks. */
   nodeHealth: 3,
+  /** Release 0.4.0: the records and messages behind checked volume copies and the state's limit. */
+  checkedCopies: 4,
 } as const;
 
 export interface LevelRange {
@@ -20,7 +22,7 @@ export interface Release extends LevelRange {
 
 export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
 /** A test keeps the version equal to that of package.json. */
-export const thisRelease: Release = { version: '0.3.0', minLevel: 1, maxLevel: featureLevels.nodeHealth };
+export const thisRelease: Release = { version: '0.4.0', minLevel: 1, maxLevel: featureLevels.checkedCopies };
 
 export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
 
