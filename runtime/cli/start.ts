@@ -2,7 +2,6 @@
 // failure.
 
 import { mkdirSync } from 'node:fs';
-import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
 import { givenUpReason, leftReason, promotedReason } from '../../actors/peer/departures.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
@@ -11,7 +10,6 @@ import { maxSizeMBDefault } from '../peer/audit.ts';
 import { atLevel, createLog } from '../host/logging.ts';
 import type { LogSettings } from '../host/logging.ts';
 import { readJoinToken } from '../peer/join-token.ts';
-import type { startPeer as startMember } from '../peer/main.ts';
 import { defaultSettings, readSettings } from '../peer/settings.ts';
 import type { AuditSettings, Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
@@ -216,9 +214,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (settings.membership === 'none' && settings.join === null && (settings.network?.virtualIP ?? settings.network?.loadBalancerRange)) {
     await (await import('../admin/floating-ip-settings.ts')).refuseUnusableAddresses(settings);
   }
-  const startPeer: typeof startMember = isWorker ? (await import('../peer/worker/main.ts')).startWorker : (await import('../peer/main.ts')).startPeer;
-  // Now, while nobody waits for this peer: one that is killed would keep nothing.
-  flushCompileCache();
+  const { startPeer } = await import('../peer/main.ts');
   const address = watchAddress(settings);
   let backups: Schedule | undefined;
   const running = await startPeer(flags.dir, settings, log, address.problem, () => backups?.metrics() ?? []);
