@@ -7,6 +7,8 @@ export const volumeTaskLimits = {
   pauseMsDefault: 20_000,
   /** One step of a task. A week is enough for a terabyte at 2 MB/s. */
   stepTimeoutMs: 7 * 24 * 3_600_000,
+  /** To open or create a repository. Left alone, restic retries an unreachable one for 15 minutes. */
+  openTimeoutMs: 40_000,
   /** Pause before a write to the task, or a question to the engine, is repeated. */
   retryMs: 1_000,
   /** Pause before a failed restore is tried again. It never gives up, because its pods can't start without it. */

@@ -100,6 +100,10 @@ export const isRepositoryVariable = (name: string): boolean =>
     name,
   );
 
+export const isPathRepository = ({ location }: Pick<Repository, 'location'>): boolean => location.startsWith('/');
+
+export const resticMissing = 'restic is not installed; install the package restic';
+
 /** Without the user name and password that a URL may hold. */
 export const withoutCredentials = (text: string): string => text.replace(/\/\/[^/\s]*@/g, '//');
 

@@ -18,6 +18,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { createVolumeTasks } from '../../runtime/storage/tasks.ts';
+import { runProgram, script } from '../../runtime/storage/tasks/programs.ts';
 import { saveSnapshot } from '../../runtime/storage/tasks/restic.ts';
 import { until } from '../e2e/cluster.ts';
 
@@ -115,6 +116,39 @@ needingRestic('a copy replaces what the target held, and missing data is not cop
     assert.is(listing(volume('new')), listing(volume('old')));
   }),
 );
+
+const asRoot = hasRestic && engineProblem() === null ? test : test.skip;
+
+asRoot('a sparse file comes back into a volume that is smaller than its length', () =>
+  withNode(async ({ dir, volume, call, port, repository }) => {
+    const mount = join(dir, 'mount');
+    const path = join(mount, 'data');
+    execFileSync('sh', ['-ec', 'truncate -s 24M sparse; echo end >>sparse'], { cwd: volume('old') });
+    await call({
+      call: 'capture',
+      repository,
+      source: { kind: 'local', handle: 'old', containers: [], pauseMsMax: 0 },
+    });
+    const { snapshot, repositoryId: id } = (await call({ call: 'upload', claim: 'default/data' })).saved;
+    port.end();
+    mkdirSync(mount);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', mount]);
+    try {
+      mkdirSync(path);
+      const reply = await call({ call: 'restore', repository: { ...repository, id }, snapshot, target: { path } });
+      assert.equal(reply, { ok: true });
+      assert.is(listing(path), listing(volume('old')));
+      execFileSync('cmp', [join(path, 'sparse'), join(volume('old'), 'sparse')]);
+    } finally {
+      execFileSync('umount', ['--lazy', mount]);
+    }
+  }),
+);
+
+test('a program that hangs is interrupted, and its complaints are reported', async () => {
+  const hanging = runProgram(script('echo retrying >&2; exec sleep 600'), { timeoutMs: 2_000 });
+  assert.match(await hanging.catch(({ message }) => message), /^no answer within 2s\. retrying/);
+});
 
 (engineProblem() === null ? test : test.skip)('the backup of an image keeps no other volume mounted', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')),

@@ -6,7 +6,7 @@ import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { TaskRequest, TaskSummary } from '../../../cluster/state/volume-listing.ts';
 import type { Client } from '../../client/requests.ts';
 import { followTask, listVolumes, taskPath } from '../../client/volume-tasks.ts';
-import { hasSnapshot, openRepository } from '../../storage/tasks/restic.ts';
+import { findRepository, listSnapshots } from '../../storage/tasks/restic.ts';
 
 export interface Contents {
   readonly location: string;
@@ -81,9 +81,10 @@ async function saveClaim(client: Client, request: TaskRequest, { running }: Save
 /** Checks from this machine that the repository opens and has every snapshot. It doesn't read their data. */
 export async function checkContents({ claims, repositoryId }: Contents, repository: Repository): Promise<void> {
   if (repositoryId === null) return;
-  await openRepository(repository);
+  await findRepository(repository);
+  const listed = await listSnapshots(repository);
   for (const { namespace, name, snapshot } of claims) {
-    if (snapshot === null || (await hasSnapshot(repository, snapshot.id))) continue;
+    if (snapshot === null || listed.some(({ id }) => id.startsWith(snapshot.id))) continue;
     throw new Error(
       `${withoutCredentials(repository.location)} no longer has snapshot ${snapshot.id.slice(0, 8)} of claim ${namespace}/${name}`,
     );

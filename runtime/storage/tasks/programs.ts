@@ -8,10 +8,13 @@ export interface ProgramOptions {
   readonly signal?: AbortSignal | undefined;
   /** Exit codes other than 0 that are no failure. */
   readonly tolerated?: readonly number[];
+  /** Interrupts the program after this long. The failure includes what it has complained of. */
+  readonly timeoutMs?: number;
+  readonly outputCharsMax?: number;
 }
 
 /** Restic's progress is long, and its summary comes last. */
-const outputCharsMax = 1 << 20;
+const outputCharsDefault = 1 << 20;
 /** After SIGINT, restic gets this long to remove its lock from the repository. */
 const interruptMs = 3_000;
 
@@ -19,7 +22,7 @@ export class MissingProgram extends Error {}
 
 /** Resolves with the end of the output. It settles only when the program and its children are gone. */
 export function runProgram([program = '', ...args]: readonly string[], options: ProgramOptions = {}): Promise<string> {
-  const { env, signal, tolerated = [] } = options;
+  const { env, signal, tolerated = [], timeoutMs, outputCharsMax = outputCharsDefault } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const child = spawn(program, args, { env, cwd: '/', detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -37,6 +40,11 @@ export function runProgram([program = '', ...args]: readonly string[], options: 
       signalAll('SIGINT');
       killer = setTimeout(signalAll, interruptMs, 'SIGKILL');
     };
+    const timeOut = (): void => {
+      errors = `no answer within ${(timeoutMs ?? 0) / 1000}s. ${errors}`;
+      interrupt();
+    };
+    const deadline = timeoutMs === undefined ? undefined : setTimeout(timeOut, timeoutMs);
     signal?.addEventListener('abort', interrupt);
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       output = (output + text).slice(-outputCharsMax);
@@ -47,9 +55,10 @@ export function runProgram([program = '', ...args]: readonly string[], options: 
     child.on('error', () => reject(new MissingProgram(`${program} is not installed`)));
     child.on('close', (code) => {
       clearTimeout(killer);
+      clearTimeout(deadline);
       signal?.removeEventListener('abort', interrupt);
       if (signal?.aborted === true) reject(signal.reason as Error);
-      else if (code === 0 || tolerated.includes(code ?? 0)) resolve(output);
+      else if (code === 0 || tolerated.includes(code ?? -1)) resolve(output);
       else
         reject(
           new Error(

@@ -1,54 +1,57 @@
 // Calls to restic. The repository and its secrets go through the environment, never on a command line.
 
-import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { isPathRepository, resticMissing, withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import { MissingProgram, runProgram, script } from './programs.ts';
-
-function environmentOf({ location, password, environment }: Repository): NodeJS.ProcessEnv {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^RESTIC_(PASSWORD|REPOSITORY)/.test(name));
-  return { ...Object.fromEntries(inherited), ...environment, RESTIC_REPOSITORY: location, RESTIC_PASSWORD: password };
-}
-
-async function run(
-  repository: Repository,
-  command: readonly string[],
-  signal?: AbortSignal,
-  tolerated?: number[],
-): Promise<string> {
-  try {
-    return await runProgram(command, { env: environmentOf(repository), signal, ...(tolerated && { tolerated }) });
-  } catch (error) {
-    if (error instanceof MissingProgram && command[0] === 'restic')
-      throw new Error('restic is not installed; install the package restic');
-    throw new Error(withoutCredentials((error as Error).message));
-  }
-}
+import type { ProgramOptions } from './programs.ts';
 
 /** Returns the repository's id. It is created if there is none and no id is expected. */
 export async function openRepository(repository: Repository, signal?: AbortSignal): Promise<string> {
-  const readId = async (): Promise<string> =>
-    (
-      JSON.parse(await run(repository, ['restic', '--no-cache', '--no-lock', 'cat', 'config'], signal)) as {
-        id: string;
-      }
-    ).id;
-  const where = withoutCredentials(repository.location);
-  const advice = where.startsWith('/') ? '; a path must lead to the same shared directory on every node' : '';
-  const id = await readId().catch(async (error: Error) => {
-    if (!error.message.includes('Is there a repository'))
-      throw new Error(`can't open the repository ${where}: ${error.message}`);
-    if (repository.id !== null) throw new Error(`can't find the repository ${where}${advice || `: ${error.message}`}`);
-    await run(repository, ['restic', '--no-cache', 'init'], signal);
-    return readId();
+  if (repository.id !== null) return findRepository(repository, signal);
+  // `init` goes first, because other commands wait for a bucket that doesn't exist. It never replaces a repository.
+  const options = { signal, timeoutMs: volumeTaskLimits.openTimeoutMs };
+  const refusal = await run(repository, restic('init'), options).then(
+    () => null,
+    (error: Error) => (/already|is not installed/.test(error.message) ? null : error.message),
+  );
+  return findRepository(repository, signal).catch((error: Error) => {
+    if (refusal === null || error.message.includes('wrong password')) throw error;
+    throw new Error(`can't open or create the repository ${withoutCredentials(repository.location)}: ${refusal}`);
   });
+}
+
+/** Returns the id of a repository that must exist. */
+export async function findRepository(repository: Repository, signal?: AbortSignal): Promise<string> {
+  const where = withoutCredentials(repository.location);
+  const isShared = isPathRepository(repository) && repository.id !== null;
+  const advice = isShared ? '; a path must lead to the same shared directory on every node' : '';
+  if (isShared && !existsSync(join(repository.location, 'config')))
+    throw new Error(`can't find the repository ${where}${advice}`);
+  const options = { signal, timeoutMs: volumeTaskLimits.openTimeoutMs };
+  const config = await run(repository, restic('--no-lock', 'cat', 'config'), options).catch((error: Error) => {
+    throw error.message === resticMissing ? error : new Error(`can't open the repository ${where}: ${error.message}`);
+  });
+  const { id } = JSON.parse(config) as { id: string };
   if (repository.id !== null && id !== repository.id)
     throw new Error(`${where} is another repository than the backup's${advice}`);
   return id;
 }
 
-export async function hasSnapshot(repository: Repository, id: string): Promise<boolean> {
-  const found = await run(repository, ['restic', '--no-cache', '--no-lock', 'snapshots', '--json', id]);
-  return (JSON.parse(found) as unknown[] | null)?.length === 1;
+export interface ListedSnapshot {
+  readonly id: string;
+  readonly tags?: readonly string[];
+}
+
+/** Enough for 100,000 snapshots. */
+const listingCharsMax = 64 << 20;
+
+export async function listSnapshots(repository: Repository, signal?: AbortSignal): Promise<readonly ListedSnapshot[]> {
+  const options = { signal, outputCharsMax: listingCharsMax };
+  const listing = await run(repository, restic('--no-lock', 'snapshots', '--json'), options);
+  return (JSON.parse(listing) as ListedSnapshot[] | null) ?? [];
 }
 
 /**
@@ -84,7 +87,9 @@ export async function saveSnapshot(
     image === undefined
       ? script(saveScript, directory, claim)
       : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, claim, image)];
-  const [first = '', ...lines] = (await run(repository, command, signal, source.isLive === true ? [3] : []))
+  const [first = '', ...lines] = (
+    await run(repository, command, { signal, tolerated: source.isLive === true ? [3] : [] })
+  )
     .trim()
     .split('\n');
   if (lines.length === 0) return null;
@@ -95,11 +100,16 @@ export async function saveSnapshot(
   return { id: summary.snapshot_id, bytes: summary.total_bytes_processed, root };
 }
 
-/** It stays in the directory that it entered, so a volume that is unmounted meanwhile is never replaced by the host's disk. */
-const restoreScript = `cd "$1"; find . -mindepth 1 -delete
-restic --no-cache --no-lock restore --quiet --verify --target /proc/self/cwd/. "$2"
-[ "$(id -u)" != 0 ] || chown "$3" .; chmod "$4" .; sync -f .`;
+/**
+ * It restores through its working directory, so a volume that is unmounted meanwhile is never replaced by the host's
+ * disk. That is the target's parent, because restic 0.17 replaces a target that is a link, as /proc/self/cwd is.
+ */
+const restoreScript = `cd -P "$1"; find . -mindepth 1 -delete; name=\${PWD##*/}; cd -P ..
+sparse=; ! restic restore --help | grep -q -e --sparse || sparse=--sparse
+restic --no-cache --no-lock restore --quiet --verify $sparse --target "/proc/self/cwd/$name" "$2"
+cd "./$name"; [ "$(id -u)" != 0 ] || chown "$3" .; chmod "$4" .; sync -f .`;
 
+/** `directory` must not be a mount point. */
 export async function restoreSnapshot(
   repository: Repository,
   { id, root }: Snapshot,
@@ -108,5 +118,21 @@ export async function restoreSnapshot(
 ): Promise<void> {
   // With five digits, chmod also clears the setgid bit of a directory.
   const mode = root.mode.toString(8).padStart(5, '0');
-  await run(repository, script(restoreScript, directory, id, `${root.uid}:${root.gid}`, mode), signal);
+  await run(repository, script(restoreScript, directory, id, `${root.uid}:${root.gid}`, mode), { signal });
+}
+
+const restic = (...args: readonly string[]): string[] => ['restic', '--no-cache', ...args];
+
+async function run(repository: Repository, command: readonly string[], options: ProgramOptions): Promise<string> {
+  try {
+    return await runProgram(command, { ...options, env: environmentOf(repository) });
+  } catch (error) {
+    if (error instanceof MissingProgram && command[0] === 'restic') throw new Error(resticMissing);
+    throw new Error(withoutCredentials((error as Error).message));
+  }
+}
+
+function environmentOf({ location, password, environment }: Repository): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(([name]) => !/^RESTIC_(PASSWORD|REPOSITORY)/.test(name));
+  return { ...Object.fromEntries(inherited), ...environment, RESTIC_REPOSITORY: location, RESTIC_PASSWORD: password };
 }

@@ -5,13 +5,13 @@ import { existsSync, mkdirSync, realpathSync, statfsSync, statSync } from 'node:
 import { join } from 'node:path';
 import { mebibytes } from '../../../cluster/objects/volume-files.ts';
 import type { Repository, Saved } from '../../../cluster/objects/volume-task.ts';
-import type { CaptureCall, TaskReply } from '../../../cluster/ports/volume-tasks.ts';
+import type { CaptureCall, RestoreCall, TaskReply } from '../../../cluster/ports/volume-tasks.ts';
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
 import type { SessionRequest } from '../tasks.ts';
 import { whilePaused } from './pause.ts';
 import { runProgram, script } from './programs.ts';
-import { openRepository, restoreSnapshot, saveSnapshot } from './restic.ts';
+import { findRepository, openRepository, restoreSnapshot, saveSnapshot } from './restic.ts';
 import type { Source } from './restic.ts';
 import { snapshotStore } from './store-snapshot.ts';
 
@@ -26,7 +26,7 @@ interface Captured extends Omit<Saved, 'snapshot'> {
 }
 
 /** tar compares contents, sizes, owners, modes, times and links. It skips sockets. */
-const copyScript = `cd "$2"; find . -mindepth 1 -delete; cp -a "$1/." .; sync -f .
+const copyScript = `cd "$2"; find . -mindepth 1 -delete; cp -a --sparse="$3" "$1/." .; sync -f .
 tar -C "$1" --numeric-owner --warning=no-file-ignored -cf - . | tar --numeric-owner -df -`;
 
 /** A snapshot leaves this share of the disk free, which keeps the node above its eviction threshold. */
@@ -37,6 +37,12 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   let captured: Captured | null = null;
 
   const close = async (): Promise<void> => void (await runProgram(['rm', '-rf', '--one-file-system', scratch]));
+
+  async function emptyScratch(name: string): Promise<string> {
+    await close();
+    mkdirSync(join(scratch, name), { recursive: true, mode: 0o700 });
+    return join(scratch, name);
+  }
 
   function localPath(handle: string): string {
     const path = join(dir, 'volumes', handle);
@@ -58,10 +64,8 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     if (source.kind === 'local' && source.pauseMsMax === 0) {
       return { ...known, consistency: 'file-by-file', source: { directory: localPath(source.handle), isLive: true } };
     }
-    const root = join(scratch, source.handle),
+    const root = await emptyScratch(source.handle),
       directory = join(root, 'data');
-    await close();
-    mkdirSync(root, { recursive: true, mode: 0o700 });
     if (source.kind === 'local') {
       const pausedMs = await copyPaused(localPath(source.handle), directory, pids, source.pauseMsMax);
       return { ...known, pausedMs, consistency: 'point-in-time', source: { directory } };
@@ -109,19 +113,27 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     return { ...saved, snapshot: await saveSnapshot(repository, source, claim, signal) };
   }
 
+  async function restore({ repository, snapshot, target }: RestoreCall): Promise<void> {
+    await findRepository(repository, signal);
+    const directory = 'path' in target ? target.path : localPath(target.handle);
+    try {
+      await restoreSnapshot(repository, snapshot, directory, signal);
+    } catch (error) {
+      if (!('path' in target) || !/no space left/i.test((error as Error).message)) throw error;
+      // Restic fills the holes of sparse files: all before 0.15, and small ones since. cp makes them again.
+      const staged = join(await emptyScratch('restored'), 'data');
+      mkdirSync(staged);
+      requireRoom(snapshot.bytes, '; if it has sparse files, install restic 0.15 or newer');
+      await restoreSnapshot(repository, snapshot, staged, signal);
+      await runProgram(script(copyScript, staged, directory, 'always'), { signal });
+    }
+  }
+
   async function run({ call, pids }: SessionRequest): Promise<TaskReply> {
     if (call.call === 'upload') return { ok: true, saved: await upload(call.claim) };
     if (call.call === 'capture') captured = await capture(call, pids);
-    else if (call.call === 'copy') await runProgram(script(copyScript, localPath(call.handle), call.path), { signal });
-    else {
-      await openRepository(call.repository, signal);
-      await restoreSnapshot(
-        call.repository,
-        call.snapshot,
-        'path' in call.target ? call.target.path : localPath(call.target.handle),
-        signal,
-      );
-    }
+    else if (call.call === 'restore') await restore(call);
+    else await runProgram(script(copyScript, localPath(call.handle), call.path, 'auto'), { signal });
     return { ok: true };
   }
 
