@@ -35,6 +35,9 @@ const runtimeLevels = {
   network: 2, storage: 2, replication: 2, client: 2, streams: 1, host: 0,
 };
 
+/** The same for actors/. */
+const actorLevels = { member: 4, worker: 4, peer: 3, 'node-api': 2, leader: 2, agents: 1, core: 0 };
+
 /** Packages without a door to the world, by folder of the core. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {
   cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js', '@scure/base', 'micro-rsa-dsa-dh', 'asn1js',
@@ -84,16 +87,18 @@ test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () 
   assert.equal(wrong, []);
 });
 
-test('everything in runtime/ has a level, and imports only from lower levels', () => {
-  const inRuntime = sources.filter(({ path }) => top(path) === 'runtime');
-  const folder = (path) => path.split('/')[1];
-  assert.equal(inRuntime.map(({ path }) => path).filter((path) => !(folder(path) in runtimeLevels)), []);
-  const wrong = inRuntime.flatMap((source) => targets(source)
-    .filter((to) => top(to) === 'runtime' && folder(to) !== folder(source.path))
-    .filter((to) => runtimeLevels[folder(to)] >= runtimeLevels[folder(source.path)])
-    .map((to) => `${source.path} imports ${to}`));
-  assert.equal(wrong, []);
-});
+for (const [root, levels] of Object.entries({ runtime: runtimeLevels, actors: actorLevels })) {
+  test(`everything in ${root}/ has a level, and imports only from lower levels`, () => {
+    const inside = sources.filter(({ path }) => top(path) === root);
+    const folder = (path) => path.split('/')[1];
+    assert.equal(inside.map(({ path }) => path).filter((path) => !(folder(path) in levels)), []);
+    const wrong = inside.flatMap((source) => targets(source)
+      .filter((to) => top(to) === root && folder(to) !== folder(source.path))
+      .filter((to) => levels[folder(to)] >= levels[folder(source.path)])
+      .map((to) => `${source.path} imports ${to}`));
+    assert.equal(wrong, []);
+  });
+}
 
 test('no engine imports another, and the folders that engines share import none', () => {
   const engines = ['docker', 'containerd', 'process'];

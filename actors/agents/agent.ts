@@ -2,10 +2,11 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import type { Finding } from '../../cluster/objects/node-checks.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import type { HostEventOf, HostPortName } from '../../cluster/ports/host.ts';
 import type { Concerns } from '../../cluster/state/concerns.ts';
 import type { Change } from '../../cluster/state/types.ts';
-import type { PeerServices } from '../core/services.ts';
+import type { PeerServices, RuntimeResult } from '../core/services.ts';
 
 /** An agent implements only what it needs. Any of these can be called before `start`. */
 export interface Agent {
@@ -28,7 +29,7 @@ export interface Agent {
   readonly on?: { readonly [Name in HostPortName]?: (event: HostEventOf<Name>) => void };
   /** What is broken in this agent's part of the node. Polled every second; a finding makes the node NotReady. */
   finding?(): Finding | null;
-  /** The peer is stopping. Containers, routes and mounts stay in place. */
+  /** The peer is stopping, or the agent has failed and will be made again. Containers, routes and mounts stay in place. */
   stop?(): void;
 }
 
@@ -38,5 +39,28 @@ export interface Reachability {
   unreachable(): readonly string[];
 }
 
+/** What an agent may use of the others. These work while the other agent is down. */
+export interface Siblings extends Reachability {
+  /** Sends this node's heartbeat out of turn. */
+  beatNow(): void;
+  /** The result of `unreachable` changed. */
+  reachabilityChanged(): void;
+  /** Starts a container under its pod's lease, or refuses. */
+  startFenced(pod: Pod, start: ContainerStart): void;
+}
+
+export interface ContainerStart {
+  readonly id: string;
+  readonly sandbox: string;
+  done(result: RuntimeResult): void;
+}
+
 /** Returns null if the agent has nothing to do on this node, for example because its port is absent. */
 export type AgentFactory = (services: PeerServices, paths: Reachability) => Agent | null;
+
+export interface AgentDefinition<Made extends Agent = Agent> {
+  /** Like an `AgentFactory`. It is called again after the agent has failed. */
+  create(services: PeerServices, siblings: Siblings): Made | null;
+  /** What it holds expires within seconds, so it restarts within one. */
+  readonly isUrgent?: boolean;
+}

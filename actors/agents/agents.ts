@@ -1,30 +1,36 @@
-// Creates a peer's agents and passes each event to all of them.
+// Runs a peer's agents, each under a supervisor, and passes each event to all of them. An agent that has failed starts
+// again as it does after a restart of the peer.
 
 import type { PeerId } from '../../cluster/ids.ts';
+import { supervisionLimits } from '../../cluster/limits/supervision.ts';
 import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';
-import { createRecorder } from '../core/recorder.ts';
 import type { PeerServices } from '../core/services.ts';
-import type { Agent } from './agent.ts';
-import { createFloatingIpAgent } from './floating-ip/agent.ts';
+import { supervise } from '../core/supervisor.ts';
+import type { Supervised } from '../core/supervisor.ts';
+import type { Agent, AgentDefinition, Siblings } from './agent.ts';
+import type { FailureReport } from './failure-report.ts';
+import { refusal } from './fencing/holder.ts';
 import type { FloatingIpAgent } from './floating-ip/agent.ts';
-import { createKubelet } from './kubelet/kubelet.ts';
-import type { Kubelet } from './kubelet/kubelet.ts';
-import { agentFactories } from './list.ts';
-import { createPathAgent } from './paths/agent.ts';
+import { kubeletFront } from './kubelet/front.ts';
+import type { KubeletFront } from './kubelet/front.ts';
+import { agentList } from './list.ts';
+import type { AgentName, AgentNamed } from './list.ts';
 import type { PathAgent } from './paths/agent.ts';
-import { createRestartNotice } from './restart-notice.ts';
 import { shutDownPods } from './shutdown.ts';
 import type { ShutdownGrace } from './shutdown.ts';
-import { createFencingAgent } from './fencing/agent.ts';
 
 export interface Agents {
   /** The rest of the peer queries it for readiness, logs, exec and usage. */
-  readonly kubelet: Kubelet;
+  readonly kubelet: KubeletFront;
   readonly paths: Pick<PathAgent, 'report' | 'families'>;
-  readonly floatingIps: Pick<FloatingIpAgent, 'heartbeat' | 'isStopping' | 'handOver'>;
+  readonly floatingIps: Pick<FloatingIpAgent, 'heartbeat' | 'isStopping' | 'handOver'> & {
+    /** The agent keeps failing, so other nodes should take its addresses. */
+    isFailing(): boolean;
+  };
+  readonly failed: FailureReport['failed'];
   start(): void;
   /** Starts the agents, or tells them that the state they started on is now current. */
   caughtUp(): void;
@@ -45,74 +51,148 @@ export interface Agents {
 
 /** `readinessChanged` lets the peer tell the leader without waiting for the next heartbeat. */
 export function createAgents(services: PeerServices, readinessChanged: () => void): Agents {
-  const recorder = createRecorder(services, 'kubelet', services.self.name);
-  const fencing = createFencingAgent(services, recorder);
-  const kubelet = createKubelet(services, recorder, fencing);
-  const notice = createRestartNotice(services);
-  const paths = createPathAgent(services, () => agents.forEach((agent) => agent.reachability?.()));
-  const floatingIps = createFloatingIpAgent(services, recorder, readinessChanged);
-  const others = agentFactories.flatMap((create) => create(services, paths) ?? []);
-  const agents: readonly Agent[] = [kubelet, notice, fencing, paths, ...others, floatingIps];
+  const byName = new Map<AgentName, Supervised<Agent>>();
+  const named = <Name extends AgentName>(name: Name): Supervised<AgentNamed<Name>> =>
+    byName.get(name) as Supervised<AgentNamed<Name>>;
+  /** Those that have something to do on this node. */
+  const active: Supervised<Agent>[] = [];
+  const siblings: Siblings = {
+    beatNow: readinessChanged,
+    unreachable: () => named('paths').call((paths) => paths.unreachable()) ?? [],
+    reachabilityChanged: () => tell((agent) => agent.reachability?.()),
+    startFenced: (pod, start) =>
+      named('fencing').ask(
+        (fencing, done) => fencing.startContainer(pod, { ...start, done }),
+        start.done,
+        refusal('the fencing agent is restarting'),
+      ),
+  };
+  /** The port sends it only when it changes, so a new kubelet would never hear of it. */
+  let deviceInventory: HostEvent | null = null;
   let started = false;
+  let isLeaving = false;
+  let isHandingOver = false;
+  let floatingIpsFailUntilMs = -Infinity;
   let wasReady: boolean | null = null;
+
+  for (const [name, definition] of Object.entries(agentList)) add(name as AgentName, definition);
+  const kubelet = kubeletFront(named('kubelet'));
+
+  function add(name: AgentName, { create, isUrgent = false }: AgentDefinition): void {
+    let isAbsent = false;
+    const agent = supervise<Agent>(
+      services,
+      { name: `agents/${name}` },
+      {
+        isUrgent,
+        create(own) {
+          const made = create(own, siblings);
+          isAbsent = made === null;
+          return made ?? {};
+        },
+        restarted: (made) => resume(name, made),
+        failed(count) {
+          if (name !== 'floating-ip' || count < supervisionLimits.giveUpCount) return;
+          floatingIpsFailUntilMs = services.nowMs() + supervisionLimits.restartMsMax;
+          services.clock.setTimeout(readinessChanged, 0);
+        },
+      },
+    );
+    byName.set(name, agent);
+    if (!isAbsent) active.push(agent);
+  }
+
+  function resume(name: AgentName, agent: Agent): void {
+    if (deviceInventory !== null) deliver(agent, deviceInventory);
+    // A peer that is leaving takes nothing up again, but its pods need their leases until they have stopped.
+    if (!started || (isLeaving && name !== 'fencing')) return;
+    agent.start?.();
+    if (name === 'restart-notice' && wasReady === true) named(name).call((notice) => notice.ready());
+    if (name === 'paths') siblings.reachabilityChanged();
+  }
+
+  function tell(work: (agent: Agent) => void): void {
+    for (const agent of active) agent.call(work);
+  }
 
   function reviewReadiness(): void {
     const { ready } = kubelet.ready();
     if (!started || ready === wasReady) return;
     wasReady = ready;
-    if (ready) notice.ready();
+    if (ready) named('restart-notice').call((notice) => notice.ready());
     readinessChanged();
   }
 
   function start(): void {
     if (started) return;
     started = true;
-    for (const agent of agents) agent.start?.();
+    tell((agent) => agent.start?.());
     reviewReadiness();
+  }
+
+  /** One step of leaving. An agent that fails doesn't hold it up. */
+  function step<Name extends AgentName>(
+    name: Name,
+    work: (agent: AgentNamed<Name>, done: () => void) => void,
+    done: () => void,
+  ): void {
+    isLeaving = true;
+    named(name).ask<void>(work, done, undefined);
   }
 
   return {
     kubelet,
-    paths,
-    floatingIps,
+    paths: {
+      report: () => named('paths').call((paths) => paths.report()) ?? null,
+      families: () => named('paths').call((paths) => paths.families()) ?? [],
+    },
+    floatingIps: {
+      heartbeat: (peer) => named('floating-ip').call((agent) => agent.heartbeat(peer)),
+      isStopping: () =>
+        (isHandingOver ||= isLeaving && named('floating-ip').call((agent) => agent.isStopping()) === true),
+      isFailing: () => services.nowMs() < floatingIpsFailUntilMs,
+      handOver: (done) => step('floating-ip', (agent, next) => agent.handOver(next), done),
+    },
+    failed: (failure, object) => named('failure-report').call((report) => report.failed(failure, object)),
     reviewReadiness,
     start,
-    findings: () => agents.flatMap((agent) => agent.finding?.() ?? []),
-    announceStop: (done) => fencing.prepareRestart(() => notice.announce(done)),
+    findings: () => active.flatMap((agent) => agent.call((it) => it.finding?.()) ?? []),
+    announceStop(done) {
+      const announce = (): void => step('restart-notice', (notice, next) => notice.announce(next), done);
+      step('fencing', (fencing, next) => fencing.prepareRestart(next), announce);
+    },
     shutDown(grace, done) {
+      isLeaving = true;
       const pods = kubelet.beginShutdown();
       reviewReadiness();
       shutDownPods(services, pods, grace, done);
     },
     caughtUp() {
       if (!started) return start();
-      for (const agent of agents) agent.caughtUp?.();
+      tell((agent) => agent.caughtUp?.());
       reviewReadiness();
     },
     applied(applied) {
       for (const { concerns, changes } of applied) {
-        if (concerns === nobody) continue;
-        for (const agent of agents) agent.changes?.(concerns, changes);
+        if (concerns !== nobody) tell((agent) => agent.changes?.(concerns, changes));
       }
     },
     replaced(changes) {
       const concerns = concernsOf(changes);
-      for (const agent of agents) {
-        if (agent.reset === undefined) agent.changes?.(concerns, changes);
-        else agent.reset();
-      }
+      tell((agent) => (agent.reset === undefined ? agent.changes?.(concerns, changes) : agent.reset()));
     },
-    liveness(peer) {
-      for (const agent of agents) agent.liveness?.(peer);
-    },
-    event({ port, event }) {
-      for (const agent of agents) {
-        const handle = agent.on?.[port] as ((event: HostEvent['event']) => void) | undefined;
-        handle?.(event);
-      }
+    liveness: (peer) => tell((agent) => agent.liveness?.(peer)),
+    event(event) {
+      if (event.port === 'devices') deviceInventory = event;
+      tell((agent) => deliver(agent, event));
     },
     stop() {
-      for (const agent of agents) agent.stop?.();
+      for (const agent of byName.values()) agent.stop();
     },
   };
+}
+
+function deliver(agent: Agent, { port, event }: HostEvent): void {
+  const handle = agent.on?.[port] as ((event: HostEvent['event']) => void) | undefined;
+  handle?.(event);
 }

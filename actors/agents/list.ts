@@ -1,24 +1,52 @@
-// The agents that run next to the kubelet, in the order in which they hear events.
+// Every agent, in the order in which they hear events. Its supervisor reports each as `agents/NAME`.
 
-import type { AgentFactory } from './agent.ts';
+import { createRecorder } from '../core/recorder.ts';
+import type { Recorder } from '../core/recorder.ts';
+import type { PeerServices } from '../core/services.ts';
+import type { AgentDefinition } from './agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
+import { createFailureReport } from './failure-report.ts';
+import { createFencingAgent } from './fencing/agent.ts';
+import { createFloatingIpAgent } from './floating-ip/agent.ts';
 import { createImageAgent } from './images/agent.ts';
+import { createKubelet } from './kubelet/kubelet.ts';
+import { createPathAgent } from './paths/agent.ts';
 import { createClaimMeter } from './pod/volumes/claim-meter.ts';
 import { createCsiRegistration } from './pod/volumes/csi/registration.ts';
 import { createReclaimer } from './pod/volumes/reclaimer.ts';
 import { createPodNetworkAgent } from './podnetwork/agent.ts';
 import { createReplicatedVolumeAgent } from './replicated/agent.ts';
+import { createRestartNotice } from './restart-notice.ts';
 import { createServiceAgent } from './service/agent.ts';
 import { createVolumeTaskAgent } from './volume-tasks/agent.ts';
 
-export const agentFactories: readonly AgentFactory[] = [
-  createDnsAgent,
-  createPodNetworkAgent,
-  createServiceAgent,
-  createReclaimer,
-  createClaimMeter,
-  createImageAgent,
-  createVolumeTaskAgent,
-  createReplicatedVolumeAgent,
-  createCsiRegistration,
-];
+export const agentList = {
+  kubelet: {
+    create: (services, { startFenced }) =>
+      createKubelet(services, recorderOf(services), { startContainer: startFenced }),
+  },
+  'restart-notice': { create: createRestartNotice },
+  fencing: { create: (services) => createFencingAgent(services, recorderOf(services)), isUrgent: true },
+  paths: { create: (services, { reachabilityChanged }) => createPathAgent(services, reachabilityChanged) },
+  dns: { create: createDnsAgent },
+  'pod-network': { create: createPodNetworkAgent },
+  services: { create: createServiceAgent },
+  reclaimer: { create: createReclaimer },
+  'claim-meter': { create: createClaimMeter },
+  images: { create: createImageAgent },
+  'volume-tasks': { create: createVolumeTaskAgent },
+  replicated: { create: createReplicatedVolumeAgent },
+  csi: { create: createCsiRegistration },
+  'floating-ip': {
+    create: (services, { beatNow }) => createFloatingIpAgent(services, recorderOf(services), beatNow),
+    isUrgent: true,
+  },
+  'failure-report': { create: createFailureReport },
+} satisfies Record<string, AgentDefinition>;
+
+export type AgentName = keyof typeof agentList;
+export type AgentNamed<Name extends AgentName> = NonNullable<ReturnType<(typeof agentList)[Name]['create']>>;
+
+function recorderOf(services: PeerServices): Recorder {
+  return createRecorder(services, 'kubelet', services.self.name);
+}

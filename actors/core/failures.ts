@@ -5,6 +5,7 @@ import { FatalError } from '../../cluster/assert.ts';
 import { supervisionLimits } from '../../cluster/limits/supervision.ts';
 import type { Family } from '../../cluster/metrics.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
+import { printable } from '../../cluster/objects/node-failures.ts';
 
 /** The piece of work that a throw ends. */
 export interface Unit {
@@ -30,11 +31,11 @@ export interface Failures {
   report(unit: Unit, error: unknown): number;
   /** Set where failures are injected. */
   readonly probe?: ((unit: Unit) => void) | undefined;
+  /** Oldest first. */
+  current(): readonly Failure[];
 }
 
 export interface FailureLog extends Failures {
-  /** Oldest first. */
-  current(): readonly Failure[];
   families(): readonly Family[];
 }
 
@@ -81,7 +82,7 @@ export function createFailureLog(sinks: FailureSinks, { inject, strict }: Superv
     const id = `${name} ${key ?? ''}`;
     const lastMs = sinks.nowMs();
     const known = failures.get(id);
-    const message = String(error).replace(/\s+/g, ' ').slice(0, supervisionLimits.messageLengthMax).toWellFormed();
+    const message = printable(String(error), supervisionLimits.messageLengthMax);
     const failure = { name, key, message, firstMs: lastMs, ...known, count: (known?.count ?? 0) + 1, lastMs };
     failures.set(id, failure);
     totals.set(name, (totals.get(name) ?? 0) + 1);

@@ -68,6 +68,9 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
   const services: PeerServices = {
     ...parent,
     clock,
+    enter(work) {
+      if (!closed) enter(work);
+    },
     submit(ops, fence, done) {
       if (closed) return;
       probe?.();

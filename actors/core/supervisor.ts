@@ -12,6 +12,12 @@ import type { PeerServices } from './services.ts';
 export interface Supervised<Child> {
   /** Runs `work` on the child. Returns undefined if it throws, or if the child is down. */
   call<Result>(work: (child: Child) => Result): Result | undefined;
+  /** For a call that answers later. `done` gets `fallback` if the child is down, or fails before it has answered. */
+  ask<Reply>(
+    work: (child: Child, reply: (value: Reply) => void) => void,
+    done: (value: Reply) => void,
+    fallback: Reply,
+  ): void;
   /** Whether the child has failed and is waiting for its restart. */
   isDown(): boolean;
   stop(): void;
@@ -23,7 +29,7 @@ export interface Supervision<Child> {
   /** Brings a restarted child up to date. It has missed every call since its failure. */
   restarted?(child: Child): void;
   /** The child has failed and was stopped. */
-  failed?(): void;
+  failed?(count: number): void;
   /** Restarts within a second, without waiting for the old child's calls. */
   readonly isUrgent?: boolean;
 }
@@ -35,6 +41,7 @@ export function supervise<Child extends { stop?(): void }>(
   supervision: Supervision<Child>,
 ): Supervised<Child> {
   const probe = parent.failures?.probe?.bind(null, unit);
+  const unanswered: (() => void)[] = [];
   let scope: Scope | null = null;
   let child: Child | null = null;
   let restartTimer: unknown = null;
@@ -72,7 +79,8 @@ export function supervise<Child extends { stop?(): void }>(
     };
     end(isUrgent ? undefined : restartLater);
     if (isUrgent) restartLater();
-    supervision.failed?.();
+    supervision.failed?.(count);
+    for (const giveUp of unanswered.splice(0)) giveUp();
   }
 
   function end(drained?: () => void): void {
@@ -102,6 +110,20 @@ export function supervise<Child extends { stop?(): void }>(
     call(work) {
       const running = child;
       return running === null ? undefined : enter(() => work(running));
+    },
+    ask(work, done, fallback) {
+      const running = child;
+      if (running === null) return done(fallback);
+      const giveUp = (): void => done(fallback);
+      unanswered.push(giveUp);
+      enter(() =>
+        work(running, (value) => {
+          const at = unanswered.indexOf(giveUp);
+          if (at < 0) return;
+          unanswered.splice(at, 1);
+          done(value);
+        }),
+      );
     },
     isDown: () => child === null,
     stop,

@@ -1,18 +1,13 @@
-// Routes each event from a port to the subsystem that handles it. Messages from other peers are decoded and
+// Routes the events of a member's link to the subsystem that handles each. Messages from other peers are decoded and
 // checked once, here. Only members are heard, except on the join protocol.
 
 import { unreachable } from '../../cluster/assert.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
-import type { PeerEvent } from '../../cluster/ports.ts';
 import { decodeFeed, decodeMessage, isRefusal } from '../../cluster/wire.ts';
-import type { Agents } from '../agents/agents.ts';
-import type { HostCalls } from '../agents/host.ts';
-import type { RuntimeCalls } from '../agents/runtime.ts';
 import type { Callouts } from '../core/callouts.ts';
-import type { Core, Timers } from '../core/core.ts';
-import { incarnationFact } from '../core/runs.ts';
-import type { Health } from '../peer/health/health.ts';
+import type { Core } from '../core/core.ts';
+import type { LinkEvent } from '../peer/link.ts';
 import type { Membership } from './membership/membership.ts';
 import type { CatchUp } from './replication/catch-up.ts';
 import type { Replication } from './replication/replication.ts';
@@ -21,37 +16,25 @@ import type { WorkerServer } from './worker-serving/server.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 import type { StreamMessage } from '../../cluster/workers/relay.ts';
 
-export interface Recipients {
-  readonly timers: Timers;
+export interface MemberRecipients {
   readonly replication: Replication;
   readonly catchUp: CatchUp;
   readonly membership: Membership;
   readonly api: ApiServer;
-  readonly agents: Agents;
-  readonly health?: Pick<Health, 'disk'>;
   readonly workers?: Pick<WorkerServer, 'frame' | 'disconnected'>;
-  readonly runtime: RuntimeCalls;
-  readonly host: HostCalls;
   readonly callouts: Callouts;
 }
 
-export function createDispatcher(core: Core, recipients: Recipients): (event: PeerEvent) => void {
-  const { timers, replication, catchUp, membership, api, agents, health, workers, runtime, host, callouts } =
-    recipients;
+export function createMemberDispatcher(core: Core, recipients: MemberRecipients): (event: LinkEvent) => void {
+  const { replication, catchUp, membership, api, workers, callouts } = recipients;
 
-  function dispatch(event: PeerEvent): void {
+  function dispatch(event: LinkEvent): void {
     switch (event.type) {
-      case 'timer':
-        return timers.fire(event.key);
-
-      case 'fact-saved':
-        return event.name === incarnationFact ? core.runs.saved() : undefined;
       case 'disk-probed':
-        return health?.disk.event(event);
+        return;
       case 'persisted':
       case 'snapshot-saved':
       case 'disk-failed':
-        health?.disk.event(event);
         replication.log.disk(event);
         membership.persisted();
         return catchUp.persisted();
@@ -95,21 +78,6 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
       case 'outbound-done':
         return callouts.completed(event);
 
-      case 'runtime-done':
-      case 'runtime-failed':
-        runtime.completed(event);
-        return agents.reviewReadiness();
-      case 'container-changed':
-      case 'container-gone':
-      case 'sandbox-changed':
-      case 'sandbox-gone':
-      case 'runtime-health':
-        agents.kubelet.fact(event);
-        return agents.reviewReadiness();
-      case 'host':
-        if (event.op === undefined) agents.event(event);
-        else host.completed(event.op, event.event);
-        return agents.reviewReadiness();
       default:
         return unreachable(event);
     }

@@ -2,14 +2,28 @@
 // run here. What always holds: a flow whose peer went away, or started anew, is closed, and what was started
 // for it is ended.
 
-import type { PeerId } from '../../cluster/ids.ts';
+import type { PeerId, RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { failedFlow } from '../../cluster/flow.ts';
-import type { FlowOutput } from '../../cluster/flow.ts';
+import type { FlowEnd, FlowOutput, FlowTarget } from '../../cluster/flow.ts';
+import type { PeerMessage } from '../../cluster/messages.ts';
+import type { ContainersEvent } from '../../cluster/ports.ts';
+import type { StreamsRequest } from '../../cluster/protocol/request.ts';
 import type { Core } from '../core/core.ts';
-import { notThere } from '../member/serving/flows.ts';
-import type { FlowContainersEvent, FlowHooks, FlowMessage } from '../member/serving/flows.ts';
 import { noData } from './streams.ts';
+
+export type FlowMessage = Extract<PeerMessage, { kind: `flow-${string}` }>;
+export type FlowContainersEvent = Extract<ContainersEvent, { type: `flow-${string}` }>;
+
+export interface FlowHooks {
+  send(to: PeerId, message: PeerMessage): void;
+  /** As for logs. */
+  lives(peer: PeerId): boolean;
+  /** What is wanted, as it is on this peer; null: it does not run here. */
+  target(streams: StreamsRequest, port: number): FlowTarget | null;
+  /** This peer has ended a client's request. */
+  ended(id: RequestId): void;
+}
 
 /** Both say whether it concerned a flow that is served here. */
 export interface ServedFlows {
@@ -101,3 +115,8 @@ export function createServedFlows(core: Core, hooks: FlowHooks): ServedFlows {
 
 /** The run of a peer that a flow's name is of. */
 const runOf = (flow: string): string => flow.slice(0, flow.indexOf('/'));
+
+export function notThere(streams: StreamsRequest): FlowEnd {
+  return failedFlow(streams.kind === 'portforward' ? 'pod not found'
+    : `container not found (${JSON.stringify(streams.container)})`, true);
+}

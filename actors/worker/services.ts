@@ -1,31 +1,26 @@
-// The `PeerServices` of a worker's agents. Writes and tokens go through the member that serves it.
+// What a worker's link gives to its agents. Writes and tokens go through the member that serves it.
 
-import { nodeName } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { workerLimits } from '../../cluster/limits/workers.ts';
 import type { Op } from '../../cluster/objects/commands.ts';
 import { isFenceLeaseKey } from '../../cluster/objects/fencing.ts';
 import { workerLabel } from '../../cluster/objects/workers.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
-import type { RuntimeCalls } from '../agents/runtime.ts';
-import { uuid } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
-import type { ActorClock, HostServices, PeerServices, SignedTokens, SubmitOutcome } from '../core/services.ts';
+import type { SignedTokens, SubmitOutcome } from '../core/services.ts';
+import type { LinkServices } from '../peer/link.ts';
 import type { Link } from './link.ts';
 import type { Answer } from './requests.ts';
 import { tokenId } from './store.ts';
 import type { Store } from './store.ts';
 
-export interface WorkerSources extends Pick<Required<PeerServices>, 'liveness' | 'isStale'> {
+export interface WorkerSources extends Pick<LinkServices, 'liveness'> {
   readonly link: Pick<Link, 'ask'>;
   readonly store: Pick<Store, 'token'>;
-  readonly runtime: RuntimeCalls;
-  readonly host: HostServices;
 }
 
-export function createWorkerServices(core: Core, clock: ActorClock, sources: WorkerSources): PeerServices {
-  const { link, runtime, host, liveness, isStale } = sources,
-    { config } = core;
+export function workerServices(core: Core, sources: WorkerSources): LinkServices {
+  const { link, liveness } = sources;
 
   function submit(ops: readonly Op[], _fence: unknown, done: (outcome: SubmitOutcome) => void): void {
     const command = encodeCommand({ id: { origin: core.self, incarnation: 0, sequence: 0 }, ops });
@@ -41,34 +36,10 @@ export function createWorkerServices(core: Core, clock: ActorClock, sources: Wor
   }
 
   return {
-    self: {
-      id: core.self,
-      name: nodeName(config.name),
-      hostIP: config.hostIP,
-      version: config.version,
-      capacity: config.capacity,
-      labels: { ...config.labels, [workerLabel]: 'true' },
-      kubelet: config.kubelet,
-      nodeInfo: config.nodeInfo,
-      isWorker: true,
-    },
-    clock,
-    host,
+    self: { isWorker: true, labels: { ...core.config.labels, [workerLabel]: 'true' } },
     liveness,
-    isStale,
     submit,
     signedTokens: createSignedTokens(sources),
-    state: () => core.state,
-    nowMs: core.now,
-    wallMs: () => core.ports.clock.wallMs(),
-    random: core.random,
-    newUid: () => uuid(core.random),
-    runtime: runtime.call,
-    cancelRuntime: runtime.cancel,
-    traffic: (routes) => core.ports.traffic.apply(routes),
-    trace: core.trace,
-    failures: core.failures,
-    electionTimeoutMs: config.electionTimeoutMs,
   };
 }
 

@@ -4,7 +4,7 @@ import { index, term } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
 import type { Core } from '../core/core.ts';
-import type { PeerStatus } from '../member/status/status.ts';
+import type { PeerStatus } from '../peer/status.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { Store } from './store.ts';
 

@@ -5,14 +5,14 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
 import { decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { passesToWorker } from '../../cluster/workers/relay.ts';
-import type { Kubelet } from '../agents/kubelet/kubelet.ts';
+import type { KubeletFront } from '../agents/kubelet/front.ts';
 import type { RuntimeCalls } from '../agents/runtime.ts';
 import type { StatsPages } from '../agents/stats/pages.ts';
 import type { Core } from '../core/core.ts';
 import { senderOf } from '../core/send.ts';
 import { createActorQueries } from '../node-api/actor-queries.ts';
 import { createKubeletPages } from '../node-api/kubelet-pages.ts';
-import { kubeletMetricsPage } from '../member/serving/metrics.ts';
+import { kubeletMetricsPage } from '../node-api/metrics.ts';
 import { createServedFlows } from '../node-api/served-flows.ts';
 import { createLogStreams } from '../node-api/streams.ts';
 import { createUsages } from '../node-api/usage.ts';
@@ -27,7 +27,7 @@ export interface Streams {
   detached(): void;
 }
 
-export function createStreams(core: Core, kubelet: Kubelet, runtime: RuntimeCalls): Streams {
+export function createStreams(core: Core, kubelet: KubeletFront, runtime: RuntimeCalls): Streams {
   const hooks = { send: senderOf(core), lives: () => false, ended: () => undefined };
   const page: StatsPages = (path, done) =>
     path === '/metrics'

@@ -14,6 +14,12 @@ export const supervisionLimits = {
   publishedMax: 8,
   messageLengthMax: 200,
   /** An agent keeps failing when it has failed this often, and for this long. That gives other nodes time to report. */
-  persistentCount: 3,
+  persistentCount: 5,
   persistentMs: 15_000,
+  /** It has recovered when it hasn't failed for this long: a pause, and time to meet the cause again. */
+  recoveredMs: 25_000,
+  /** How often a peer compares its failures with those on its Node, while it has any. */
+  publishMs: 1_000,
+  /** Failures in a row after which a node gives up its floating addresses, or removes a deleted pod without its actor. */
+  giveUpCount: 3,
 } as const;

@@ -4,7 +4,7 @@
 import { conditionOf } from './conditions.ts';
 import type { Node } from './types.ts';
 
-export const nodeChecks = ['disk', 'engine', 'network', 'dns', 'log'] as const;
+export const nodeChecks = ['disk', 'engine', 'network', 'dns', 'log', 'agent'] as const;
 export type NodeCheck = (typeof nodeChecks)[number];
 
 export interface Finding {
@@ -20,6 +20,7 @@ const headlines: Readonly<Record<NodeCheck, string>> = {
   network: 'the pod network is broken',
   dns: 'cluster DNS is down',
   log: "the peer can't follow the log",
+  agent: 'an agent keeps failing',
 };
 
 export const fixes: Readonly<Record<NodeCheck, string>> = {
@@ -28,6 +29,7 @@ export const fixes: Readonly<Record<NodeCheck, string>> = {
   network: 'Run `shoal doctor` on that node.',
   dns: 'Make sure that no firewall rule or other DNS server on that node takes UDP port 53 of that address.',
   log: 'Check that it can reach the peer port (7443 by default) of the leader and the other voters.',
+  agent: "This is a bug in Shoal. That peer's log has the stack trace.",
 };
 
 export const describeFinding = ({ check, detail }: Finding): string => `${headlines[check]}: ${detail}`;

@@ -85,7 +85,11 @@ export interface KubeletFigures {
   readonly containers: Readonly<Record<ContainerFact['state'], number>>;
 }
 
-export function createKubelet(services: PeerServices, recorder: Recorder, fencing?: FencingAgent): Kubelet {
+export const notListedReason = 'the container runtime has not listed its containers yet';
+
+export function createKubelet(
+  services: PeerServices, recorder: Recorder, fencing?: Pick<FencingAgent, 'startContainer'>,
+): Kubelet {
   const pods = new Map<string, PodActor>(), nodeName = services.self.name;
   /** Pods that fit once those are gone whose objects were deleted by force: their programs still stop. */
   const waiting = new Map<string, Pod>();
@@ -303,7 +307,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
       if (shuttingDown) return { ready: false, reason: 'node is shutting down' };
       if (!up) return { ready: false, reason: `the container runtime is down: ${health}` };
       if (isStale() || postponed) return { ready: false, reason: 'the peer has not caught up with the cluster yet' };
-      if (!adopted) return { ready: false, reason: 'the container runtime has not listed its containers yet' };
+      if (!adopted) return { ready: false, reason: notListedReason };
       return { ready: true, reason: '' };
     },
     free() {

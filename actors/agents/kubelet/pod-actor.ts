@@ -28,6 +28,7 @@ import type { FencingAgent } from '../fencing/agent.ts';
 import { hasFeature } from '../../core/kubelet-settings.ts';
 import { hasRestartAllRule } from '../pod/restart-all.ts';
 import type { DeviceManager } from './devices.ts';
+import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -62,7 +63,7 @@ export interface PodActorParts {
   readonly volumes: VolumeManager;
   readonly lookup: Lookup;
   readonly devices?: DeviceManager;
-  readonly fencing?: FencingAgent | undefined;
+  readonly fencing?: Pick<FencingAgent, 'startContainer'> | undefined;
   /** The object is gone and so is everything here: the actor may be forgotten. */
   readonly over: () => void;
 }
@@ -191,7 +192,7 @@ function dependencies(
       };
       return devices === undefined ? create(request.container) : devices.attach(facts.pod, request.container, create, reply);
     }
-    if (request.call === 'start-container' && fencing !== undefined) {
+    if (request.call === 'start-container' && fencing !== undefined && leaseTermsOf(services.state(), facts.pod) !== null) {
       const sandbox = facts.containers.find(({ fact }) => fact.id === request.id)?.fact.sandbox ?? '';
       return fencing.startContainer(facts.pod, { id: request.id, sandbox, done: reply });
     }

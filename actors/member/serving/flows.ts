@@ -12,16 +12,16 @@ import { limits } from '../../../cluster/limits.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { ApiResponse, StreamsRequest } from '../../../cluster/protocol/request.ts';
 import { failedFlow } from '../../../cluster/flow.ts';
-import type { FlowEnd, FlowInput, FlowOutput, FlowTarget } from '../../../cluster/flow.ts';
-import type { PeerMessage } from '../../../cluster/messages.ts';
-import type { ClientsEvent, ContainersEvent } from '../../../cluster/ports.ts';
+import type { FlowEnd, FlowInput, FlowOutput } from '../../../cluster/flow.ts';
+import type { ClientsEvent } from '../../../cluster/ports.ts';
 import type { Core } from '../../core/core.ts';
-import { createServedFlows } from '../../node-api/served-flows.ts';
+import { createServedFlows, notThere } from '../../node-api/served-flows.ts';
+import type { FlowContainersEvent, FlowHooks, FlowMessage } from '../../node-api/served-flows.ts';
 import { askAfter, noData, peerOf, silent } from '../../node-api/streams.ts';
 
-export type FlowMessage = Extract<PeerMessage, { kind: `flow-${string}` }>;
+export { notThere };
+export type { FlowContainersEvent, FlowHooks, FlowMessage };
 export type FlowClientsEvent = Extract<ClientsEvent, { type: `flow-${string}` }>;
-export type FlowContainersEvent = Extract<ContainersEvent, { type: `flow-${string}` }>;
 
 export interface Flows {
   open(id: RequestId, user: string, streams: StreamsRequest, respond: (response: ApiResponse) => void): void;
@@ -31,16 +31,6 @@ export interface Flows {
   container(event: FlowContainersEvent): void;
   message(from: PeerId, message: FlowMessage): void;
   disconnected(peer: PeerId): void;
-}
-
-export interface FlowHooks {
-  send(to: PeerId, message: PeerMessage): void;
-  /** As for logs. */
-  lives(peer: PeerId): boolean;
-  /** What is wanted, as it is on this peer; null: it does not run here. */
-  target(streams: StreamsRequest, port: number): FlowTarget | null;
-  /** This peer has ended a client's request. */
-  ended(id: RequestId): void;
 }
 
 /** A client's request and its flows. `from` null: the pod runs here. */
@@ -265,11 +255,6 @@ export function createFlows(core: Core, hooks: FlowHooks): Flows {
       served.disconnected(peer);
     },
   };
-}
-
-export function notThere(streams: StreamsRequest): FlowEnd {
-  return failedFlow(streams.kind === 'portforward' ? 'pod not found'
-    : `container not found (${JSON.stringify(streams.container)})`, true);
 }
 
 /** As a kubelet answers, in plain text, where a connection was not switched over. */

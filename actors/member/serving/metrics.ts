@@ -7,17 +7,19 @@
 // Source: Kubernetes Metrics Reference (names, labels and meanings).
 
 import { trustIn } from '../../../cluster/api/certificates/trust.ts';
-import { versionInfo } from '../../../cluster/api/model/version.ts';
 import { metricsText, single } from '../../../cluster/metrics.ts';
 import type { Family, Sample } from '../../../cluster/metrics.ts';
 import { objectCounts } from '../../../cluster/state/query.ts';
 import type { LeaderFigures } from '../../leader/leader.ts';
 import type { KubeletFigures } from '../../agents/kubelet/kubelet.ts';
-import type { Core, ProcessFigures } from '../../core/core.ts';
+import type { Core } from '../../core/core.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { releaseOf } from '../../core/core.ts';
 import { volumeMetrics } from './volume-metrics.ts';
+import { buildInfo, kubeletMetricsPage, ofKubelet, ofProcess, samplesOf } from '../../node-api/metrics.ts';
+
+export { kubeletMetricsPage };
 
 export interface MetricsSources {
   readonly status: () => PeerStatus;
@@ -35,25 +37,10 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
     single('shoal_feature_level', 'gauge', "The cluster's feature level.", levelOf(core.state)),
     single('shoal_feature_level_supported', 'gauge', 'The highest level this peer supports.', releaseOf(core).maxLevel),
     ...volumeMetrics(core.state),
+    ...core.failures.families(),
     ...core.config.metrics?.() ?? [],
   ]);
 }
-
-/** Only the kubelet's part, so that scraping both the API and the kubelet doesn't count requests twice. */
-export function kubeletMetricsPage(core: Core, kubelet: KubeletFigures, runtime: readonly Family[]): string {
-  return metricsText([buildInfo, ...ofKubelet(core, kubelet), ...runtime, ...ofProcess(core.config.process?.() ?? null)]);
-}
-
-const buildInfo: Family = {
-  name: 'kubernetes_build_info', type: 'gauge', help: 'Always 1; the labels give the Kubernetes version.',
-  samples: [{
-    labels: {
-      git_version: versionInfo.gitVersion, major: versionInfo.major, minor: versionInfo.minor,
-      platform: versionInfo.platform,
-    },
-    value: 1,
-  }],
-};
 
 function ofState(core: Core): readonly Family[] {
   const counts = objectCounts(core.state).flatMap(([name, value]) => {
@@ -79,9 +66,6 @@ function ofAuthority(core: Core): readonly Family[] {
   }];
 }
 
-const samplesOf = (label: string, values: Readonly<Record<string, number>>): readonly Sample[] =>
-  Object.entries(values).map(([name, value]) => ({ labels: { [label]: name }, value }));
-
 function ofLeader(figures: LeaderFigures | null): readonly Family[] {
   if (figures === null) return [];
   const { pending, attempts } = figures.scheduler;
@@ -99,18 +83,6 @@ function ofLeader(figures: LeaderFigures | null): readonly Family[] {
       samples: queues(({ adds }) => adds) },
     { name: 'workqueue_retries_total', type: 'counter', help: 'Keys requeued after a rejected write.',
       samples: queues(({ retries }) => retries) },
-  ];
-}
-
-function ofKubelet(core: Core, { pods, containers, startSeconds }: KubeletFigures): readonly Family[] {
-  return [
-    { name: 'kubelet_node_name', type: 'gauge', help: 'Always 1; the label gives the node name.',
-      samples: [{ labels: { node: core.config.name }, value: 1 }] },
-    single('kubelet_running_pods', 'gauge', 'Pods with a running sandbox on this node.', pods),
-    { name: 'kubelet_running_containers', type: 'gauge', help: 'Containers on this node, by state.',
-      samples: samplesOf('container_state', containers) },
-    { name: 'kubelet_pod_start_duration_seconds', type: 'histogram', help: 'Time from seeing a pod until it runs.',
-      samples: startSeconds === undefined ? [] : [{ labels: {}, value: startSeconds }] },
   ];
 }
 
@@ -138,20 +110,5 @@ function ofLog(core: Core, status: PeerStatus): readonly Family[] {
       single('shoal_network_sent_bytes_total', 'counter', 'Bytes sent to other peers.', network.bytesOut),
       single('shoal_network_dropped_frames_total', 'counter', 'Frames that could not be sent.', network.dropped),
     ],
-  ];
-}
-
-function ofProcess(figures: ProcessFigures | null): readonly Family[] {
-  if (figures === null) return [];
-  const { cpuSeconds, startedAtSeconds, residentBytes, virtualBytes, openFiles, openFilesMax } = figures;
-  const known = (name: string, help: string, value: number | null): readonly Family[] =>
-    value === null ? [] : [single(name, 'gauge', help, value)];
-  return [
-    single('process_cpu_seconds_total', 'counter', 'User and system CPU time, in seconds.', cpuSeconds),
-    single('process_start_time_seconds', 'gauge', 'Process start time, in Unix seconds.', startedAtSeconds),
-    single('process_resident_memory_bytes', 'gauge', 'Resident memory, in bytes.', residentBytes),
-    ...known('process_virtual_memory_bytes', 'Virtual memory, in bytes.', virtualBytes),
-    ...known('process_open_fds', 'Number of open file descriptors.', openFiles),
-    ...known('process_max_fds', 'Limit on open file descriptors.', openFilesMax),
   ];
 }

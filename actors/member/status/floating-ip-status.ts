@@ -25,15 +25,6 @@ import type { Observer } from '../../agents/floating-ip/election.ts';
 import { planFloatingIps } from '../../leader/controllers/network/floating-ip-plan.ts';
 import type { PeerStatus } from './status.ts';
 
-export interface FloatingIpStatus {
-  readonly ip: string;
-  /** A Service as `namespace/name`, or null for the virtual IP. */
-  readonly service: string | null;
-  readonly phase: FloatingIp['phase'];
-  /** The node that answers for it. */
-  readonly holder: string | null;
-}
-
 export function withFloatingIps(status: PeerStatus, observer: Observer): PeerStatus {
   const state = observer.state(),
     plan = planFloatingIps(state);

@@ -14,31 +14,9 @@ import { networkProblems } from './network-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
-import type { VolumeProblem } from './volume-problems.ts';
+import type { Problem } from '../../peer/status.ts';
 
-export interface Problem {
-  readonly reason:
-    | VolumeProblem['reason']
-    | 'NoPodSubnet'
-    | 'PodNetwork'
-    | 'TooFewVoters'
-    | 'TooFewMembers'
-    | 'Unreachable'
-    | 'Behind'
-    | 'NotReady'
-    | 'NodeDeleted'
-    | 'DuplicateMember'
-    | 'ImageShortOfCopies'
-    | 'QuorumInOneDomain'
-    | 'VolumeOverCapacity'
-    | 'ProcessRuntime'
-    | 'Pressure'
-    | 'BrokenPath'
-    | 'BadAddress'
-    | 'FloatingIP'
-    | 'ClockSkew';
-  readonly message: string;
-}
+export type { Problem };
 
 export function problemsOf(
   state: State,

@@ -3,18 +3,11 @@
 import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { levelOf, upgradeModeOf } from '../../../cluster/state/level.ts';
-import type { UpgradeMode } from '../../../cluster/state/level.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { nodeOf } from './member-nodes.ts';
+import type { UpgradeStatus } from '../../peer/status.ts';
 
-export interface UpgradeStatus {
-  readonly level: number;
-  /** Null unless some member supports a higher level. */
-  readonly nextLevel: number | null;
-  readonly mode: UpgradeMode;
-  /** The members that keep the next level from turning on. */
-  readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
-}
+export type { UpgradeStatus };
 
 export function upgradeStatus(
   state: State,

@@ -9,7 +9,9 @@ import type { Beat } from '../../../cluster/protocol/gossip.ts';
 import type { Agents } from '../../agents/agents.ts';
 import type { RuntimeCalls } from '../../agents/runtime.ts';
 import type { Core } from '../../core/core.ts';
-import type { Replication } from '../../member/replication/replication.ts';
+import type { PeerServices } from '../../core/services.ts';
+import type { LogProgress } from '../link.ts';
+import { agentFinding } from './agent-check.ts';
 import { createDiskCheck } from './disk-check.ts';
 import type { DiskCheck } from './disk-check.ts';
 import { createEngineCheck } from './engine-check.ts';
@@ -27,15 +29,13 @@ export interface Health {
 }
 
 export interface HealthSources {
-  /** A worker follows no log, so it has no `progress`. */
-  readonly replication: Partial<Pick<Replication, 'progress'>> & {
-    readonly gossip: Pick<Replication['gossip'], 'liveness' | 'beatNow'>;
-  };
+  readonly gossip: Pick<PeerServices, 'liveness'> & { beatNow(): void };
+  readonly progress: LogProgress | undefined;
   readonly agents: Pick<Agents, 'kubelet' | 'findings' | 'liveness'>;
   readonly runtime: Pick<RuntimeCalls, 'call' | 'answers'>;
 }
 
-export function createHealth(core: Core, { replication, agents, runtime }: HealthSources): Health {
+export function createHealth(core: Core, { gossip, progress, agents, runtime }: HealthSources): Health {
   const disk = createDiskCheck(core.ports.disk);
   const engine = createEngineCheck(runtime, agents.kubelet.ready);
   const failingSinceMs = new Map<NodeCheck, number>();
@@ -46,18 +46,22 @@ export function createHealth(core: Core, { replication, agents, runtime }: Healt
     core.arm('health', healthLimits.tickMs, tick);
     disk.tick();
     engine.tick();
-    replication.progress?.tick();
+    progress?.tick();
     review();
   }
 
   function review(): void {
     const before = textOf(findings);
-    findings = [disk.finding(), engine.finding(), ...agents.findings(), replication.progress?.finding() ?? null].filter(
-      (finding) => finding !== null,
-    );
+    findings = [
+      disk.finding(),
+      engine.finding(),
+      ...agents.findings(),
+      agentFinding(core),
+      progress?.finding() ?? null,
+    ].filter((finding) => finding !== null);
     if (textOf(findings) === before) return;
     logChanges();
-    replication.gossip.beatNow();
+    gossip.beatNow();
   }
 
   function logChanges(): void {
@@ -80,7 +84,7 @@ export function createHealth(core: Core, { replication, agents, runtime }: Healt
     findings: () => findings,
     readiness: () => (findings.length === 0 ? agents.kubelet.ready() : { ready: false, reason: textOf(findings) }),
     heartbeat(peer) {
-      const fails = checksIn(replication.gossip.liveness(peer).beat?.reason ?? '').length > 0;
+      const fails = checksIn(gossip.liveness(peer).beat?.reason ?? '').length > 0;
       if (fails === failingPeers.has(peer)) return;
       if (fails) failingPeers.add(peer);
       else failingPeers.delete(peer);

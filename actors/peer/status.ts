@@ -1,0 +1,111 @@
+// The answer to `/shoal/v1/status`: what a member or a worker says of itself and of the cluster.
+
+import type { PeerId } from '../../cluster/ids.ts';
+import type { FloatingIp } from '../../cluster/objects/floating-ip.ts';
+import type { UpgradeMode } from '../../cluster/state/level.ts';
+import type { NetworkStats } from '../../cluster/ports.ts';
+import type { Liveness } from '../../cluster/protocol/gossip.ts';
+
+export interface MemberStatus {
+  readonly id: PeerId;
+  readonly name: string;
+  readonly voter: boolean;
+  readonly leader: boolean;
+  readonly liveness: Liveness;
+  /** It is alive and up to date. Only such voters count towards `survives`. */
+  readonly keepsUp: boolean;
+  /** By its last beat; null where none was heard. */
+  readonly applied: number | null;
+  readonly addresses: readonly string[];
+  /** Its release and the highest feature level that this supports, as its Node reports them. */
+  readonly version?: string | undefined;
+  readonly maxLevel?: number | undefined;
+}
+
+export interface WorkerStatus extends Pick<MemberStatus, 'id' | 'name' | 'liveness' | 'version' | 'maxLevel'> {
+  readonly ready: boolean;
+  /** The name of its member; null while it has none. */
+  readonly servedBy: string | null;
+  readonly promoting: boolean;
+}
+
+export interface PeerStatus {
+  readonly id: PeerId;
+  readonly name: string;
+  readonly phase: string;
+  readonly role: string;
+  readonly term: number;
+  readonly leader: PeerId | null;
+  readonly applied: number;
+  readonly commit: number;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** How often the cluster was recovered after the loss of a quorum. */
+  readonly epoch: number;
+  /** Since when no leader was heard; 0: one is heard; null: not since this peer's start. */
+  readonly leaderlessMs: number | null;
+  /** Whether this peer follows a leader, or is one, and sees enough live voters for a quorum. */
+  readonly quorum: boolean;
+  /** How many more members may fail at once, those that are gone already aside, before writes stop. */
+  readonly survives: number;
+  readonly members: readonly MemberStatus[];
+  /** Absent if the cluster has none. */
+  readonly workers?: readonly WorkerStatus[];
+  /** In a worker's own status: the name of its member, or null. */
+  readonly servedBy?: string | null;
+  readonly problems: readonly Problem[];
+  /** Whether this peer probes the pod network. Absent before release 0.3.0. */
+  readonly probesPaths?: boolean;
+  /** Absent if the cluster has none. */
+  readonly floatingIPs?: readonly FloatingIpStatus[];
+  /** Absent in answers of release 0.1.0. */
+  readonly upgrade?: UpgradeStatus;
+  /** Null where nobody counts. */
+  readonly network: NetworkStats | null;
+}
+
+export interface Problem {
+  readonly reason:
+    | 'VolumeDegraded'
+    | 'VolumeBlocked'
+    | 'VolumeUnavailable'
+    | 'VolumeRestoring'
+    | 'InternalError'
+    | 'NoPodSubnet'
+    | 'PodNetwork'
+    | 'TooFewVoters'
+    | 'TooFewMembers'
+    | 'Unreachable'
+    | 'Behind'
+    | 'NotReady'
+    | 'NodeDeleted'
+    | 'DuplicateMember'
+    | 'ImageShortOfCopies'
+    | 'QuorumInOneDomain'
+    | 'VolumeOverCapacity'
+    | 'ProcessRuntime'
+    | 'Pressure'
+    | 'BrokenPath'
+    | 'BadAddress'
+    | 'FloatingIP'
+    | 'ClockSkew';
+  readonly message: string;
+}
+
+export interface FloatingIpStatus {
+  readonly ip: string;
+  /** A Service as `namespace/name`, or null for the virtual IP. */
+  readonly service: string | null;
+  readonly phase: FloatingIp['phase'];
+  /** The node that answers for it. */
+  readonly holder: string | null;
+}
+
+export interface UpgradeStatus {
+  readonly level: number;
+  /** Null unless some member supports a higher level. */
+  readonly nextLevel: number | null;
+  readonly mode: UpgradeMode;
+  /** The members that keep the next level from turning on. */
+  readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
+}
