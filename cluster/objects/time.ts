@@ -6,9 +6,13 @@ import { memoize } from '../memoize.ts';
 /** Writes within one second all ask for the same text. */
 let last = { second: Number.NaN, text: '' };
 
-/** `2026-11-24T08:00:00Z` for a wall-clock time in milliseconds. */
+/** The years 0 to 9999: what RFC 3339 can write, and clients can parse. */
+const timeMsMin = -62_167_219_200_000;
+export const timeMsMax = 253_402_300_799_000;
+
+/** `2026-11-24T08:00:00Z` for a wall-clock time in milliseconds. A time out of range becomes the nearest in range. */
 export function rfc3339(wallMs: number): string {
-  const second = Math.floor(wallMs / 1000);
+  const second = Math.floor(Math.min(Math.max(wallMs, timeMsMin), timeMsMax) / 1000);
   if (second !== last.second) last = { second, text: new Date(second * 1000).toISOString().replace('.000Z', 'Z') };
   return last.text;
 }
@@ -29,7 +33,7 @@ function normalize(text: string, micro: boolean): string | null {
     /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
   const ms = whole === undefined ? null : parseTime(`${whole}${zone ?? ''}`);
   // Of the years 0 to 9999, as in the text; an offset can lead out of them.
-  if (ms === null || ms < -62_167_219_200_000 || ms > 253_402_300_799_000) return null;
+  if (ms === null || ms < timeMsMin || ms > timeMsMax) return null;
   const seconds = rfc3339(ms);
   return micro ? seconds.replace('Z', `.${fraction.slice(0, 6).padEnd(6, '0')}Z`) : seconds;
 }

@@ -9,6 +9,7 @@ import { startController } from '../../sdk/start.ts';
 import type { RunningController } from '../../sdk/start.ts';
 import { endpointOf, inClusterEndpoint } from './kubeconfig.ts';
 import { createHttpTransport } from './transport.ts';
+import { after } from '../host/clock.ts';
 
 export interface ConnectOptions {
   /** By default $KUBECONFIG, then the pod's service account, then the kubeconfig of a local Shoal cluster. */
@@ -21,13 +22,7 @@ export interface ControllerOptions extends ConnectOptions {
   readonly log?: (message: string) => void;
 }
 
-const systemClock: Clock = {
-  now: () => Date.now(),
-  after(ms, work) {
-    const timer = setTimeout(work, ms);
-    return () => clearTimeout(timer);
-  },
-};
+const systemClock: Clock = { now: () => Date.now(), after };
 
 export const connect = (options: ConnectOptions = {}): Client => createClient(transportFor(options), 'shoal-client');
 

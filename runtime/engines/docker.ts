@@ -46,6 +46,7 @@ import { setOomGroup } from './docker/oom-group.ts';
 import { imageRef } from './images/image-ref.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 import { removePodCgroup } from './shared/pod-cgroup.ts';
+import { graceSecondsOf } from './shared/grace.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -247,7 +248,7 @@ async function adopt({ messages, podLogs }: Machine, info: Dockerode.ContainerIn
 
 async function stop(docker: Dockerode, id: string, graceMs: number): Promise<Done> {
   const container = docker.getContainer(id);
-  await ignoring([304, 404], container.stop({ t: Math.ceil(graceMs / 1000) }));
+  await ignoring([304, 404], container.stop({ t: graceSecondsOf(graceMs) }));
   return { value: id };
 }
 

@@ -51,6 +51,16 @@ function createMonotonic({ monotonicMs, wallMs, bootMs }: TimeSources): () => nu
   };
 }
 
+/** Like setTimeout, which however fires at once if asked to wait over 24.8 days. Returns a function that cancels. */
+export function after(ms: number, work: () => void): () => void {
+  let timer: NodeJS.Timeout;
+  function wait(leftMs: number): void {
+    timer = leftMs > timeoutMsMax ? setTimeout(wait, timeoutMsMax, leftMs - timeoutMsMax) : setTimeout(work, leftMs);
+  }
+  wait(ms);
+  return () => clearTimeout(timer);
+}
+
 export function createClock(deliver: (event: PeerEvent) => void, sources = realSources): Clock {
   const armed = new Map<string, Armed>();
   const nowMs = createMonotonic(sources);

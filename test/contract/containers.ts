@@ -298,6 +298,25 @@ function stops(run: Run): void {
     await call({ call: 'stop-container', id, graceMs: 1_000 });
   });
 
+  run('a grace beyond the range of timers does not end at once', async (bench) => {
+    const { sandbox, create, start, call, ready, harness, begin, end } = bench;
+    const { id: box } = await sandbox();
+    const id = await create(box, { does: 'ignore-term' });
+    await start(id);
+    await ready(id);
+    // The second one wraps around to 0.3 s as nanoseconds in 64 bits.
+    const ops = [2 ** 31, 18_446_744_074_000, Number.MAX_SAFE_INTEGER * 1000].map((graceMs) =>
+      begin({ call: 'stop-container', id, graceMs }),
+    );
+    await harness.pass(1_000);
+    assert.equal(
+      harness.events.filter((event) => 'op' in event && ops.includes(event.op)),
+      [],
+    );
+    await call({ call: 'stop-container', id, graceMs: 0 });
+    for (const op of ops) assert.is((await end(op)).type, 'runtime-done');
+  });
+
   run('a later, shorter grace shortens the first', async (bench) => {
     const { sandbox, create, start, exited, ready, begin, end } = bench;
     const { id: box } = await sandbox();

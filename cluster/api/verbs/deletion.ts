@@ -9,7 +9,7 @@ import type { ResourceName } from '../../ids.ts';
 import type { Op } from '../../state/types.ts';
 import { deleteOp, updateOp } from '../../objects/objects.ts';
 import { resourceByKind } from '../routing/builtin.ts';
-import { parseTime, rfc3339 } from '../../objects/time.ts';
+import { parseTime, rfc3339, timeMsMax } from '../../objects/time.ts';
 import type { KubeObject, Namespace } from '../../objects/types.ts';
 
 export const foregroundFinalizer = 'foregroundDeletion';
@@ -64,8 +64,9 @@ function marked<T extends KubeObject>(
   object: T, graceSeconds: number, finalizers: readonly string[], nowWallMs: number,
 ): T {
   const { finalizers: _, deletionTimestamp, deletionGracePeriodSeconds = 0, ...rest } = object.metadata;
-  const begunMs = (parseTime(deletionTimestamp) ?? nowWallMs)
-    - (deletionTimestamp === undefined ? 0 : deletionGracePeriodSeconds * 1000);
+  const dueMs = parseTime(deletionTimestamp);
+  // A deadline that was cut off at the end of the year 9999 no longer tells when the deletion began.
+  const begunMs = dueMs === null || dueMs === timeMsMax ? nowWallMs : dueMs - deletionGracePeriodSeconds * 1000;
   const next = deletionTimestamp === undefined && rest.generation !== undefined
     ? { generation: rest.generation + 1 } : {};
   const metadata = {

@@ -24,6 +24,7 @@ import { hostCgroups } from '../shared/host-cgroups.ts';
 import { removeLog } from '../shared/pod-logs.ts';
 import type { PodLogs } from '../shared/pod-logs.ts';
 import { userNamespaceOf } from './user-namespaces.ts';
+import { graceSecondsOf } from '../shared/grace.ts';
 
 const messageFile = 'termination-message';
 /** The name of a log that is in its container's directory, as in earlier releases. */
@@ -119,9 +120,9 @@ export class Containers {
   }
 
   async stop(id: string, graceMs: number): Promise<void> {
-    const request = { id, graceSeconds: Math.ceil(graceMs / 1000) };
+    const request = { id, graceSeconds: graceSecondsOf(graceMs) };
     try {
-      await this.#cri.call('StopContainer', request, graceMs + limits.runtimeCallTimeoutMs);
+      await this.#cri.call('StopContainer', request, request.graceSeconds * 1000 + limits.runtimeCallTimeoutMs);
     } catch (error) {
       // containerd can report an error for a container that exits by itself at that moment.
       if (!hasCode(error, 'NOT_FOUND') && (await this.get(id)).state !== containerState.exited) throw error;

@@ -31,6 +31,7 @@ import { allowedScore } from '../../host/oom-score.ts';
 import { unlessDiskFull } from './full-disk.ts';
 import { processMark } from './process-mark.ts';
 import { removeLog } from '../shared/pod-logs.ts';
+import { after } from '../../host/clock.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -341,9 +342,9 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     beginWatching();
     await until(() => records.life(record).state !== 'starting', startTimeoutMs);
     if (graceMs > 0) signal('SIGTERM');
-    const kill = setTimeout(() => signal('SIGKILL'), graceMs);
+    const cancelKill = after(graceMs, () => signal('SIGKILL'));
     await until(hasExited, graceMs + killTimeoutMs);
-    clearTimeout(kill);
+    cancelKill();
     refresh();
     if (hasExited()) return;
     throw new RuntimeError('RuntimeUnavailable', `the process of container ${id} can't be killed`);
