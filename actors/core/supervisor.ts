@@ -145,3 +145,9 @@ export function attempt<Result>(
     return undefined;
   }
 }
+
+/** For a `catch` block, where `attempt` doesn't fit. Returns how often the unit has failed. */
+export function contain({ failures }: Pick<PeerServices, 'failures'>, unit: Unit, error: unknown): number {
+  if (failures === undefined) throw error;
+  return failures.report(unit, error);
+}

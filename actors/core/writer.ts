@@ -21,9 +21,15 @@ import type { PeerServices, SubmitOutcome } from './services.ts';
 export interface Writer {
   /**
    * If admission refuses an operation, `done` gets that refusal. The others are then dropped, unless they are
-   * `independent`.
+   * `independent`. If admission throws, now or after a webhook's answer, nothing is written and `threw` is called
+   * instead of `done`.
    */
-  submit(ops: readonly Op[], done: (outcome: SubmitOutcome) => void, independent?: boolean): void;
+  submit(
+    ops: readonly Op[],
+    done: (outcome: SubmitOutcome) => void,
+    independent?: boolean,
+    threw?: (error: unknown) => void,
+  ): void;
   stop(): void;
 }
 
@@ -33,6 +39,8 @@ interface Review {
   readonly old: KubeObject | null;
   readonly thinking: Thinking;
   readonly done: (result: Op | Problem) => void;
+  /** Runs a step of the review, unless a step for the same command has thrown. */
+  readonly guard: (work: () => void) => void;
 }
 
 /** `name` must be unique among this peer's writers. */
@@ -44,7 +52,26 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
   let reviews = 0,
     stopped = false;
 
-  function submit(given: readonly Op[], done: (outcome: SubmitOutcome) => void, independent = false): void {
+  const submit: Writer['submit'] = (ops, done, independent = false, threw) => {
+    let hasThrown = false;
+    function guard(work: () => void): void {
+      try {
+        if (!hasThrown) work();
+      } catch (error) {
+        if (threw === undefined) throw error;
+        hasThrown = true;
+        threw(error);
+      }
+    }
+    guard(() => admit(ops, done, independent, guard));
+  };
+
+  function admit(
+    given: readonly Op[],
+    done: (outcome: SubmitOutcome) => void,
+    independent: boolean,
+    guard: Review['guard'],
+  ): void {
     const state = services.state(),
       ops = owned(services, given, author);
     if (author.user === undefined || ops.length === 0 || !hasAdmissionRules(state))
@@ -56,6 +83,7 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
         op,
         old: get(state, op.key),
         thinking: newReviewThinking(),
+        guard,
         done(result) {
           results[at] = result;
           open -= 1;
@@ -102,8 +130,10 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
       callouts?.ask(review.thinking, calls, (result) => {
         asking.delete(id);
         if (stopped) return;
-        if (result === 'answered') evaluate(review);
-        else review.done(problem(504, 'Timeout', deadlineExceeded));
+        review.guard(() => {
+          if (result === 'answered') evaluate(review);
+          else review.done(problem(504, 'Timeout', deadlineExceeded));
+        });
         askNext();
       });
     }

@@ -1,6 +1,7 @@
 // Everything that runs on the leader and nowhere else: node watch, scheduler, controllers.
 // The peer makes it when its log becomes a ready leader and stops it when that ends. It starts from the state
 // and the liveness at hand; nothing is handed over from one leader to the next.
+// Each part has a supervisor of its own, and is rebuilt from the state in the same way after a throw.
 // What always holds: every write carries the term it was made under, so that what this leader still has under
 // way when it is deposed is refused.
 
@@ -13,7 +14,7 @@ import { awaitedNodesController } from './controllers/awaited-nodes.ts';
 import { bootstrapController } from './controllers/bootstrap.ts';
 import { certificatesController } from './controllers/certificates.ts';
 import { createController } from './controllers/controller.ts';
-import type { ControllerDefinition, QueueFigures } from './controllers/controller.ts';
+import type { Controller, ControllerDefinition, QueueFigures } from './controllers/controller.ts';
 import { cronJobController } from './controllers/cronjob/controller.ts';
 import { definitionController } from './controllers/definition.ts';
 import { deploymentController } from './controllers/deployment/controller.ts';
@@ -60,10 +61,13 @@ import type { LeaseAges } from './node/lease-ages.ts';
 import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
+import type { Predict } from './node/rebalance.ts';
 import { createRecorder } from '../core/recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
 import type { SchedulerFigures } from './scheduler/machine.ts';
 import type { PeerServices } from '../core/services.ts';
+import { supervise } from '../core/supervisor.ts';
+import type { Supervised } from '../core/supervisor.ts';
 import { volumeTaskController } from './controllers/volume-task/controller.ts';
 
 export interface LeaderActors {
@@ -129,53 +133,99 @@ const definitions: readonly ControllerDefinition[] = [
   eventController,
 ];
 
+/** What outlasts a controller's restart. */
+interface Shared {
+  readonly eviction: ControllerDefinition;
+  readonly leaseAges: LeaseAges | undefined;
+  readonly predict: Predict;
+}
+
+type Define = (services: PeerServices, shared: Shared) => ControllerDefinition;
+
+const controllers: Readonly<Record<string, Define>> = {
+  ...Object.fromEntries(definitions.map((definition) => [definition.name, () => definition])),
+  // Its memory only ever holds evictions back, so starting without it could evict early.
+  'taint-eviction': (_, { eviction }) => eviction,
+  'replicated-volumes': createReplicatedVolumeController,
+  'fencing': (services, { leaseAges }) => createFencingController(services, leaseAges),
+  'rebalance': (services, { predict }) => createRebalancer(services, predict),
+  'horizontalpodautoscaler': createAutoscalerController,
+  'floating-ips': createFloatingIpController,
+  'load-balancer': createLoadBalancerController,
+  'attach-detach': createAttachmentController,
+};
+
+export const controllerNames: readonly string[] = Object.keys(controllers);
+
+/** The names under which the leader's parts report failures. */
+export const leaderUnits: readonly string[] =
+  ['nodes', 'scheduler', ...controllerNames.map((name) => `controllers/${name}`)];
+
+const idleScheduler: SchedulerFigures = {
+  pending: { active: 0, backoff: 0, unschedulable: 0 }, attempts: { scheduled: 0, unschedulable: 0, error: 0 },
+};
+
 export function createLeaderActors(services: PeerServices, term: Term, leaseAges?: LeaseAges): LeaderActors {
-  const nodes = createNodeActors(services, term);
-  const scheduler = createScheduler(services, term);
-  const stateful = [
-    createEvictionController(services),
-    createReplicatedVolumeController(services),
-    createFencingController(services, leaseAges),
-    createRebalancer(services, scheduler.predict),
-    createAutoscalerController(services),
-    createFloatingIpController(),
-    createLoadBalancerController(),
-    createAttachmentController(services),
-  ];
-  const running = [...definitions, ...stateful].map((definition) => {
-    const recorder = createRecorder(services, definition.component);
-    return { recorder, keysOf: definition.keysOf, controller: createController(services, term, recorder, definition) };
+  const nodes = supervise(services, { name: 'nodes' }, { create: (own) => createNodeActors(own, term) });
+  const scheduler = supervise(services, { name: 'scheduler' }, {
+    create: (own, isRestart) => createScheduler(own, term, isRestart),
   });
+  const shared: Shared = {
+    eviction: createEvictionController(services),
+    leaseAges,
+    // A pod that makes this throw is the rebalancer's failure, so the call itself is not the scheduler's.
+    predict: (pod) => scheduler.call(({ predict }) => predict)?.(pod) ?? null,
+  };
+  const running = Object.entries(controllers)
+    .map(([name, define]) => superviseController(services, term, name, (own) => define(own, shared)));
   let stopped = false;
   services.trace('leader', 'started', { term });
   return {
     changes(changes) {
       if (stopped) return;
-      nodes.changes(changes);
-      scheduler.changes(changes);
+      nodes.call((child) => child.changes(changes));
+      scheduler.call((child) => child.changes(changes));
       // Each change goes to all controllers before the next, so that `splitKey` parses its key only once.
-      const state = services.state(), woken: string[][] = [];
+      const woken: string[][] = [];
       for (const change of changes) {
         running.forEach(({ keysOf }, at) => {
-          for (const key of keysOf(state, change)) (woken[at] ??= []).push(key);
+          for (const key of keysOf(change)) (woken[at] ??= []).push(key);
         });
       }
-      woken.forEach((keys, at) => running[at]?.controller.wake(keys));
+      woken.forEach((keys, at) => running[at]?.call((controller) => controller.wake(keys)));
     },
-    liveness(peer) { if (!stopped) nodes.liveness(peer); },
+    liveness: (peer) => nodes.call((child) => child.liveness(peer)),
     figures: () => ({
-      scheduler: scheduler.figures(), queues: running.map(({ controller }) => controller.figures()),
+      scheduler: scheduler.call((child) => child.figures()) ?? idleScheduler,
+      queues: running.flatMap(({ call }) => call((controller) => controller.figures()) ?? []),
     }),
     stop() {
       if (stopped) return;
       stopped = true;
-      nodes.stop();
-      scheduler.stop();
-      for (const { controller, recorder } of running) {
-        controller.stop();
-        recorder.stop();
-      }
+      for (const part of [nodes, scheduler, ...running]) part.stop();
       services.trace('leader', 'stopped', { term });
     },
   };
+}
+
+/** A controller that is down has no keys: it goes through all of them when it restarts. */
+function superviseController(
+  services: PeerServices, term: Term, name: string, define: (services: PeerServices) => ControllerDefinition,
+): Supervised<Controller> & Pick<Controller, 'keysOf'> {
+  let current: Controller | null = null;
+  const supervised = supervise<Controller>(services, { name: `controllers/${name}` }, {
+    create(own) {
+      const definition = define(own), recorder = createRecorder(own, definition.component);
+      const controller = current = createController(own, term, recorder, definition);
+      return {
+        ...controller,
+        stop() {
+          current = null;
+          controller.stop();
+          recorder.stop();
+        },
+      };
+    },
+  });
+  return { ...supervised, keysOf: (change) => current?.keysOf(change) ?? [] };
 }

@@ -17,6 +17,8 @@ export const schedulerLimits = {
   cachedPodShapesMax: 256,
   /** The shortest time between looks at a pod that waits for its volumes, however often claims change. */
   volumeRecheckMs: 100,
+  /** An object that the view can't take in is tried again this often, which keeps its failure on the list. */
+  badObjectRecheckMs: 10_000,
   /** Distinct reasons in a Pending message. A policy may give a different one for every node. */
   reasonsMax: 32,
   /** Characters kept of a policy's reason or error, which is stored in the pod's status. */

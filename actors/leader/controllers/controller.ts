@@ -8,28 +8,34 @@
 // the same draws, as the API does with a request.
 // A new leader's controllers go through everything that there is, some in each turn, as the queue gets empty:
 // what changes meanwhile does not wait for the rest, nor do heartbeats.
+// A throw in `reconcile` or in the admission of its writes fails that key alone, which is retried with back-off.
 // What always holds: a key has commands of one reconciliation in flight at a time, and at most
 // `controllerCommandsInFlightMax` reconciliations of one controller are in flight.
 
 import { cancel, enqueueActions, raise, setup } from 'xstate';
 import { deadlineExceeded } from '../../../cluster/protocol/status.ts';
 import { requestId } from '../../../cluster/ids.ts';
-import type { Term } from '../../../cluster/ids.ts';
+import type { ObjectKey, Term } from '../../../cluster/ids.ts';
 import { isWanted } from '../../../cluster/protocol/call.ts';
 import type { Answers, Callout } from '../../../cluster/protocol/call.ts';
 import type { ApiContext } from '../../../cluster/protocol/request.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op, Refusal } from '../../../cluster/state/types.ts';
 import { newThinking } from '../../core/callouts.ts';
 import type { Thinking } from '../../core/callouts.ts';
+import type { Unit } from '../../core/failures.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
+import { contain } from '../../core/supervisor.ts';
 import { createWriter, refusalOf } from '../../core/writer.ts';
 import { authorOf } from './authors.ts';
+import { createKeyFinder, retryMs } from './keys.ts';
+import type { KeyFinder } from './keys.ts';
 import { add, createQueue, done, hasReady, hasRoom, nextDueMs, readyKeys, take } from './queue.ts';
 import type { WorkQueue } from './queue.ts';
 
@@ -94,9 +100,13 @@ export interface ControllerDefinition {
   /** Whether there is nothing to go through at the start, so that the controller need not take a turn. */
   readonly startsIdle?: (state: State) => boolean;
   readonly reconcile: (state: State, key: string, context: ReconcileContext) => Reconciliation;
+  /** For a controller with memory: work on this key threw, so drop what is remembered about it. */
+  readonly forget?: (key: string) => void;
 }
 
 export interface Controller {
+  /** The keys to pass to `wake` for this change. It contains its own failures. */
+  keysOf(change: Change): readonly string[];
   changes(changes: readonly Change[]): void;
   /** Look at these keys again for a reason that is not in the state. */
   wake(keys: readonly string[]): void;
@@ -113,15 +123,19 @@ export const nothing: Reconciliation = { steps: [] };
 
 type ControllerEvent =
   | { readonly type: 'keys'; readonly keys: readonly string[] }
+  | { readonly type: 'resync' }
   | { readonly type: 'turn' }
   | { readonly type: 'due' }
   | {
       readonly type: 'outcome';
       readonly key: string;
       readonly step: number;
-      readonly outcome: SubmitOutcome;
+      readonly outcome: SubmitOutcome | Thrown;
     }
   | { readonly type: 'answered'; readonly key: string; readonly inTime: boolean };
+
+/** Work on a key threw, and the key must rest this long. */
+interface Thrown { readonly restMs: number }
 
 interface ControllerInput { readonly worker: Worker; nowMs(): number }
 
@@ -137,21 +151,23 @@ interface ControllerContext extends ControllerInput {
   fenced: boolean;
 }
 
-interface Pending { readonly steps: readonly Step[]; open: number; failed: boolean }
+interface Pending { readonly steps: readonly Step[]; open: number; failed: boolean; restMs?: number }
 
 export function createController(
   services: PeerServices, term: Term, recorder: Recorder, definition: ControllerDefinition,
+  unitName = `controllers/${definition.name}`,
 ): Controller {
   const send = (event: ControllerEvent): void => actor.send(event);
-  const worker = createWorker(services, term, recorder, definition, send);
+  const finder = createKeyFinder(services, unitName, definition, () => send({ type: 'resync' }));
+  const worker = createWorker(services, term, recorder, definition, { unitName, finder, send });
   const actor = startRoot(machine, {
     id: `controllers/${definition.name}`, clock: services.clock,
     input: { worker, nowMs: () => services.nowMs() },
   });
   return {
+    keysOf: finder.keysOf,
     changes(changes) {
-      const keys: string[] = [];
-      for (const change of changes) keys.push(...definition.keysOf(services.state(), change));
+      const keys = changes.flatMap(finder.keysOf);
       if (keys.length > 0) actor.send({ type: 'keys', keys });
     },
     wake(keys) { actor.send({ type: 'keys', keys }); },
@@ -162,6 +178,7 @@ export function createController(
     stop() {
       actor.stop();
       worker.stop();
+      finder.stop();
     },
   };
 }
@@ -176,6 +193,7 @@ const machine = setup({
     add: ({ context, event }) => {
       if (event.type === 'keys') for (const key of event.keys) add(context.queue, key, context.nowMs());
     },
+    resync: ({ context }) => { context.queue.overflowed = true; },
     work: ({ context }) => context.worker.work(context),
     settle: ({ context, event }) => {
       const { worker } = context;
@@ -196,6 +214,7 @@ const machine = setup({
     fenced: false,
   }),
   initial: 'deciding',
+  on: { resync: { actions: 'resync', target: '.deciding' } },
   states: {
     deciding: {
       always: [
@@ -248,7 +267,7 @@ interface Worker {
   /** There are keys left to go through, and room for them. */
   walks(context: ControllerContext): boolean;
   work(context: ControllerContext): void;
-  settle(context: ControllerContext, key: string, step: number, outcome: SubmitOutcome): void;
+  settle(context: ControllerContext, key: string, step: number, outcome: SubmitOutcome | Thrown): void;
   /** Webhooks that were asked for this key have answered, or would take too long. */
   answered(context: ControllerContext, key: string, inTime: boolean): void;
   stop(): void;
@@ -256,7 +275,7 @@ interface Worker {
 
 function createWorker(
   services: PeerServices, term: Term, recorder: Recorder, definition: ControllerDefinition,
-  send: (event: ControllerEvent) => void,
+  { unitName, finder, send }: { unitName: string; finder: KeyFinder; send: (event: ControllerEvent) => void },
 ): Worker {
   const { callouts } = services;
   const writer = createWriter(services, term, definition.name, authorOf(definition.name));
@@ -267,7 +286,14 @@ function createWorker(
     peer: { ready: true, notReadyReason: '', serverAddress: '' },
   });
 
-  const allKeys = (): Iterator<string> => definition.allKeys(services.state())[Symbol.iterator]();
+  const unitOf = (key: string): Unit => ({ name: unitName, key, object: () => get(services.state(), key as ObjectKey) });
+
+  function threw(key: string, error: unknown): Thrown {
+    const count = contain(services, unitOf(key), error);
+    definition.forget?.(key);
+    return { restMs: retryMs(count) };
+  }
+
   const walks = ({ walk, queue }: ControllerContext): boolean =>
     (walk !== null || queue.overflowed) && hasRoom(queue);
 
@@ -277,7 +303,7 @@ function createWorker(
     for (let looks = 0; looks < limits.looksPerTurn && walks(context); looks++) {
       if (context.walk === null) {
         queue.overflowed = false;
-        context.walk = allKeys();
+        context.walk = finder.allKeys();
       }
       if (queue.ready.entries.size >= limits.controllerKeysPerTurn) return;
       const next = context.walk.next();
@@ -297,14 +323,27 @@ function createWorker(
     }
   }
 
-  function reconcile(context: ControllerContext, key: string): void {
-    const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw);
+  function plan(context: ControllerContext, key: string, thinking: Thinking): Reconciliation {
+    services.failures?.probe?.(unitOf(key));
     const { nowWallMs, uid, suffix: nextSuffix, answers } = thinking.context();
-    const { steps, requeueAfterMs, notes = [] } = definition.reconcile(services.state(), key, {
+    return definition.reconcile(services.state(), key, {
       nowWallMs, newUid: uid, suffix: nextSuffix, refusal: context.refusals[key] ?? null,
       ...callouts === undefined || answers === undefined ? {} : { answers }, asked: thinking.rounds > 0,
       wake: () => send({ type: 'keys', keys: [key] }),
     });
+  }
+
+  function reconcile(context: ControllerContext, key: string): void {
+    const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw);
+    let planned: Reconciliation;
+    try {
+      planned = plan(context, key, thinking);
+    } catch (error) {
+      thinkings.delete(key);
+      done(context.queue, key, { result: 'failed', requeueAfterMs: null, ...threw(key, error) }, services.nowMs());
+      return;
+    }
+    const { steps, requeueAfterMs, notes = [] } = planned;
     const calls = steps.flatMap(callsOf);
     if (calls.length > 0 && callouts !== undefined) {
       thinkings.set(key, thinking);
@@ -327,25 +366,27 @@ function createWorker(
     context.pending[key] = { steps, open: steps.length, failed: false };
     context.inFlight += 1;
     steps.forEach(({ ops, denied, independent }, step) => {
-      const settled = (outcome: SubmitOutcome): void => send({ type: 'outcome', key, step, outcome });
-      if (denied === undefined) writer.submit(key in context.refusals ? deletionsFirst(ops) : ops, settled, independent);
-      else settled(refusalOf(denied));
+      const settled = (outcome: SubmitOutcome | Thrown): void => send({ type: 'outcome', key, step, outcome });
+      if (denied !== undefined) return settled(refusalOf(denied));
+      const ordered = key in context.refusals ? deletionsFirst(ops) : ops;
+      writer.submit(ordered, settled, independent, (error) => settled(threw(key, error)));
     });
   }
 
-  function settle(context: ControllerContext, key: string, at: number, outcome: SubmitOutcome): void {
+  function settle(context: ControllerContext, key: string, at: number, outcome: SubmitOutcome | Thrown): void {
     const pending = context.pending[key];
     const step = pending?.steps[at];
     if (pending === undefined || step === undefined) return;
     pending.open -= 1;
-    if (outcome.ok) for (const note of step.notes ?? []) say(note);
+    if ('restMs' in outcome) Object.assign(pending, outcome, { failed: true });
+    else if (outcome.ok) for (const note of step.notes ?? []) say(note);
     else refuse(context, key, pending, step, outcome);
     if (pending.open > 0) return;
     delete context.pending[key];
     context.inFlight -= 1;
     if (!pending.failed) delete context.refusals[key];
     const result = pending.failed ? 'failed' : 'written';
-    done(context.queue, key, { result, requeueAfterMs: null }, services.nowMs());
+    done(context.queue, key, { result, requeueAfterMs: null, restMs: pending.restMs }, services.nowMs());
   }
 
   function refuse(
@@ -378,7 +419,7 @@ function createWorker(
     recorder.event(object, type, reason, message, term);
 
   return {
-    firstWalk: () => definition.startsIdle?.(services.state()) === true ? null : allKeys(),
+    firstWalk: () => finder.startsIdle() ? null : finder.allKeys(),
     walks, work, settle, answered,
     stop() {
       for (const { id } of thinkings.values()) callouts?.close(id);

@@ -63,16 +63,18 @@ export interface Done {
   /** `nothing`: there was nothing to write. */
   readonly result: 'nothing' | 'written' | 'failed';
   readonly requeueAfterMs: number | null;
+  /** Replaces the queue's own back-off after a failure. */
+  readonly restMs?: number | undefined;
 }
 
 /** A busy key is done; says how many times in a row it has failed. */
-export function done(queue: WorkQueue, key: string, { result, requeueAfterMs }: Done, nowMs: number): number {
+export function done(queue: WorkQueue, key: string, { result, requeueAfterMs, restMs }: Done, nowMs: number): number {
   const item = queue.items[key];
   if (item === undefined || item.place !== 'busy') return 0;
   if (result === 'failed') queue.retries += 1;
   item.failures = result === 'failed' ? item.failures + 1 : 0;
   const rest =
-    result === 'failed' ? backoffMs(item.failures) : result === 'written' ? limits.controllerSettleMs : 0;
+    result === 'failed' ? restMs ?? backoffMs(item.failures) : result === 'written' ? limits.controllerSettleMs : 0;
   item.floorMs = nowMs + rest;
   // What was written has changed what the key depends on: one more look, which ends in silence.
   const again = item.again || result !== 'nothing' ? rest : requeueAfterMs;

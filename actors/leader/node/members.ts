@@ -20,6 +20,8 @@ import { createRecorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';
 import type { RootActor } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { contain, supervise } from '../../core/supervisor.ts';
+import type { Supervised } from '../../core/supervisor.ts';
 import { podsInDoubt } from './failed-checks.ts';
 import { logFailure } from './failure-log.ts';
 import { hasReadyReplicaElsewhere, trustedForMs } from './last-replicas.ts';
@@ -36,7 +38,8 @@ export interface NodeActors {
 
 type Machine = ReturnType<typeof nodeMachine>;
 interface Watched {
-  readonly actor: RootActor<Machine>;
+  /** One that is rebuilt starts its waits again, as under a new leader. */
+  readonly actor: Supervised<RootActor<Machine>>;
   peer: PeerId | null;
   /** What gossip last said of it. */
   word: string;
@@ -46,10 +49,8 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
   const watched = new Map<string, Watched>();
   const byPeer = new Map<PeerId, Set<string>>();
   const recorder = createRecorder(services, 'node-controller');
-  const phaseOf = (name: string): NodePhase | null => {
-    const one = watched.get(name);
-    return one === undefined ? null : one.actor.snapshot().value as NodePhase;
-  };
+  const phaseOf = (name: string): NodePhase | null =>
+    watched.get(name)?.actor.call((actor) => actor.snapshot().value as NodePhase) ?? null;
   // Machines start before the controller: what they find at once, it looks at in its first round.
   let lifecycle: Controller | null = null;
   const machine = nodeMachine((name) => lifecycle?.wake([objectKey(resources.nodes, '', name)]),
@@ -57,7 +58,7 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
   const initial = list<Node>(services.state(), resources.nodes).map((node) => keyOf(resources.nodes, node));
   let startTimer: unknown = null;
   startSlice();
-  lifecycle = createController(services, term, recorder, lifecycleController(services, phaseOf));
+  lifecycle = createController(services, term, recorder, lifecycleController(services, phaseOf), 'nodes');
 
   /** Thousands of machines start over several events, so that a new leader keeps sending heartbeats. */
   function startSlice(): void {
@@ -67,16 +68,25 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
     startTimer = initial.length === 0 ? null : services.clock.setTimeout(startSlice, 0);
   }
 
+  function startActor(name: string): Watched['actor'] {
+    const key = objectKey(resources.nodes, '', name), object = (): Node | null => get<Node>(services.state(), key);
+    return supervise(services, { name: 'nodes', key, object }, {
+      create({ clock }) {
+        const node = object(), alreadyUnreachable = node !== null && readyStatus(node) === 'Unknown';
+        return startRoot(machine, { id: `nodes/${name}`, clock, input: { name, alreadyUnreachable } });
+      },
+      restarted() {
+        const one = watched.get(name);
+        if (one !== undefined) see(Object.assign(one, { word: '' }));
+        lifecycle?.wake([key]);
+      },
+    });
+  }
+
   function watch(node: Node): void {
     const { name } = node.metadata;
     const known = watched.get(name);
-    const one = known ?? {
-      actor: startRoot(machine, {
-        id: `nodes/${name}`, clock: services.clock,
-        input: { name, alreadyUnreachable: readyStatus(node) === 'Unknown' },
-      }),
-      peer: null, word: '',
-    };
+    const one = known ?? { actor: startActor(name), peer: null, word: '' };
     watched.set(name, one);
     const peer = peerOf(node);
     if (known !== undefined && peer === known.peer) return;
@@ -88,16 +98,29 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
 
   /** Of a thousand members' beats, hundreds a second, hardly one says what the last did not. */
   function see(one: Watched): void {
-    const { actor, peer } = one, known = peer === null ? null : services.liveness(peer);
+    const { peer } = one, known = peer === null ? null : services.liveness(peer);
     const status: Liveness | 'silent' = known?.status ?? 'silent';
     const word = `${status} ${known?.beat?.ready} ${known?.beat?.reason}`;
     if (word === one.word) return;
     one.word = word;
-    const before = String(actor.snapshot().value);
-    actor.send({ type: 'seen', status });
-    const phase = String(actor.snapshot().value);
-    if (phase === before) return;
-    services.trace('node', 'phase', { node: actor.snapshot().context.name, status, phase });
+    one.actor.call((actor) => {
+      const before = String(actor.snapshot().value);
+      actor.send({ type: 'seen', status });
+      const phase = String(actor.snapshot().value);
+      if (phase === before) return;
+      services.trace('node', 'phase', { node: actor.snapshot().context.name, status, phase });
+    });
+  }
+
+  function notice(change: Change): void {
+    const { key, object } = change;
+    try {
+      const one = watched.get(object.metadata.name);
+      if (one?.peer === null && isRenewal(change)) one.actor.call((actor) => actor.send({ type: 'renewed' }));
+      logFailure(services, change);
+    } catch (error) {
+      contain(services, { name: 'nodes', key, object: () => object }, error);
+    }
   }
 
   function forgetPeer(name: string, peer: PeerId | null): void {
@@ -122,11 +145,7 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
         if (type === 'DELETED') unwatch(object.metadata.name);
         else watch(object as Node);
       }
-      for (const change of changes) {
-        logFailure(services, change);
-        const one = watched.get(change.object.metadata.name);
-        if (one?.peer === null && isRenewal(change)) one.actor.send({ type: 'renewed' });
-      }
+      changes.forEach(notice);
       lifecycle.changes(changes);
     },
     liveness(peer) {

@@ -11,7 +11,7 @@ import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf, disrupted, isReady } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
-import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isReplaceable } from '../../../cluster/objects/outages.ts';
 import { deletionOrder, isActive, isEnded } from '../../../cluster/objects/pod-state.ts';
 import type { Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
@@ -20,6 +20,7 @@ import { isSpreadingAfterRestore } from '../../../cluster/state/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsKey, timingsOf } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { attempt } from '../../core/supervisor.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, Step } from '../controllers/controller.ts';
 import { noteOf } from '../controllers/pod-creation.ts';
@@ -52,9 +53,13 @@ export function createRebalancer(services: PeerServices, predict: Predict): Cont
       const steps: Step[] = [];
       for (let left = Math.min(sets.length, failoverLimits.rebalanceSetsMax); left > 0; left--) {
         cursor = (cursor + 1) % sets.length;
-        const move = nextMove(state, sets[cursor] as ReplicaSet, predict);
-        if (move !== null && isAdmissible(state, move.pod, nowWallMs))
-          steps.push(...evictionSteps(state, move, nowWallMs));
+        const set = sets[cursor] as ReplicaSet;
+        const unit = { name: 'controllers/rebalance', key: keyOf(resources.replicaSets, set), object: () => set };
+        attempt(services, unit, () => {
+          const move = nextMove(state, set, predict);
+          if (move !== null && isAdmissible(state, move.pod, nowWallMs))
+            steps.push(...evictionSteps(state, move, nowWallMs));
+        });
         if (steps.length === failoverLimits.rebalancedPodsMax) break;
       }
       return { steps, requeueAfterMs: intervalMs };

@@ -13,9 +13,11 @@ import { limits } from '../../../cluster/limits.ts';
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
+import type { Unit } from '../../core/failures.ts';
 import { createRecorder } from '../../core/recorder.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';
+import { attempt, contain } from '../../core/supervisor.ts';
 import { createWriter } from '../../core/writer.ts';
 import type { Writer } from '../../core/writer.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
@@ -29,6 +31,8 @@ import {
   createPodQueue, drop, hasPod, moveOne, moveUp, nextDueMs, pendingByPlace, retry, setAside, takePod,
 } from './queue.ts';
 import type { PodQueue } from './queue.ts';
+import { createScreen } from './screening.ts';
+import type { Screen } from './screening.ts';
 import { updateStorageView } from './storage-view.ts';
 import { assumePod, createView, forgetPod } from './view.ts';
 import type { ClusterView } from './view.ts';
@@ -51,7 +55,7 @@ type SchedulerEvent =
   | { readonly type: 'changes'; readonly changes: readonly Change[] }
   | { readonly type: 'turn' } | { readonly type: 'due' }
   | { readonly type: 'bound'; readonly bindings: readonly Binding[]; readonly outcome: SubmitOutcome }
-  | { readonly type: 'noted'; readonly refusal: Refusal; readonly outcome: SubmitOutcome };
+  | { readonly type: 'noted'; readonly refusal: Refusal; readonly outcome: SubmitOutcome | 'threw' };
 
 /** What was written of a pod that fits nowhere. */
 interface Refusal extends Wait { readonly key: string; readonly pod: Pod }
@@ -72,12 +76,16 @@ interface SchedulerContext {
   fenced: boolean;
 }
 
-export function createScheduler(services: PeerServices, term: Term): SchedulerActor {
+/** `isRestart`: the last scheduler threw, so this one screens what enters its view. */
+export function createScheduler(services: PeerServices, term: Term, isRestart = false): SchedulerActor {
   const recorder = createRecorder(services, schedulerName);
   const view = createView(), profile = profileOf(services.schedulingPolicy);
   const send = (event: SchedulerEvent): void => actor.send(event);
   const writer = createWriter(services, term, schedulerName, { manager: 'kube-scheduler', user: 'system:kube-scheduler' });
-  const machine = schedulerMachine(services, createCycle(services, term, view, profile, recorder, writer, send), view, profile);
+  const screen: Screen = isRestart
+    ? createScreen(services, (changes) => send({ type: 'changes', changes })) : (changes) => changes;
+  const cycle = createCycle(services, term, view, profile, recorder, writer, send);
+  const machine = schedulerMachine(services, cycle, view, profile, screen);
   const actor = startRoot(machine, { id: 'scheduler', clock: services.clock });
   return {
     changes(changes) {
@@ -102,17 +110,17 @@ export function createScheduler(services: PeerServices, term: Term): SchedulerAc
 }
 
 /** resting ⇄ turning ⇄ full, and ended for good when the term is over. */
-function schedulerMachine(services: PeerServices, cycle: Cycle, view: ClusterView, profile: Profile) {
+function schedulerMachine(services: PeerServices, cycle: Cycle, view: ClusterView, profile: Profile, screen: Screen) {
   const now = (): number => services.nowMs();
   return setup({
     types: { context: {} as SchedulerContext, events: {} as SchedulerEvent },
     actions: {
       notice: ({ context, event }) => {
-        if (event.type === 'changes') noticeChanges(view, context.queue, event.changes, now(), profile);
+        if (event.type === 'changes') noticeChanges(view, context.queue, screen(event.changes), now(), profile);
       },
       turn: ({ context }) => {
         if (context.unseen === null) cycle.turn(context);
-        else noticeChanges(view, context.queue, someUnseen(context), now(), profile);
+        else noticeChanges(view, context.queue, screen(someUnseen(context)), now(), profile);
       },
       settle: ({ context, event }) => {
         if (event.type === 'bound') cycle.bound(context, event.bindings, event.outcome);
@@ -191,7 +199,7 @@ function someUnseen(context: SchedulerContext): readonly Change[] {
 interface Cycle {
   turn(context: SchedulerContext): void;
   bound(context: SchedulerContext, bindings: readonly Binding[], outcome: SubmitOutcome): void;
-  noted(context: SchedulerContext, refusal: Refusal, outcome: SubmitOutcome): void;
+  noted(context: SchedulerContext, refusal: Refusal, outcome: SubmitOutcome | 'threw'): void;
 }
 
 function createCycle(
@@ -204,6 +212,15 @@ function createCycle(
   send: (event: SchedulerEvent) => void,
 ): Cycle {
   const podAt = (key: string): Pod | null => get<Pod>(services.state(), key as ObjectKey);
+  const unitOf = (key: string): Unit => ({ name: 'scheduler', key, object: () => podAt(key) });
+
+  /** Work on this pod threw. It gives up its place, unless a binding of it may still come true. */
+  function postpone(context: SchedulerContext, key: string): null {
+    context.attempts.error += 1;
+    if (context.queue.items[key]?.undecided === null) forgetPod(view, key as ObjectKey);
+    retry(context.queue, key, 'after back-off', services.nowMs());
+    return null;
+  }
 
   function turn(context: SchedulerContext): void {
     let together: { bindings: Binding[]; ops: Op[] } = { bindings: [], ops: [] };
@@ -225,7 +242,11 @@ function createCycle(
         node,
         resourceVersion: pod.metadata.resourceVersion,
       };
-      const op = bindOp(pod, node, services.wallMs());
+      const op = attempt(services, unitOf(next.key), () => bindOp(pod, node, services.wallMs()));
+      if (op === undefined) {
+        postpone(context, next.key);
+        continue;
+      }
       if (next.item.alone || next.item.undecided !== null) {
         submit(context, [binding], [op]);
         continue;
@@ -250,9 +271,10 @@ function createCycle(
     if (item !== undefined) item.undecided = null;
     const held = view.pods.get(key as ObjectKey)?.node;
     forgetPod(view, key as ObjectKey);
-    const decision = decide(pod, view, services.state(), profile);
+    const decision = attempt(services, unitOf(key), () => decide(pod, view, services.state(), profile));
     // No change in the state announces that an assumed pod gave up its place.
-    if (held !== undefined && held !== decision.node) moveUp(context.queue, services.nowMs(), () => true);
+    if (held !== undefined && held !== decision?.node) moveUp(context.queue, services.nowMs(), () => true);
+    if (decision === undefined) return postpone(context, key);
     if (decision.node !== null) assumePod(view, key as ObjectKey, pod, decision.node);
     const { wait } = decision;
     if (wait === null) return decision.node;
@@ -271,17 +293,21 @@ function createCycle(
 
   /** Why the pod waits, and who goes for it: all of it comes true, or nothing. */
   function note(context: SchedulerContext, refusal: Refusal): void {
-    const { pod, room, message, reason } = refusal, wallMs = services.wallMs();
-    const ops = [
+    const { key, pod, room, message, reason } = refusal, wallMs = services.wallMs();
+    const ops = attempt(services, unitOf(key), () => [
       unschedulableOp(pod, message, room?.node ?? '', wallMs, reason),
       ...(room?.victims ?? []).map((victim) => preemptOp(victim, wallMs)),
       ...refusal.ops,
-    ].filter((op) => op !== null);
+    ].filter((op) => op !== null));
+    if (ops === undefined) return void postpone(context, key);
     if (ops.length === 0) return;
     // Assume the reservations, or the next pod would pick the same volume.
     for (const op of refusal.ops) if (op.op === 'update') updateStorageView(view.storage, op.key, op.object);
     context.inFlight += 1;
-    writer.submit(ops, (outcome) => send({ type: 'noted', refusal, outcome }));
+    writer.submit(ops, (outcome) => send({ type: 'noted', refusal, outcome }), false, (error) => {
+      contain(services, unitOf(key), error);
+      send({ type: 'noted', refusal, outcome: 'threw' });
+    });
   }
 
   function submit(context: SchedulerContext, bindings: readonly Binding[], ops: readonly Op[]): void {
@@ -319,13 +345,18 @@ function createCycle(
     services.trace('scheduler', 'bound', { pod: `${pod.metadata.namespace}/${pod.metadata.name}`, node });
   }
 
-  function noted(context: SchedulerContext, { key, pod, room, ops }: Refusal, outcome: SubmitOutcome): void {
+  function noted(context: SchedulerContext, { key, pod, room, ops }: Refusal, outcome: SubmitOutcome | 'threw'): void {
     context.inFlight -= 1;
     const victims = room?.victims ?? [];
-    if (!outcome.ok) {
-      refused(context, outcome);
+    if (outcome === 'threw' || !outcome.ok) {
       for (const op of ops) updateStorageView(view.storage, op.key, get(services.state(), op.key));
-      if (['Forbidden', 'Invalid'].includes(outcome.refusal.reason)) return denied(pod, outcome.refusal.message);
+      if (outcome === 'threw') {
+        // By now the pod may have had another turn.
+        if (context.queue.items[key]?.place === 'unschedulable') postpone(context, key);
+        return;
+      }
+      refused(context, outcome);
+      if (['Forbidden', 'Invalid'].includes(outcome.refusal.reason)) return denied(key, pod, outcome.refusal.message);
       if (ops.length > 0) moveUp(context.queue, services.nowMs(), () => true);
       // Somebody who was to go has changed, and nobody went.
       if (victims.length > 0) moveOne(context.queue, key, services.nowMs());
@@ -338,10 +369,10 @@ function createCycle(
   }
 
   /** Admission would refuse the same write again, so the pod says why and waits for its next regular attempt. */
-  function denied(pod: Pod, message: string): void {
+  function denied(key: string, pod: Pod, message: string): void {
     recorder.event(pod, 'Warning', 'FailedScheduling', message, term);
     const op = unschedulableOp(pod, message, '', services.wallMs());
-    if (op !== null) writer.submit([op], () => undefined);
+    if (op !== null) writer.submit([op], () => undefined, false, (error) => contain(services, unitOf(key), error));
   }
 
   function refused(context: SchedulerContext, { refusal }: SubmitOutcome & { ok: false }): void {

@@ -46,6 +46,7 @@ export function createAutoscalerController(services: PeerServices): ControllerDe
     component: 'horizontal-pod-autoscaler',
     keysOf: (_, { key }) => (splitKey(key).resource === autoscalers ? [key] : []),
     allKeys: (state) => keysOfAll(state, autoscalers),
+    forget: (key) => void memories.delete(key),
     reconcile(state, key, context) {
       const autoscaler = get<Autoscaler>(state, key as ObjectKey);
       if (memories.get(key)?.uid !== autoscaler?.metadata.uid) memories.delete(key);

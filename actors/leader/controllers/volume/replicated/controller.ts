@@ -105,6 +105,8 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
     component: 'replicated-volume-controller',
     keysOf,
     reconcile,
+    // A review that threw may have missed the end of what it was waiting out.
+    forget: (key) => void waits.delete(splitKey(key as ObjectKey).name),
     allKeys: (state) => [
       ...keysOfAll(state, volumeRecords),
       ...keysOfAll(state, storageNodes),
