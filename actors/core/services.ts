@@ -106,7 +106,7 @@ export interface PeerServices {
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
   /** Where supervisors report. Without it, a throw is not contained. */
   readonly failures?: Failures | undefined;
-  /** Runs `work` under the supervisor of whoever has these services. For callbacks that other actors call. */
+  /** Only on a supervised child's services. See `within`. */
   enter?(work: () => void): void;
   /** Set if the operator chose one. */
   readonly electionTimeoutMs?: number | undefined;

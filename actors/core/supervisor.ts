@@ -151,3 +151,9 @@ export function contain({ failures }: Pick<PeerServices, 'failures'>, unit: Unit
   if (failures === undefined) throw error;
   return failures.report(unit, error);
 }
+
+/** Runs `work` under the supervisor of whoever has these services, or not at all if that child has ended. */
+export function within(services: Pick<PeerServices, 'enter'>, work: () => void): void {
+  if (services.enter === undefined) work();
+  else services.enter(work);
+}

@@ -22,4 +22,6 @@ export const supervisionLimits = {
   publishMs: 1_000,
   /** Failures in a row after which a node gives up its floating addresses, or removes a deleted pod without its actor. */
   giveUpCount: 3,
+  /** The longest grace period that such a pod gets. Its own may be what its actor failed on. */
+  givenUpGraceMsMax: 300_000,
 } as const;

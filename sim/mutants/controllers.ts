@@ -270,7 +270,7 @@ const kubelet: readonly Mutant[] = [
     what: 'a kubelet that starts again does not look at what runs already',
     edits: [{
       file: 'actors/agents/kubelet/kubelet.ts',
-      find: 'for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));',
+      find: 'for (const pod of found) run(pod, inventoryOf(pod.metadata.uid, result.list));',
       replace: 'for (const pod of found) run(pod, { sandboxes: [], containers: [] });',
     }],
     draw: { classes: ['crash', 'partition'], chaosOnly: true },

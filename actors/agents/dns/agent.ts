@@ -4,11 +4,12 @@ import { objectKey, peerId } from '../../../cluster/ids.ts';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
 import { owningPeer } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import type { DnsRecord } from '../../../cluster/ports/dns.ts';
+import type { DnsAnswer, DnsEvent, DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { createRecorder } from '../../core/recorder.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { attempt } from '../../core/supervisor.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { deniedClient } from './egress.ts';
 import { lookup } from './zone.ts';
@@ -52,6 +53,14 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
     return false;
   }
 
+  function answerTo({ question, client }: DnsEvent): DnsAnswer {
+    const answer = lookup({ state: services.state(), isNodeDead }, question);
+    // The target of an ExternalName Service is not the client's choice, so it carries no data.
+    const isOutside = answer.forward !== undefined && answer.records.length === 0;
+    if (isOutside && client !== undefined && !mayLeaveCluster(client)) return { code: 'REFUSED', records: [] };
+    return { ...answer, records: rotate(answer.records) };
+  }
+
   return {
     // A half-loaded state would deny that names exist. Until now the port is closed and pods use their standby.
     start: () => port.open(),
@@ -64,14 +73,9 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
       recorder?.stop();
     },
     on: {
-      dns({ id, question, client }) {
-        const answer = lookup({ state: services.state(), isNodeDead }, question);
-        // The target of an ExternalName Service is not the client's choice, so it carries no data.
-        const isOutside = answer.forward !== undefined && answer.records.length === 0;
-        if (isOutside && client !== undefined && !mayLeaveCluster(client)) {
-          return port.answer(id, { code: 'REFUSED', records: [] });
-        }
-        port.answer(id, { ...answer, records: rotate(answer.records) });
+      dns(query) {
+        const answer = attempt(services, { name: 'agents/dns', key: 'a query' }, () => answerTo(query));
+        port.answer(query.id, answer ?? { code: 'SERVFAIL', records: [] });
       },
     },
   };

@@ -13,7 +13,7 @@ import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { ConfigMap, Pod, ResourceList, Secret, Service } from '../../../cluster/objects/types.ts';
 import type { FlowTarget } from '../../../cluster/flow.ts';
-import type { ContainerFact, ContainersEvent, SandboxFact } from '../../../cluster/ports.ts';
+import type { ContainerFact, ContainersEvent } from '../../../cluster/ports.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
 import type { Change } from '../../../cluster/state/types.ts';
@@ -27,7 +27,10 @@ import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import { rejection, sumRequests } from './admit.ts';
 import { createKubeletMachine } from './machine.ts';
 import { mayResume } from './resume.ts';
-import { createSweeper } from './orphans.ts';
+import { createSweeper, graceLeftMs } from './orphans.ts';
+import { farewell } from './reporter.ts';
+import { createSupervisedPods, inventoryOf } from './supervised-pods.ts';
+import type { Inventory } from './supervised-pods.ts';
 import { createPodActor } from './pod-actor.ts';
 import type { PodActor } from './pod-actor.ts';
 import { pushedImage } from '../../../cluster/state/images.ts';
@@ -90,7 +93,8 @@ export const notListedReason = 'the container runtime has not listed its contain
 export function createKubelet(
   services: PeerServices, recorder: Recorder, fencing?: Pick<FencingAgent, 'startContainer'>,
 ): Kubelet {
-  const pods = new Map<string, PodActor>(), nodeName = services.self.name;
+  const supervised = createSupervisedPods(services, { create: createActor, failed: actorFailed });
+  const pods = supervised.actors, nodeName = services.self.name;
   /** Pods that fit once those are gone whose objects were deleted by force: their programs still stop. */
   const waiting = new Map<string, Pod>();
   /** The pods that had a running container and no actor in the last list. */
@@ -98,9 +102,9 @@ export function createKubelet(
   const livePods = (): string[] => [...holders().map(({ metadata }) => metadata.uid), ...unowned];
   const devices = createDeviceManager(services, livePods, () => registration.changed(false));
   const registration = createRegistration(services, () => evictions.conditions(), devices.inventory);
-  const sweeper = createSweeper(services);
+  const sweeper = createSweeper(services, (uid) => graceLeftMs(supervised.givenUp(uid), services.wallMs()));
   const puller = createPuller(services, recorder);
-  const volumes = createVolumeManager(services, recorder, puller.pull);
+  const volumes = createVolumeManager(services, recorder, puller.pull, supervised.servicesOf);
   const conditionsChanged = (): void => registration.changed(false);
   const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged });
   const lookup = stateLookup(services);
@@ -133,7 +137,7 @@ export function createKubelet(
     noteHealth(true, '');
     if (adopted) {
       for (const [uid, actor] of pods) {
-        const mine = ofPod(uid, sandboxes, containers);
+        const mine = inventoryOf(uid, result.list);
         actor.send({ type: 'listed', askedMs, ...mine });
       }
     }
@@ -141,17 +145,22 @@ export function createKubelet(
       adopted = true;
       postponed = isStale();
       const found = [...podsOnNode(services.state(), nodeName)].sort(byAge)
-        .filter(({ metadata: { uid } }) => !pods.has(uid) && !waiting.has(uid))
+        .filter(({ metadata: { uid } }) => !supervised.has(uid) && !waiting.has(uid))
         .filter((pod) => !postponed || mayResume(pod, sandboxes, containers));
-      for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));
+      for (const pod of found) run(pod, inventoryOf(pod.metadata.uid, result.list));
       services.trace('kubelet', 'adopted', { pods: found.length, containers: containers.length });
     }
     unowned = containers.filter(({ pod, state }) => state === 'running' && !pods.has(pod.uid)).map(({ pod }) => pod.uid);
-    resize();
+    admitWaiting();
     if (!postponed) {
       sweeper.sweep(sandboxes, containers, isOwned);
       const listed = new Set([...sandboxes, ...containers].map(({ pod }) => pod.uid));
       volumes.sweep((uid) => listed.has(uid) || isOwned(uid));
+      for (const pod of supervised.allGivenUp()) {
+        const op = listed.has(pod.metadata.uid) ? null : farewell(pod);
+        // A write that fails is repeated after the next list.
+        if (op !== null) services.submit([op], null, () => {});
+      }
     }
     machine.send({ type: 'listed' });
   }
@@ -160,6 +169,7 @@ export function createKubelet(
   function isOwned(uid: string): boolean {
     const actor = pods.get(uid);
     if (actor !== undefined) return !actor.hasEnded();
+    if (supervised.givenUp(uid) !== undefined) return false;
     return podsOnNode(services.state(), nodeName).some(({ metadata }) => metadata.uid === uid);
   }
 
@@ -175,21 +185,32 @@ export function createKubelet(
   // ── pods ─────────────────────────────────────────────────────────────────────────────────────────────
 
   function run(pod: Pod, found: Inventory): void {
-    if (shuttingDown) return;
+    if (!shuttingDown) supervised.start(pod, found);
+  }
+
+  function createActor(own: PeerServices, pod: Pod, found: Inventory): PodActor | null {
+    if (shuttingDown) return null;
     const { uid } = pod.metadata;
+    const others = (counts?: (context: PodContext) => boolean): Pod[] =>
+      holders(counts).filter(({ metadata }) => metadata.uid !== uid);
     // One that was taken before, or is over or leaving, is not judged again.
     const isNew = pod.status?.startTime === undefined && found.containers.length === 0 && !isEnded(pod)
       && pod.metadata.deletionTimestamp === undefined;
-    const verdict = isNew ? judge(pod, holders()) : null;
-    if (verdict !== null && judge(pod, holders(({ removed }) => !removed)) === null) {
+    const verdict = isNew ? judge(pod, others()) : null;
+    if (verdict !== null && judge(pod, others(({ removed }) => !removed)) === null) {
       waiting.set(uid, pod);
-      return;
+      return null;
     }
     if (verdict !== null) recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     const rejected = verdict === null ? null
       : { reason: verdict.reason, message: `Pod was rejected: ${verdict.message}` };
     const parts = { recorder, puller, volumes, lookup, devices, fencing, over: () => drop(uid) };
-    pods.set(uid, createPodActor(services, parts, { pod, ...found, verdict: rejected }));
+    return createPodActor(own, parts, { pod, ...found, verdict: rejected });
+  }
+
+  function actorFailed(uid: string): void {
+    volumes.forget(uid);
+    puller.abandon(uid);
   }
 
   function judge(pod: Pod, others: readonly Pod[]): Verdict | null {
@@ -206,8 +227,11 @@ export function createKubelet(
   }
 
   function drop(uid: string): void {
-    pods.get(uid)?.stop();
-    pods.delete(uid);
+    supervised.drop(uid);
+    admitWaiting();
+  }
+
+  function admitWaiting(): void {
     for (const pod of [...waiting.values()].sort(byAge)) runAnew(pod);
     resize();
   }
@@ -224,14 +248,14 @@ export function createKubelet(
   /** The pods that hold a share of this node, in the order in which they came. */
   function holders(counts: (context: PodContext) => boolean = () => true): Pod[] {
     return [...pods.values()].filter((actor) => actor.holdsResources() && counts(actor.context()))
-      .map((actor) => actor.pod());
+      .map((actor) => actor.pod()).concat(supervised.failed());
   }
 
   function podChanged(change: Change): void {
     const pod = change.object as Pod, previous = change.previous as Pod | null;
     const { uid } = pod.metadata;
     // Deleted and made again under the same name within one snapshot.
-    if (previous !== null && previous.metadata.uid !== uid) pods.get(previous.metadata.uid)?.removed();
+    if (previous !== null && previous.metadata.uid !== uid) supervised.changed(previous, true);
     if (pod.spec.nodeName !== nodeName) return;
     const actor = pods.get(uid);
     if (actor !== undefined && previous?.status?.phase === 'Pending' && pod.status?.phase === 'Running') {
@@ -239,8 +263,8 @@ export function createKubelet(
     }
     if (change.type === 'DELETED') {
       waiting.delete(uid);
-      actor?.removed();
-    } else if (actor !== undefined) actor.changed(pod);
+      supervised.changed(pod, true);
+    } else if (supervised.has(uid)) supervised.changed(pod, false);
     else if (!postponed) runAnew(pod);
   }
 
@@ -334,8 +358,7 @@ export function createKubelet(
       volumes.stop();
       registration.stop();
       recorder.stop();
-      for (const actor of pods.values()) actor.stop();
-      pods.clear();
+      supervised.stop();
       waiting.clear();
     },
   };
@@ -350,20 +373,6 @@ function figuresOf(actors: readonly PodActor[]): KubeletFigures {
     for (const { fact, gone } of context.containers) if (!gone) containers[fact.state] += 1;
   }
   return { pods, containers };
-}
-
-interface Inventory {
-  readonly sandboxes: readonly SandboxFact[];
-  readonly containers: readonly ContainerFact[];
-}
-
-function ofPod(
-  uid: string, sandboxes: readonly SandboxFact[], containers: readonly ContainerFact[],
-): Inventory {
-  return {
-    sandboxes: sandboxes.filter(({ pod }) => pod.uid === uid),
-    containers: containers.filter(({ pod }) => pod.uid === uid),
-  };
 }
 
 /** Older pods are admitted first; a tie is broken by name. */

@@ -3,6 +3,9 @@
 // What always holds: what a pod of the state owns is never touched; one sweep per pod is under way at most; a
 // sweep that fails is begun again by the next list.
 
+import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
+import { parseTime } from '../../../cluster/objects/time.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact, RuntimeCall, SandboxFact } from '../../../cluster/ports.ts';
 import type { PeerServices } from '../../core/services.ts';
 
@@ -14,9 +17,10 @@ export interface Sweeper {
 }
 
 /** A program without an owner gets as long as a forced deletion gives it. */
-const graceMs = 1_000;
+const orphanGraceMs = 1_000;
 
-export function createSweeper(services: PeerServices): Sweeper {
+/** `graceMsOf` gives the grace period of a pod that is still in the state. */
+export function createSweeper(services: PeerServices, graceMsOf: (uid: string) => number = () => 0): Sweeper {
   const underWay = new Set<string>();
 
   /** Makes all the calls at once; continues when all have succeeded, gives up when one failed. */
@@ -44,6 +48,7 @@ export function createSweeper(services: PeerServices): Sweeper {
         const parts = containers.filter(({ pod }) => pod.uid === uid);
         const running = parts.filter(({ state }) => state === 'running');
         services.trace('kubelet', 'orphan', { uid, sandboxes: boxes.length, containers: parts.length });
+        const graceMs = Math.max(orphanGraceMs, graceMsOf(uid));
         const stops = running.map(({ id }): RuntimeCall => ({ call: 'stop-container', id, graceMs }));
         const removals = [
           ...parts.map(({ id }): RuntimeCall => ({ call: 'remove-container', id })),
@@ -53,4 +58,10 @@ export function createSweeper(services: PeerServices): Sweeper {
       }
     },
   };
+}
+
+export function graceLeftMs(pod: Pod | undefined, wallMs: number): number {
+  const deadline = pod?.metadata.deletionTimestamp;
+  const leftMs = deadline === undefined ? 0 : (parseTime(deadline) ?? 0) - wallMs;
+  return Math.min(leftMs, supervisionLimits.givenUpGraceMsMax);
 }

@@ -29,6 +29,7 @@ import { hasFeature } from '../../core/kubelet-settings.ts';
 import { hasRestartAllRule } from '../pod/restart-all.ts';
 import type { DeviceManager } from './devices.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
+import { within } from '../../core/supervisor.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -88,6 +89,10 @@ export function createPodActor(
   let stopped = false;
 
   function handle(work: () => void): void {
+    within(services, () => handleInOrder(work));
+  }
+
+  function handleInOrder(work: () => void): void {
     if (stopped || inputs.push(work) > 1) return;
     for (const next of inputs) {
       next();
@@ -148,11 +153,11 @@ export function createPodActor(
     },
     evict: (why, graceMs) => handle(() => machine.send({ type: 'evicted', verdict: why, graceMs })),
     shutDown: (graceMs) => handle(() => machine.send({ type: 'node.shutdown', graceMs })),
-    referencesChanged() {
+    referencesChanged: () => within(services, () => {
       const isWaiting = containersOf(facts.pod).some((container) => containers.view(container.name).launching);
       if (isWaiting) handle(() => {});
-    },
-    nodeChanged: reporter.touch,
+    }),
+    nodeChanged: () => within(services, reporter.touch),
     gone(type, id) {
       const known = type === 'container-gone' ? facts.containers : facts.sandboxes;
       if (known.some(({ fact }) => fact.id === id)) send({ type, id });

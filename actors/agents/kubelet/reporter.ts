@@ -136,7 +136,7 @@ function onlyObserves(next: PodStatus, stored: PodStatus): boolean {
 }
 
 /** Nothing runs any more: the object may go, once nobody's finalizer holds it. */
-function farewell(stored: Pod): Op | null {
+export function farewell(stored: Pod): Op | null {
   const { metadata } = stored;
   if (metadata.deletionTimestamp === undefined) return null;
   if ((metadata.finalizers ?? []).length === 0) {

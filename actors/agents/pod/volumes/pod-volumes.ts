@@ -20,6 +20,7 @@ import { createTokenSource, signingKeyIdOf } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
 import type { Wanted } from './wanted.ts';
 import { awaitedRestore } from '../../../../cluster/state/volume-tasks.ts';
+import { within } from '../../../core/supervisor.ts';
 
 export interface PodVolumes {
   pod(): Pod;
@@ -170,7 +171,7 @@ export function createPodVolumes(
 
   function changed(latest = pod): void {
     pod = latest;
-    actor.send({ type: 'changed' });
+    within(services, () => actor.send({ type: 'changed' }));
   }
 
   return {
@@ -194,7 +195,7 @@ export function createPodVolumes(
       for (const name of prepared.keys()) stale.add(name);
     },
     recordChanged() {
-      replicated.changed();
+      within(services, replicated.changed);
       if (replicated.isOverdue()) changed();
     },
     stop(synced) {

@@ -26,6 +26,8 @@ export interface VolumeManager {
   createContainer(pod: Pod, podIP: string, spec: ContainerSpec, done: (result: RuntimeResult) => void): void;
   /** Call once none of the pod's containers will run again. It waits for CSI drivers. If the rest fails, `sweep` retries. */
   tearDown(uid: string, done: () => void): void;
+  /** The pod's actor has failed. Its volumes stay on the node, as they do over a restart of the peer. */
+  forget(uid: string): void;
   /** Removes leftovers, except those of pods that are set up or that `keep` names. */
   sweep(keep: (uid: string) => boolean): void;
   /** The space that the pod's emptyDir volumes use, by name. */
@@ -40,7 +42,13 @@ export interface VolumeManager {
   stop(): void;
 }
 
-export function createVolumeManager(services: PeerServices, recorder: Recorder, pull?: PullImage): VolumeManager {
+/** `servicesOf` gives the services of a pod's actor. Its volumes run on them, so that they fail and restart with it. */
+export function createVolumeManager(
+  services: PeerServices,
+  recorder: Recorder,
+  pull?: PullImage,
+  servicesOf: (uid: string) => PeerServices | undefined = () => undefined,
+): VolumeManager {
   const active = new Map<string, PodVolumes>();
   /** Pods with files on the node, from an earlier run of the peer or a failed tear-down. */
   const leftovers = new Set<string>();
@@ -54,8 +62,10 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   const needsVolumes = (pod: Pod): boolean =>
     mountedVolumes(pod).some((volume) => hasVolumesPort(services) || !isApiAccessVolume(volume));
 
+  const ownerOf = (pod: Pod): PeerServices => servicesOf(pod.metadata.uid) ?? services;
+
   function volumesOf(pod: Pod): PodVolumes {
-    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod, pull, csi);
+    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(ownerOf(pod), recorder, pod, pull, csi);
     active.set(pod.metadata.uid, volumes);
     return volumes;
   }
@@ -104,6 +114,12 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   return {
     tearDown,
     sweep,
+    forget(uid) {
+      const volumes = active.get(uid);
+      active.delete(uid);
+      if (hasVolumesPort(services)) leftovers.add(uid);
+      volumes?.stop();
+    },
     driversChanged: csi.driversChanged,
     setUp(pod, ready, failed) {
       if (needsVolumes(pod)) return volumesOf(pod).whenReady(ready, failed);
@@ -113,7 +129,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     },
     createContainer(pod, podIP, spec, done) {
       if (!needsVolumes(pod) && !writesEtcFiles(services)) {
-        return services.runtime({ call: 'create-container', container: spec }, done);
+        return ownerOf(pod).runtime({ call: 'create-container', container: spec }, done);
       }
       const volumes = volumesOf(pod);
       volumes.prepare(
@@ -123,7 +139,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
           if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
           const plan = planMounts(pod, spec, status, hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'));
           if ('error' in plan) return done(configError(plan.error));
-          createWithMounts(services, pod.metadata.uid, spec, plan, (result) => {
+          createWithMounts(ownerOf(pod), pod.metadata.uid, spec, plan, (result) => {
             if (!result.ok) volumes.invalidate();
             done(result);
           });
