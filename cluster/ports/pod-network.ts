@@ -91,6 +91,7 @@ export interface HostPort {
   readonly containerPort: number;
 }
 
+/** Rules that differ only in their ports share one `peers` array. An adapter should handle each array once. */
 export interface AllowRule {
   /** The other end must be in one of these ranges and in none of `except`. Never empty. */
   readonly peers: readonly Subnet[];

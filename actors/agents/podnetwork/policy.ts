@@ -1,7 +1,7 @@
 // Resolves NetworkPolicies to the addresses and ports that a pod may talk to.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { contains, parseSubnet, subnetAround } from '../../../cluster/objects/ipv4.ts';
+import { parseSubnet, subnetAround } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { networkPolicies } from '../../../cluster/objects/network-policy.ts';
 import type {
@@ -14,7 +14,8 @@ import type {
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
-import { namedPort } from '../../../cluster/objects/served-ports.ts';
+import { servedPorts } from '../../../cluster/objects/served-ports.ts';
+import { disjoint, isInAny, without } from '../../../cluster/objects/subnet-sets.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { AllowRule, PortRange } from '../../../cluster/ports/pod-network.ts';
 import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
@@ -25,10 +26,18 @@ import type { Change } from '../../../cluster/state/types.ts';
 /** Returns null if no policy isolates the pod in that direction. */
 export type PolicyCompiler = (pod: Pod, type: PolicyType) => readonly AllowRule[] | null;
 
-/** One entry of a rule's `from` or `to`. */
-interface PeerGroup extends Omit<AllowRule, 'ports'> {
+/** All of a rule's `from` or `to`. */
+interface PeerGroup {
+  readonly peers: readonly Subnet[];
   /** The pods at these addresses, for resolving the port names of egress rules. */
   pods(): readonly Pod[];
+}
+
+/** The part of a rule that is the same for all pods, and the port names that each receiving pod resolves. */
+interface CompiledRule {
+  readonly peers: readonly Subnet[];
+  readonly shared: readonly AllowRule[];
+  readonly receiverPorts: ReadonlySet<string>;
 }
 
 /** Whether the compiled rules name this pod, or would if it had an address. */
@@ -36,25 +45,40 @@ export type PodTest = (pod: Pod) => boolean;
 
 /**
  * The compiler is valid until the state changes. It evaluates each rule's selectors once, and adds a test for each
- * to `tests`.
+ * to `tests`. So that a policy costs the sum of its addresses and ports, all that come from one of its rules share
+ * one `peers` array, and pods with the same policies and named ports share one result.
  */
 export function createPolicyCompiler(state: State, tests: PodTest[] = []): PolicyCompiler {
-  const resolved = new Map<string, readonly PeerGroup[]>();
+  const compiled = new Map<string, readonly CompiledRule[]>();
+  const results = new Map<string, readonly AllowRule[]>();
 
-  function compile(pod: Pod, type: PolicyType, { metadata, spec }: NetworkPolicy): readonly AllowRule[] {
-    const rules = (type === 'Ingress' ? spec?.ingress : spec?.egress) ?? [];
-    return rules.flatMap((rule, index) => {
-      const key = `${metadata.uid}/${type}/${index}`;
-      const groups = resolved.get(key) ?? peerGroups(state, metadata.namespace ?? '', rule, tests);
-      resolved.set(key, groups);
-      return groups.flatMap((group) => withPorts(group, rule.ports ?? [], type === 'Ingress' ? pod : null));
-    });
+  function rulesOf({ metadata, spec }: NetworkPolicy, type: PolicyType): readonly CompiledRule[] {
+    const key = `${metadata.uid}/${type}`;
+    const rules =
+      compiled.get(key) ??
+      ((type === 'Ingress' ? spec?.ingress : spec?.egress) ?? []).map((rule) =>
+        compileRule(peerGroup(state, metadata.namespace ?? '', rule, tests), rule.ports ?? [], type),
+      );
+    compiled.set(key, rules);
+    return rules;
   }
 
   return (pod, type) => {
     const policies = policiesFor(state, pod, type);
     if (policies.length === 0) return null;
-    return policies.flatMap((policy) => compile(pod, type, policy)).filter(({ peers }) => peers.length > 0);
+    const own = type === 'Ingress' ? [...namedPorts(pod)] : [];
+    const key = JSON.stringify([type, policies.map(({ metadata }) => metadata.uid), own]);
+    const result =
+      results.get(key) ??
+      policies
+        .flatMap((policy) => rulesOf(policy, type))
+        .flatMap(({ peers, shared, receiverPorts }) => [
+          ...shared,
+          ...own.filter(([name]) => receiverPorts.has(name)).map(([, ports]) => ({ peers, except: [], ports })),
+        ])
+        .filter(({ peers }) => peers.length > 0);
+    results.set(key, result);
+    return result;
   };
 }
 
@@ -66,26 +90,27 @@ export function policiesFor(state: State, { metadata }: Pod, type: PolicyType): 
   );
 }
 
-function peerGroups(state: State, namespace: string, rule: PolicyRule, tests: PodTest[]): readonly PeerGroup[] {
-  const peers = rule.from ?? rule.to ?? [];
-  if (peers.length === 0) return [rangeGroup(state, [subnetAround(0, 0)], [], tests)];
-  return peers.map((peer) => {
-    const { ipBlock } = peer;
-    if (ipBlock !== undefined) return rangeGroup(state, subnets([ipBlock.cidr]), subnets(ipBlock.except ?? []), tests);
-    const pods = selectedPods(state, namespace, peer, tests);
-    return { peers: addressesOf(pods), except: [], pods: () => pods };
-  });
-}
-
-function rangeGroup(state: State, peers: readonly Subnet[], except: readonly Subnet[], tests: PodTest[]): PeerGroup {
-  const within = (ranges: readonly Subnet[], pod: Pod): boolean =>
-    ranges.some((range) => contains(range, pod.status?.podIP ?? ''));
-  const isInside: PodTest = (pod) => within(peers, pod) && !within(except, pod);
-  const pods = (): readonly Pod[] => {
-    tests.push(isInside);
-    return list<Pod>(state, resources.pods).filter((pod) => ownsAddress(pod) && isInside(pod));
+function peerGroup(state: State, namespace: string, rule: PolicyRule, tests: PodTest[]): PeerGroup {
+  const given = rule.from ?? rule.to ?? [];
+  const blocks = given.flatMap(({ ipBlock }) =>
+    ipBlock === undefined
+      ? []
+      : subnets([ipBlock.cidr]).flatMap((range) => without(range, subnets(ipBlock.except ?? []))),
+  );
+  const ranges = given.length === 0 ? [subnetAround(0, 0)] : disjoint(blocks);
+  const selected = new Set<Pod>();
+  for (const peer of given) {
+    if (peer.ipBlock === undefined) for (const pod of selectedPods(state, namespace, peer, tests)) selected.add(pod);
+  }
+  const isInside: PodTest = (pod) => isInAny(ranges, pod.status?.podIP ?? '');
+  return {
+    peers: [...ranges, ...addressesOf([...selected])],
+    pods() {
+      if (ranges.length === 0) return [...selected];
+      tests.push(isInside);
+      return list<Pod>(state, resources.pods).filter((pod) => selected.has(pod) || (ownsAddress(pod) && isInside(pod)));
+    },
   };
-  return { peers, except, pods };
 }
 
 function selectedPods(
@@ -120,23 +145,36 @@ export function changesRules(tests: readonly PodTest[], { type, object, previous
   return [before, after].some((pod) => pod !== null && addressOf(pod) !== undefined && tests.some((test) => test(pod)));
 }
 
-/** Port names refer to the destination: `receiver` for ingress, each pod of the group for egress (null). */
-function withPorts(group: PeerGroup, ports: readonly PolicyPort[], receiver: Pod | null): readonly AllowRule[] {
-  const { peers, except } = group;
-  if (ports.length === 0) return [{ peers, except, ports: null }];
-  return ports.flatMap(({ protocol = 'TCP', port, endPort }) => {
-    const range = (first: number, last = first): PortRange => ({ protocol, first, last });
-    if (port === undefined) return [{ peers, except, ports: range(1, 65_535) }];
-    if (typeof port === 'number') return [{ peers, except, ports: range(port, endPort) }];
-    if (receiver !== null) {
-      const number = namedPort(receiver, port, protocol);
-      return number === null ? [] : [{ peers, except, ports: range(number) }];
-    }
-    const byNumber = Map.groupBy(group.pods(), (pod) => namedPort(pod, port, protocol));
-    return [...byNumber].flatMap(([number, pods]) =>
-      number === null ? [] : [{ peers: addressesOf(pods), except: [], ports: range(number) }],
-    );
-  });
+/** Port names refer to the destination: the isolated pod for ingress, each pod of the group for egress. */
+function compileRule(group: PeerGroup, ports: readonly PolicyPort[], type: PolicyType): CompiledRule {
+  const { peers } = group;
+  const shared: AllowRule[] = ports.length === 0 ? [{ peers, except: [], ports: null }] : [];
+  const names = new Set<string>();
+  for (const { protocol = 'TCP', port, endPort } of ports) {
+    if (typeof port === 'string') names.add(`${port}/${protocol}`);
+    else shared.push({ peers, except: [], ports: { protocol, first: port ?? 1, last: endPort ?? port ?? 65_535 } });
+  }
+  if (type === 'Ingress' || names.size === 0) return { peers, shared, receiverPorts: names };
+  const served = group
+    .pods()
+    .flatMap((pod) => [...namedPorts(pod)].filter(([name]) => names.has(name)).map(([, range]) => ({ pod, range })));
+  for (const same of Map.groupBy(served, ({ range }) => `${range.first}/${range.protocol}`).values()) {
+    shared.push({ peers: addressesOf(same.map(({ pod }) => pod)), except: [], ports: same[0]?.range as PortRange });
+  }
+  return { peers, shared, receiverPorts: new Set() };
+}
+
+/** By name and protocol, such as `http/TCP`. The first container that has the name wins. */
+function namedPorts(pod: Pod): ReadonlyMap<string, PortRange> {
+  const named = servedPorts(pod).filter(({ name }) => name !== undefined);
+  return new Map(
+    named
+      .toReversed()
+      .map(({ name, protocol = 'TCP', containerPort: first }) => [
+        `${name}/${protocol}`,
+        { protocol, first, last: first },
+      ]),
+  );
 }
 
 /** A finished pod still reports its address, which may belong to another pod by now. */

@@ -2,6 +2,7 @@
 
 import { formatSubnet, isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { disjoint } from '../../../cluster/objects/subnet-sets.ts';
 
 export function isPort(value: number): boolean {
   return Number.isInteger(value) && value > 0 && value <= 65_535;
@@ -17,14 +18,7 @@ export function isEndpoint({ ip, port }: { readonly ip: string; readonly port: n
 
 /** Leaves out ranges that lie within others, because nft refuses overlapping intervals. */
 export function rangeElements(subnets: readonly Subnet[]): readonly string[] {
-  const elements: string[] = [];
-  let end = 0;
-  for (const subnet of subnets.toSorted((a, b) => a.base - b.base || b.size - a.size)) {
-    if (subnet.base < end) continue;
-    elements.push(formatSubnet(subnet));
-    end = subnet.base + subnet.size;
-  }
-  return elements;
+  return disjoint(subnets).map(formatSubnet);
 }
 
 /** `subnets` must not be empty. */

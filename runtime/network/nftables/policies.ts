@@ -1,0 +1,89 @@
+// The nftables objects for network policies. Each rule of a policy becomes one rule for each protocol, which looks up
+// the address in one set and the port in another. Equal sets and chains are shared by all pods.
+
+import { memoize } from '../../../cluster/memoize.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import type { AllowRule, NetworkPod, PortRange } from '../../../cluster/ports/pod-network.ts';
+import { shortHash } from '../podnetwork/names.ts';
+import { isPort, isProtocol, rangeElements } from './literals.ts';
+import { chain, set, verdictMap } from './table.ts';
+import type { TableObject } from './table.ts';
+
+/** A piece of a rule or a chain's name, and the objects that it refers to. */
+interface Reference {
+  readonly text: string;
+  readonly objects: readonly TableObject[];
+}
+
+/** Maps each isolated pod to a chain that returns for allowed connections. */
+export function policyObjects(pods: readonly (NetworkPod & { readonly ip: string })[]): readonly TableObject[] {
+  const used = new Set<Reference>();
+  const maps = (['ingress', 'egress'] as const).map((direction) => {
+    const verdicts = new Map<string, string>();
+    for (const { ip, [direction]: rules } of pods) {
+      if (rules === null) continue;
+      const target = chains[direction](rules);
+      used.add(target);
+      verdicts.set(ip, `jump ${target.text}`);
+    }
+    return verdictMap(`${direction}-policies`, 'ipv4_addr', verdicts);
+  });
+  const byName = new Map([...used].flatMap(({ objects }) => objects).map((object) => [object.name, object]));
+  return [...byName.values(), ...maps];
+}
+
+const chains = {
+  ingress: memoize((rules: readonly AllowRule[]) => policyChain('ingress', 'ip saddr', rules)),
+  egress: memoize((rules: readonly AllowRule[]) => policyChain('egress', 'ip daddr', rules)),
+};
+
+function policyChain(direction: string, otherEnd: string, rules: readonly AllowRule[]): Reference {
+  const objects: TableObject[] = [];
+  const refer = (match: string, { text, objects: sets }: Reference): string => {
+    objects.push(...sets);
+    return `${match} ${text}`;
+  };
+  const lines: string[] = [];
+  for (const [peers, samePeers] of Map.groupBy(rules, (rule) => rule.peers)) {
+    for (const [except, same] of Map.groupBy(samePeers, (rule) => (rule.except.length === 0 ? null : rule.except))) {
+      const matches = [refer(otherEnd, addressSet(peers))];
+      if (except !== null) matches.push(refer(`${otherEnd} !=`, addressSet(except)));
+      const addresses = matches.join(' ');
+      if (same.some(({ ports }) => ports === null)) {
+        lines.push(`${addresses} return`);
+        continue;
+      }
+      const ranges = same.flatMap(({ ports }) => ports ?? []).filter(isValid);
+      for (const [protocol, ports] of Map.groupBy(ranges, (range) => range.protocol)) {
+        lines.push(`${addresses} ${refer(`${protocol.toLowerCase()} dport`, portSet(ports))} return`);
+      }
+    }
+  }
+  const name = `${direction}-${shortHash(lines.join('\n'))}`;
+  return { text: name, objects: [...objects, chain(name, [...lines, 'drop'])] };
+}
+
+const isValid = ({ protocol, first, last }: PortRange): boolean =>
+  isProtocol(protocol) && isPort(first) && isPort(last) && first <= last;
+
+const addressSet = memoize((subnets: readonly Subnet[]) => intervalSet('peers', 'ipv4_addr', rangeElements(subnets)));
+
+/** Merges ranges that overlap, because nft refuses them. */
+function portSet(ranges: readonly PortRange[]): Reference {
+  const merged: { first: number; last: number }[] = [];
+  for (const { first, last } of ranges.toSorted((a, b) => a.first - b.first)) {
+    const previous = merged.at(-1);
+    if (previous !== undefined && first <= previous.last + 1) previous.last = Math.max(previous.last, last);
+    else merged.push({ first, last });
+  }
+  const elements = merged.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`));
+  return intervalSet('ports', 'inet_service', elements);
+}
+
+/** A set is named by its content. A single element needs none. */
+function intervalSet(prefix: string, type: string, elements: readonly string[]): Reference {
+  const text = elements.join();
+  if (elements.length === 1) return { text, objects: [] };
+  const name = `${prefix}-${shortHash(text)}`;
+  return { text: `@${name}`, objects: [set(name, `${type}; flags interval`, elements)] };
+}
