@@ -9,8 +9,11 @@ import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { remembered } from '../../cluster/protocol/call.ts';
 import type { Callout, CalloutAnswer } from '../../cluster/protocol/call.ts';
+import { computing, createComputations } from '../../cluster/protocol/computations.ts';
+import type { Computations } from '../../cluster/protocol/computations.ts';
 import type { ApiContext } from '../../cluster/protocol/request.ts';
 import type { OutboundDone, OutboundFailure, OutboundResult } from '../../cluster/ports.ts';
+import { createComputing } from './computing.ts';
 import type { Core } from './core.ts';
 import { createKeptAnswers } from './kept-answers.ts';
 
@@ -35,6 +38,7 @@ export interface Thinking {
   /** How often a command of it lost one. */
   races: number;
   readonly answers: Map<string, CalloutAnswer>;
+  readonly computations?: Computations | undefined;
   rounds: number;
   /** When the first call was made; null: none was. */
   sinceMs: number | null;
@@ -58,12 +62,13 @@ interface Question {
 
 export function createCallouts(core: Core): Callouts {
   const underway = new Map<string, Task>(), questions = new Map<RequestId, Question>();
-  const kept = createKeptAnswers(core.now);
+  const kept = createKeptAnswers(core.now), slices = createComputing(core);
   let waiting: Task[] = [], last = 0;
 
   function ask(
-    thinking: Thinking, calls: readonly Callout[], done: (result: 'answered' | 'given up') => void,
+    thinking: Thinking, wanted: readonly Callout[], done: (result: 'answered' | 'given up') => void,
   ): void {
+    const calls = wanted.filter((call) => call !== computing);
     thinking.rounds += 1;
     const since = thinking.sinceMs ??= core.now(), endMs = since + limits.calloutRequestMsMax;
     if (thinking.rounds > limits.calloutRoundsMax || core.now() >= endMs) return done('given up');
@@ -75,6 +80,11 @@ export function createCallouts(core: Core): Callouts {
       [call.key, call] as const));
     const question: Question = { thinking, done, open: missing.size, over: false };
     questions.set(thinking.id, question);
+    const { computations } = thinking;
+    if (computations !== undefined && calls.length < wanted.length) {
+      question.open += 1;
+      slices.add(thinking.id, { computations, sinceMs: since, done: () => answered(question) });
+    }
     for (const call of missing.values()) {
       const deadlineMs = Math.min(endMs, core.now() + call.request.timeoutMs);
       const task = {
@@ -84,7 +94,7 @@ export function createCallouts(core: Core): Callouts {
       else if (waiting.length < limits.calloutsWaitingMax) waiting.push(task);
       else settle(task, failed(task, 'timeout'));
     }
-    if (missing.size === 0) core.defer(() => finish(question));
+    if (question.open === 0) core.defer(() => finish(question));
   }
 
   /** In their order from one of them on, by chance: others get the next call. */
@@ -132,6 +142,10 @@ export function createCallouts(core: Core): Callouts {
   function settle({ call, question }: Task, result: OutboundResult): void {
     if (question.over) return;
     question.thinking.answers.set(call.key, kept.heard(call, { uid: call.uid, result }));
+    answered(question);
+  }
+
+  function answered(question: Question): void {
     question.open -= 1;
     if (question.open === 0) core.defer(() => finish(question));
   }
@@ -150,6 +164,7 @@ export function createCallouts(core: Core): Callouts {
       if (question === undefined) return;
       question.over = true;
       questions.delete(id);
+      slices.cancel(id);
       waiting = waiting.filter((task) => task.question !== question);
       for (const task of underway.values()) {
         if (task.question !== question) continue;
@@ -172,13 +187,17 @@ function failed({ left, call }: Task, reason: OutboundFailure['reason']): Outbou
   return { ok: false, failure: { reason, address, detail: '' } };
 }
 
-/** `draw`: a context of fresh draws. */
-export function newThinking(id: RequestId, draw: () => ApiContext): Thinking {
+/** `draw`: a context of fresh draws. `inSlices`: long work may return `Wanted`, which must go to `Callouts.ask`. */
+export function newThinking(id: RequestId, draw: () => ApiContext, inSlices = false): Thinking {
+  const computations = inSlices ? createComputations() : undefined;
   const answers = new Map<string, CalloutAnswer>();
   let drawn = remembered(draw());
   const thinking: Thinking = {
-    id, answers, races: 0, rounds: 0, sinceMs: null,
-    context: () => ({ ...drawn.again(), answers: (key) => answers.get(key) ?? null }),
+    id, answers, computations, races: 0, rounds: 0, sinceMs: null,
+    context: () => ({
+      ...drawn.again(),
+      answers: Object.assign((key: string) => answers.get(key) ?? null, { compute: computations?.forRun() }),
+    }),
     renew() {
       thinking.races += 1;
       drawn = remembered(draw());

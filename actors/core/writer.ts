@@ -106,12 +106,16 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
   }
 
   const newReviewThinking = (): Thinking =>
-    newThinking(requestId(`${name}/${term}/review-${(reviews += 1)}`), () => ({
-      nowWallMs: services.wallMs(),
-      uid: () => services.newUid(),
-      suffix: () => '',
-      peer: { ready: true, notReadyReason: '', serverAddress: '' },
-    }));
+    newThinking(
+      requestId(`${name}/${term}/review-${(reviews += 1)}`),
+      () => ({
+        nowWallMs: services.wallMs(),
+        uid: () => services.newUid(),
+        suffix: () => '',
+        peer: { ready: true, notReadyReason: '', serverAddress: '' },
+      }),
+      callouts !== undefined,
+    );
 
   function evaluate(review: Review): void {
     const result = admitOp(services.state(), review.op, review.old, author, review.thinking.context());

@@ -7,6 +7,7 @@
 // is asked again by its request, or for a while where many ask alike. What the function draws (uids, names,
 // times) is the same each time it is run for one request.
 
+import type { Compute } from './computations.ts';
 import type { ApiContext } from './request.ts';
 import { Problem } from './status.ts';
 import type { OutboundRequest, OutboundResult } from './outbound.ts';
@@ -35,7 +36,7 @@ export interface CalloutAnswer {
 }
 
 /** By the key of the call; null: not known yet. */
-export type Answers = (key: string) => CalloutAnswer | null;
+export type Answers = ((key: string) => CalloutAnswer | null) & { readonly compute?: Compute | undefined };
 
 /** A class of problems: each way that a problem takes up to the client leads to who can solve this one. */
 export class Wanted extends Problem {

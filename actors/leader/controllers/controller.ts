@@ -334,7 +334,7 @@ function createWorker(
   }
 
   function reconcile(context: ControllerContext, key: string): void {
-    const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw);
+    const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw, true);
     let planned: Reconciliation;
     try {
       planned = plan(context, key, thinking);

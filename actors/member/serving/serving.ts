@@ -252,7 +252,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     }
   }
 
-  const think = (id: RequestId): Thinking => newThinking(id, context);
+  const think = (id: RequestId): Thinking => newThinking(id, context, true);
 
   function propose(incoming: ApiRequest, ops: readonly Op[], pending: PendingCommand, one: Thinking): void {
     parts.commands.submit(ops, null, (outcome) => {

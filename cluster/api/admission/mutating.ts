@@ -23,16 +23,18 @@ import type { KubeObject } from '../../objects/types.ts';
 import { decodeAs } from '../write/write.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
-import { bindingsOf, compileVariables, environmentOf, evaluated, outOfBudget } from '../policy/expressions.ts';
+import { bindingsOf, compileVariables, computeFor, environmentOf, evaluation, outOfBudget } from '../policy/expressions.ts';
 import type { Compiled, Variable } from '../policy/expressions.ts';
 import { matches } from './match.ts';
 import { mutationObject, patchResults } from '../policy/patchtypes.ts';
 import {
-  conditionsHold, matchingPolicies, namespaceWritten, paramsOf, policyResources,
+  checkingConditions, matchingPolicies, namespaceWritten, paramsOf, policyResources,
 } from './policies.ts';
 import type { Binding, Condition, Policy, PolicySpec } from './policies.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json } from '../../objects/json.ts';
+import type { Sliced } from '../../protocol/computations.ts';
+import { list } from '../../state/query.ts';
 
 interface Mutation {
   readonly patchType?: string;
@@ -96,6 +98,15 @@ interface Failure {
 
 /** The object as the policies would have it, or their refusal. */
 export function mutatingPolicies(write: Admission, given: KubeObject): KubeObject | Problem {
+  if (list(write.writing.state, policyResources.mutating).length === 0) return given;
+  return computeFor({ ...write, object: given }, 'mutating', function* () {
+    const result = yield* mutations(write, given);
+    // Callers compare by identity, and a later run of the API has its own copy of the object.
+    return result === given ? null : result;
+  }) ?? given;
+}
+
+function* mutations(write: Admission, given: KubeObject): Sliced<KubeObject | Problem> {
   const failures: Failure[] = [], invocations = invocationsOf(write, failures);
   if (isProblem(invocations)) return invocations;
   if (invocations.length === 0) return failures.length === 0 ? given : refusal(write, failures);
@@ -106,7 +117,7 @@ export function mutatingPolicies(write: Admission, given: KubeObject): KubeObjec
   const before: Invocation[] = [], again = new Set<Invocation>();
   for (const round of [invocations, null]) {
     for (const invocation of round ?? invocations.filter((each) => again.has(each))) {
-      const next = invoked({ ...write, object }, object, invocation, namespace, failures);
+      const next = yield* invoked({ ...write, object }, object, invocation, namespace, failures);
       if (isProblem(next)) return next;
       if (next !== object && round !== null) for (const each of before) again.add(each);
       object = next;
@@ -138,16 +149,16 @@ function invocationsOf(write: Admission, failures: Failure[]): readonly Invocati
 }
 
 /** The object after one policy with one parameter; the same one where it changes nothing. */
-function invoked(
+function* invoked(
   write: Admission, given: KubeObject, { policy, binding, param }: Invocation,
   namespace: Exclude<ReturnType<typeof namespaceWritten>, Problem>, failures: Failure[],
-): KubeObject | Problem {
+): Sliced<KubeObject | Problem> {
   const compiled = compiledOf(policy);
   const failed = (why: string): void => {
     if (!ignores(policy)) failures.push({ policy, binding, why, invalid: true });
   };
   const seen = { params: param, namespace, variables: compiled.variables };
-  const holds = conditionsHold(compiled.conditions, bindingsOf(write, seen));
+  const holds = yield* checkingConditions(compiled.conditions, bindingsOf(write, seen));
   if (holds !== true) {
     if (typeof holds === 'string') failed(holds);
     return given;
@@ -157,9 +168,11 @@ function invoked(
     if (typeof program === 'string') { failed(program); continue; }
     // Each mutation sees what the one before it made.
     const bindings: Bindings = bindingsOf({ ...write, object }, seen);
-    const value = evaluated(expression, program, bindings, { left: limits.celRequestCostMax });
+    const value = yield* evaluation(expression, program, bindings, { left: limits.celRequestCostMax });
     if (value === 'out of budget') { failed(outOfBudget); continue; }
     const next = isFault(value) ? value : patched(write, object, type, value);
+    // Patching takes as long as the object is large.
+    yield canonicalText(object).length / 4;
     if (next instanceof Fault) failed(next.message);
     else if (canonicalText(next) !== canonicalText(object)) object = next;
   }

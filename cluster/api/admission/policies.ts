@@ -21,10 +21,11 @@ import { isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, LabelSelector, Namespace } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
-import { evaluated, outOfBudget } from '../policy/expressions.ts';
+import { evaluation, outOfBudget } from '../policy/expressions.ts';
 import type { Compiled } from '../policy/expressions.ts';
 import { matches } from './match.ts';
 import type { MatchResources } from './match.ts';
+import type { Sliced } from '../../protocol/computations.ts';
 
 export interface NamedExpression { readonly name: string; readonly expression: string }
 
@@ -163,10 +164,10 @@ function foundParams(
 export interface Condition extends NamedExpression { readonly compiled: Compiled }
 
 /** Whether all hold; one that does not ends it, even after one that fails. A text: that of the failure. */
-export function conditionsHold(conditions: readonly Condition[], bindings: Bindings): boolean | string {
+export function* checkingConditions(conditions: readonly Condition[], bindings: Bindings): Sliced<boolean | string> {
   const budget = { left: limits.celConditionsCostMax }, errors: string[] = [];
   for (const { expression, compiled } of conditions) {
-    const value = evaluated(expression, compiled, bindings, budget);
+    const value = yield* evaluation(expression, compiled, bindings, budget);
     if (value === 'out of budget') return outOfBudget;
     if (value === false) return false;
     if (isFault(value)) errors.push(value.message);

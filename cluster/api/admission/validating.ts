@@ -15,14 +15,16 @@ import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, Namespace } from '../../objects/types.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
-import { bindingsOf, compileVariables, environmentOf, evaluated, messageOf,
+import { bindingsOf, compileVariables, computeFor, environmentOf, evaluation, messageOf,
   outOfBudget } from '../policy/expressions.ts';
 import type { Budget, Compiled, Variable } from '../policy/expressions.ts';
 import {
-  conditionsHold, matchingPolicies, namespaceWritten, paramsOf, policyResources,
+  checkingConditions, matchingPolicies, namespaceWritten, paramsOf, policyResources,
 } from './policies.ts';
 import type { Binding, Condition, Policy, PolicySpec } from './policies.ts';
 import { matches } from './match.ts';
+import type { Sliced } from '../../protocol/computations.ts';
+import { list } from '../../state/query.ts';
 
 interface Validation {
   readonly expression: string; readonly message?: string; readonly messageExpression?: string;
@@ -82,6 +84,18 @@ interface Denial { readonly message: string; readonly reason: string; readonly i
 
 /** The problem of the first denial; null: admitted. Warnings and audit annotations are added to `write`. */
 export function validatingPolicies(write: Admission): Problem | null {
+  if (list(write.writing.state, policyResources.validating).length === 0) return null;
+  const verdict = computeFor(write, 'validating', function* () {
+    const warnings: string[] = [], audit = new Map<string, string>();
+    return { warnings, audit, refusal: yield* firstDenial({ ...write, warnings, audit }) };
+  });
+  if (isProblem(verdict)) return verdict;
+  write.warnings.push(...verdict.warnings);
+  for (const [key, value] of verdict.audit) write.audit.set(key, value);
+  return verdict.refusal;
+}
+
+function* firstDenial(write: Admission): Sliced<Problem | null> {
   const { validating, validatingBindings } = policyResources;
   let first: Problem | null = null;
   for (const matched of matchingPolicies<ValidatingSpec>(write, validating, validatingBindings)) {
@@ -91,7 +105,7 @@ export function validatingPolicies(write: Admission): Problem | null {
       const fits = matches(write, binding.spec.matchResources);
       if (isProblem(fits)) return fits;
       if (!fits) continue;
-      const denial = judged(write, policy, binding, notes);
+      const denial = yield* judged(write, policy, binding, notes);
       if (isProblem(denial)) return denial;
       if (denial !== null) first ??= problemOf(write, policy, binding, denial);
     }
@@ -117,9 +131,9 @@ function codeOf(reason: string): number {
 }
 
 /** The first denial by this binding that is to be enforced. */
-function judged(
+function* judged(
   write: Admission, policy: ValidatingPolicy, binding: Binding, notes: Map<string, string[]>,
-): Denial | Problem | null {
+): Sliced<Denial | Problem | null> {
   const { spec } = policy, ignores = spec.failurePolicy === 'Ignore';
   const params = paramsOf(write, spec.paramKind, binding.spec.paramRef);
   if (typeof params === 'string') {
@@ -130,7 +144,7 @@ function judged(
   if (isProblem(namespace)) return namespace;
   let first: Denial | null = null;
   for (const param of params) {
-    for (const denial of denials(write, policy, { param, namespace }, notes)) {
+    for (const denial of yield* denials(write, policy, { param, namespace }, notes)) {
       first ??= enforced(write, policy, binding, denial);
     }
   }
@@ -164,48 +178,48 @@ function enforced(write: Admission, policy: KubeObject, binding: Binding, denial
 
 interface Given { readonly param: KubeObject | null; readonly namespace: Namespace | null }
 
-function denials(
+function* denials(
   write: Admission, policy: ValidatingPolicy, { param, namespace }: Given, notes: Map<string, string[]>,
-): readonly Denial[] {
+): Sliced<readonly Denial[]> {
   const compiled = compiledOf(policy), ignores = policy.spec.failurePolicy === 'Ignore';
   const failed = (message: string, index = 0): readonly Denial[] =>
     ignores ? [] : [{ message, reason: 'Invalid', index }];
   const bindings = bindingsOf(write, { params: param, namespace, variables: compiled.variables });
-  const holds = conditionsHold(compiled.conditions, bindings);
+  const holds = yield* checkingConditions(compiled.conditions, bindings);
   if (typeof holds === 'string') return failed(holds);
   if (!holds) return [];
   const budget: Budget = { left: limits.celRequestCostMax }, found: Denial[] = [];
   for (const [index, validation] of compiled.validations.entries()) {
-    const value = evaluated(validation.expression, validation.compiled, bindings, budget);
+    const value = yield* evaluation(validation.expression, validation.compiled, bindings, budget);
     if (value === 'out of budget') return failed(outOfBudget);
     if (isFault(value)) found.push(...failed(value.message, index));
     else if (value !== true) {
       found.push({
-        message: whyDenied(validation, bindings, budget), reason: validation.reason ?? 'Invalid', index,
+        message: yield* whyDenied(validation, bindings, budget), reason: validation.reason ?? 'Invalid', index,
       });
     }
   }
-  const wrong = annotate(compiled, bindings, notes);
+  const wrong = yield* annotate(compiled, bindings, notes);
   return wrong === null ? found : [...found, ...failed(wrong, -1)];
 }
 
-function whyDenied(
+function* whyDenied(
   { expression, message = '', messageExpression = '', says }: CompiledPolicy['validations'][number],
   bindings: Bindings, budget: Budget,
-): string {
-  const said = says === null ? '' : messageOf(evaluated(messageExpression, says, bindings, budget));
+): Sliced<string> {
+  const said = says === null ? '' : messageOf(yield* evaluation(messageExpression, says, bindings, budget));
   if (said !== '') return said;
   return message.trim() === '' ? `failed expression: ${expression.trim()}` : message.trim();
 }
 
 /** Fills the audit annotations; gives what one of them failed with. */
-function annotate(
+function* annotate(
   { annotations }: CompiledPolicy, bindings: Bindings, notes: Map<string, string[]>,
-): string | null {
+): Sliced<string | null> {
   const budget: Budget = { left: limits.celRequestCostMax };
   let wrong: string | null = null;
   for (const { key, valueExpression, compiled } of annotations) {
-    const value = evaluated(valueExpression, compiled, bindings, budget);
+    const value = yield* evaluation(valueExpression, compiled, bindings, budget);
     if (value === 'out of budget') return outOfBudget;
     if (isFault(value)) wrong ??= value.message;
     else if (typeof value === 'string') {

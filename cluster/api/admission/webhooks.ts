@@ -28,10 +28,10 @@ import { storedForm, viewOf } from '../output/storage.ts';
 import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
-import { bindingsOf, environmentOf } from '../policy/expressions.ts';
+import { bindingsOf, computeFor, environmentOf } from '../policy/expressions.ts';
 import { namespaceMatches, objectMatches, ruleFits } from './match.ts';
 import type { ResourceRule } from './match.ts';
-import { conditionsHold, namespaceWritten } from './policies.ts';
+import { checkingConditions, namespaceWritten } from './policies.ts';
 import type { Condition, NamedExpression } from './policies.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
@@ -132,7 +132,8 @@ function fulfils(write: Admission, webhook: Webhook): boolean | Problem {
   if (conditions.length === 0) return true;
   const namespace = namespaceWritten(write);
   if (isProblem(namespace)) return namespace;
-  const holds = conditionsHold(conditions, bindingsOf(write, { params: null, namespace, variables: [] }));
+  const holds = computeFor(write, `conditions ${JSON.stringify(webhook.matchConditions)}`, () =>
+    checkingConditions(conditions, bindingsOf(write, { params: null, namespace, variables: [] })));
   if (typeof holds !== 'string') return holds;
   return webhook.failurePolicy === 'Ignore' ? false : denied(write, holds);
 }

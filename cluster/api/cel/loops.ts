@@ -6,6 +6,7 @@
 
 import type { Loop } from './ast.ts';
 import { spent } from './meter.ts';
+import { PausingMeter } from './pausing.ts';
 import type { Frame, Planner, Step } from './plan.ts';
 import {
   BuiltMap, CelMap, Fault, isFault, kindOf, keyText, List, noSuchOverload,
@@ -15,18 +16,20 @@ import type { Value } from './values.ts';
 export function planLoop(expr: Loop, names: readonly string[], planner: Planner): Step {
   const over = planner.plan(expr.over, names), depth = names.length;
   const inside = [...names, ...expr.names], two = expr.names.length === 2;
+  const nodesBefore = planner.nodes;
   const body = planner.plan(expr.body, inside);
   const filter = expr.filter === null ? null : planner.plan(expr.filter, inside);
-  const round: Round = roundOf(expr);
-  return (frame) => {
-    const range = over(frame);
-    if (isFault(range)) return range;
-    if (!(range instanceof List) && !(range instanceof CelMap)) {
-      return new Fault(`got 'types.${goName(range)}', expected iterable type`);
-    }
-    const keys = range instanceof CelMap ? range.keys() : null, size = range.size;
-    const result = round.begin();
-    for (let at = 0; at < size; at++) {
+  const round: Round = roundOf(expr), nodes = planner.nodes - nodesBefore;
+
+  function run(frame: Frame, progress: Progress, pausing: PausingMeter | null): Value | Fault {
+    const { range, keys, result } = progress, size = range.size;
+    for (; progress.at < size; progress.at++, progress.round = 0) {
+      const { at } = progress;
+      if (pausing !== null) {
+        if (progress.round === 0) progress.round = pausing.newRound(nodes);
+        pausing.round = progress.round;
+        pausing.reach(expr);
+      }
       if (!frame.meter.charge(round.price) || !frame.meter.spend(1)) return spent;
       const key = keys === null ? BigInt(at) : keys[at] ?? null;
       const item = range instanceof List ? range.at(at) : range.get(key) ?? null;
@@ -45,7 +48,34 @@ export function planLoop(expr: Loop, names: readonly string[], planner: Planner)
       if (done !== null) return done;
     }
     return frame.meter.charge(round.endPrice) ? result.end() : spent;
+  }
+
+  return (frame) => {
+    const pausing = frame.meter instanceof PausingMeter ? frame.meter : null;
+    let progress = pausing?.unfinished.get(expr) as Progress | undefined;
+    if (progress === undefined) {
+      const range = over(frame);
+      if (isFault(range)) return range;
+      if (!(range instanceof List) && !(range instanceof CelMap)) {
+        return new Fault(`got 'types.${goName(range)}', expected iterable type`);
+      }
+      progress = { range, keys: range instanceof CelMap ? range.keys() : null, result: round.begin(), at: 0, round: 0 };
+    }
+    pausing?.unfinished.set(expr, progress);
+    const value = run(frame, progress, pausing);
+    pausing?.unfinished.delete(expr);
+    return value;
   };
+}
+
+/** Where a loop is. It outlasts a pause. */
+interface Progress {
+  readonly range: List | CelMap;
+  readonly keys: readonly Value[] | null;
+  readonly result: Gathered;
+  at: number;
+  /** See `PausingMeter.round`. It is 0 between rounds. */
+  round: number;
 }
 
 interface Round {

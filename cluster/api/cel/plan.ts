@@ -12,6 +12,7 @@ import type { Overload } from './functions.ts';
 import { planLoop } from './loops.ts';
 import { spent } from './meter.ts';
 import type { Meter } from './meter.ts';
+import { resumable } from './pausing.ts';
 import {
   BuiltMap, CelMap, Fault, isFault, keyText, List, noSuchOverload, numberOf, Optional, typeName, TypeValue,
 } from './values.ts';
@@ -39,6 +40,8 @@ export function plan(expr: Expr, checked: Checked): Step {
 
 export class Planner {
   readonly #checked: Checked;
+  /** How many nodes have been planned. */
+  nodes = 0;
   constructor(checked: Checked) { this.#checked = checked; }
 
   /**
@@ -46,6 +49,7 @@ export class Planner {
    * charged.
    */
   plan(expr: Expr, names: readonly string[], free = false): Step {
+    this.nodes += 1;
     const typeNamed = this.#checked.typeValues.get(expr);
     if (typeNamed !== undefined) {
       const value = new TypeValue(typeNamed);
@@ -59,13 +63,13 @@ export class Planner {
       case 'select': return this.#select(expr, names, free);
       case 'has': return this.#has(expr, names);
       case 'index': return this.#index(expr, names, free);
-      case 'call': return this.#call(expr, names);
+      case 'call': return resumable(this.#call(expr, names));
       case 'all': case 'any': return this.#logic(expr, names);
       case 'choice': return this.#choice(expr, names);
       case 'list': return this.#list(expr, names);
       case 'map': return this.#map(expr, names);
       case 'object': return this.#object(expr, names);
-      case 'loop': return planLoop(expr, names, this);
+      case 'loop': return resumable(planLoop(expr, names, this));
       case 'optMap': return this.#optMap(expr, names);
     }
   }

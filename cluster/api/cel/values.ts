@@ -54,6 +54,8 @@ type Adapt = (item: unknown) => Value;
 export class List {
   readonly #items: readonly unknown[];
   readonly #adapt: Adapt | null;
+  /** A function such as `sets.contains` can't be paused, and reads each item many times. */
+  #adapted: Value[] | null = null;
   /** Without `adapt`, the items are values already. */
   constructor(items: readonly unknown[], adapt: Adapt | null = null) {
     this.#items = items;
@@ -65,7 +67,8 @@ export class List {
   /** For an index from 0 to size - 1. */
   at(index: number): Value {
     const item = this.#items[index];
-    return this.#adapt === null ? item as Value : this.#adapt(item);
+    if (this.#adapt === null) return item as Value;
+    return (this.#adapted ??= [])[index] ??= this.#adapt(item);
   }
 
   all(): readonly Value[] {
@@ -102,6 +105,8 @@ export class JsonMap extends CelMap {
   readonly #fields: JsonFields;
   readonly #adapt: (item: unknown, field: string) => Value;
   #keys: readonly string[] | null = null;
+  /** The fields that are themselves lists or objects, once they have been read. */
+  #nested: Map<string, Value> | null = null;
   constructor(fields: JsonFields, adapt: (item: unknown, field: string) => Value, type = '') {
     super(type);
     this.#fields = fields;
@@ -112,7 +117,10 @@ export class JsonMap extends CelMap {
   get(key: Value): Value | undefined {
     if (typeof key !== 'string' || !Object.hasOwn(this.#fields, key)) return undefined;
     const item = this.#fields[key];
-    return item === undefined ? undefined : this.#adapt(item, key);
+    if (typeof item !== 'object') return item === undefined ? undefined : this.#adapt(item, key);
+    this.#nested ??= new Map();
+    if (!this.#nested.has(key)) this.#nested.set(key, this.#adapt(item, key));
+    return this.#nested.get(key);
   }
 
   keys(): readonly Value[] { return this.#names(); }

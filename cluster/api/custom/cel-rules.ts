@@ -14,9 +14,12 @@ import { canonicalText, sameContent } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
 import type { JsonSchema, ValidationRule } from './definition.ts';
 import type { StatusCause } from '../../objects/types.ts';
-import { compile, errorText, evaluate, isProgram, Meter } from '../cel/compile.ts';
+import { finish } from '../../protocol/computations.ts';
+import type { Sliced } from '../../protocol/computations.ts';
+import { compile, errorText, isProgram } from '../cel/compile.ts';
 import type { Environment, Program } from '../cel/compile.ts';
 import { kubernetesFunctions } from '../cel/library/kubernetes.ts';
+import { evaluating, PausingMeter } from '../cel/pausing.ts';
 import type { Bindings } from '../cel/plan.ts';
 import { typeOfSchema, valueOfSchema } from './cel-types.ts';
 import { optionalOf, types, typeNamed } from '../cel/types.ts';
@@ -131,12 +134,15 @@ export interface RuleBudget { left: number }
  * there
  * was none. `path`: empty for the object itself.
  */
-export function checkRules(
+export const checkRules = (...given: Parameters<typeof checkingRules>): readonly StatusCause[] =>
+  finish(checkingRules(...given));
+
+export function* checkingRules(
   schema: JsonSchema, value: Json, old: Json | undefined, path = '',
   budget: RuleBudget = { left: limits.celRequestCostMax }, isRoot = path === '',
-): readonly StatusCause[] {
+): Sliced<readonly StatusCause[]> {
   const causes: StatusCause[] = [];
-  if (hasRules(schema)) walk({ causes, budget }, schema, value, old, path, isRoot);
+  if (hasRules(schema)) yield* walk({ causes, budget }, schema, value, old, path, isRoot);
   return causes;
 }
 
@@ -156,19 +162,19 @@ export function hasRules(schema: JsonSchema): boolean {
 
 interface Walk { readonly causes: StatusCause[]; readonly budget: RuleBudget }
 
-function walk(
+function* walk(
   to: Walk, schema: JsonSchema, value: Json, old: Json | undefined, path: string, isRoot: boolean,
-): void {
+): Sliced<void> {
   if (value === null || to.budget.left < 0 || !hasRules(schema)) return;
-  evaluateRules(to, schema, value, old, path, isRoot);
+  yield* evaluateRules(to, schema, value, old, path, isRoot);
   const { properties = {}, items, additionalProperties: rest } = schema;
-  const inside = (one: JsonSchema, next: Json, before: Json | undefined, at: string): void =>
+  const inside = (one: JsonSchema, next: Json, before: Json | undefined, at: string): Sliced<void> =>
     walk(to, one, next, before, at, one['x-kubernetes-embedded-resource'] === true);
   if (Array.isArray(value)) {
     if (items === undefined) return;
     const former = formerItems(schema, old);
     for (const [at, item] of (value as readonly Json[]).entries()) {
-      inside(items, item, former(item), `${path}[${at}]`);
+      yield* inside(items, item, former(item), `${path}[${at}]`);
     }
     return;
   }
@@ -177,8 +183,8 @@ function walk(
   for (const name of Object.keys(value).sort()) {
     const item = value[name] ?? null, was = Object.hasOwn(before, name) ? before[name] : undefined;
     const property = Object.hasOwn(properties, name) ? properties[name] : undefined;
-    if (property !== undefined) inside(property, item, was, path === '' ? name : `${path}.${name}`);
-    else if (typeof rest === 'object') inside(rest, item, was, `${path}[${name}]`);
+    if (property !== undefined) yield* inside(property, item, was, path === '' ? name : `${path}.${name}`);
+    else if (typeof rest === 'object') yield* inside(rest, item, was, `${path}[${name}]`);
   }
 }
 
@@ -192,9 +198,9 @@ function formerItems(schema: JsonSchema, old: Json | undefined): (item: Json) =>
   return (item) => items.get(keyOf(item));
 }
 
-function evaluateRules(
+function* evaluateRules(
   to: Walk, schema: JsonSchema, value: Json, old: Json | undefined, path: string, isRoot: boolean,
-): void {
+): Sliced<void> {
   const rules = rulesOf(schema, isRoot);
   if (rules.length === 0) return;
   const self = valueOfSchema(value, schema, isRoot);
@@ -207,7 +213,7 @@ function evaluateRules(
     const bindings: Bindings = new Map<string, Value>([
       ['self', self], ['oldSelf', optional ? new Optional(before) : before ?? null],
     ]);
-    const failed = outcome(to, rule, rule.program, bindings, schema, path);
+    const failed = yield* outcome(to, rule, rule.program, bindings, schema, path);
     if (failed === 'stop') return;
     if (failed === null || (unchanged && !rule.usesOldSelf)) continue;
     to.causes.push(causeOf(rule, failed, value, schema, path));
@@ -215,10 +221,10 @@ function evaluateRules(
 }
 
 /** Null: the rule holds, or its failure is noted already. A text: why it does not hold. */
-function outcome(
+function* outcome(
   to: Walk, { given, says }: CompiledRule, program: Program, bindings: Bindings, schema: JsonSchema,
     path: string,
-): string | null | 'stop' {
+): Sliced<string | null | 'stop'> {
   const note = (detail: string): void => void to.causes.push({
     reason: 'FieldValueInvalid', field: path === '' ? '<nil>' : path,
     message: `Invalid value: ${JSON.stringify(schema.type ?? '')}: ${detail}`,
@@ -228,7 +234,7 @@ function outcome(
     to.budget.left = -1;
     return 'stop';
   };
-  const meter = new Meter(), result = evaluate(program, bindings, meter);
+  const meter = new PausingMeter(), result = yield* evaluating(program, bindings, meter);
   if (meter.cost > to.budget.left) {
     return stop(
       'validation failed due to running out of cost budget, no further validation rules will be run');
@@ -249,7 +255,7 @@ function outcome(
     return null;
   }
   if (result === true) return null;
-  const saying = new Meter(), said = says === null ? null : evaluate(says, bindings, saying);
+  const saying = new PausingMeter(), said = says === null ? null : yield* evaluating(says, bindings, saying);
   to.budget.left -= saying.cost;
   const message = typeof said === 'string' ? said.trim() : '';
   const bytes = utf8Length(message);

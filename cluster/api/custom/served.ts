@@ -7,7 +7,9 @@
 // Source: apiextensions-apiserver pkg/apiserver (customresource_handler.go), pkg/registry/customresource
 // (strategy.go, status_strategy.go, validator.go).
 
-import { checkRules, hasRules } from './cel-rules.ts';
+import { checkingRules, hasRules } from './cel-rules.ts';
+import { finish } from '../../protocol/computations.ts';
+import type { Sliced } from '../../protocol/computations.ts';
 import { conform } from '../decoding/decode.ts';
 import type { Conformed, Conversion, Resource, Storage } from '../model/resource.ts';
 import { statusOf, withStatus } from '../resources/kind.ts';
@@ -67,6 +69,8 @@ function kindOf(
   const conversion = webhookOf(definition, `${group}/${storage.name}`);
   const rules: Rules = { schema, hasStatus, scale };
   const fill = (object: KubeObject): KubeObject => filled(object, schema);
+  const validating: Resource['validating'] = (object, old, subresource) => subresource === 'status' && old !== null
+    ? statusCauses(object, old, rules) : causesOf(object, old, rules);
   let shape: Resource['schema'] | null = null;
   const resource: Resource = {
     group, version: version.name, resource: plural, singular, kind, listKind,
@@ -80,8 +84,8 @@ function kindOf(
     prepareCreate: (object) => hasStatus ? withStatus(object, undefined) : object,
     prepareUpdate: (object, old) => hasStatus ? withStatus(object, statusOf(old)) : object,
     prepareStatus: (object, old) => withStatus(old, statusOf(object)),
-    validate: (object, old, subresource) => subresource === 'status' && old !== null
-      ? statusCauses(object, old, rules) : causesOf(object, old, rules),
+    validate: (object, old, subresource) => finish(validating(object, old, subresource)),
+    validating,
     ...scale === undefined ? {} : { scale: scaleOf(scale) },
     ...conversion === null ? {} : { conversion },
     get storage() { return kept; },
@@ -181,9 +185,9 @@ interface Rules {
   readonly scale: NonNullable<CustomVersion['subresources']>['scale'];
 }
 
-function causesOf(
+function* causesOf(
   object: KubeObject, old: KubeObject | null, { schema, scale }: Rules,
-): readonly StatusCause[] {
+): Sliced<readonly StatusCause[]> {
   const value = object as unknown as Json, before = old as unknown as Json;
   const errors: Errors = [
     ...valueCauses(value, schema, old === null ? null : { value: before }),
@@ -192,10 +196,10 @@ function causesOf(
   ];
   // A list that held something twice before may go on doing so.
   if (old === null || listCauses(before, schema).length === 0) errors.push(...listCauses(value, schema));
-  return withRules(errors, schema, () => checkRules(schema, value, old === null ? undefined : before));
+  return yield* withRules(errors, schema, checkingRules(schema, value, old === null ? undefined : before));
 }
 
-function statusCauses(object: KubeObject, old: KubeObject, { schema, scale }: Rules): readonly StatusCause[] {
+function* statusCauses(object: KubeObject, old: KubeObject, { schema, scale }: Rules): Sliced<readonly StatusCause[]> {
   const status = statusOf(object) as Json | undefined, before = statusOf(old) as Json | undefined;
   const of = schema.properties?.['status'], errors: Errors = [];
   if (status !== undefined && of !== undefined) {
@@ -207,7 +211,7 @@ function statusCauses(object: KubeObject, old: KubeObject, { schema, scale }: Ru
   if (before === undefined || listCauses(before, of).length === 0) {
     errors.push(...listCauses(status, of, 'status'));
   }
-  return withRules(errors, of, () => checkRules(of, status, before, 'status'));
+  return yield* withRules(errors, of, checkingRules(of, status, before, 'status'));
 }
 
 /** Mistakes after which a rule might ask for what is not there. */
@@ -216,11 +220,11 @@ const blocking: readonly string[] = [
   'FieldValueTypeInvalid',
 ];
 
-function withRules(
-  errors: Errors, schema: JsonSchema, check: () => readonly StatusCause[],
-): readonly StatusCause[] {
+function* withRules(
+  errors: Errors, schema: JsonSchema, check: Sliced<readonly StatusCause[]>,
+): Sliced<readonly StatusCause[]> {
   if (!hasRules(schema)) return errors;
-  if (!errors.some(({ reason }) => blocking.includes(reason))) return [...errors, ...check()];
+  if (!errors.some(({ reason }) => blocking.includes(reason))) return [...errors, ...yield* check];
   const message = 'Invalid value: null: some validation rules were not checked because the object was '
     + 'invalid; correct the existing errors to complete validation';
   return [...errors, { reason: 'FieldValueInvalid', field: '<nil>', message }];

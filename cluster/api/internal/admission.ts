@@ -27,6 +27,7 @@ import { scaleWarnings } from '../verbs/subresources.ts';
 import { updatedMetadata, validateMetadata, withGeneration } from '../write/metadata.ts';
 import { marksForDeletion, resourceFor, subresourceOf } from './write.ts';
 import type { Author } from './write.ts';
+import { fieldErrors } from '../write/field-errors.ts';
 
 const ruleResources: readonly ResourceName[] = [
   ...Object.values(webhookResources),
@@ -161,11 +162,10 @@ function deletionProblem(writing: Writing, stored: KubeObject, { through }: Auth
   );
 }
 
-function invalidity(
-  { route: { resource, subresource } }: Writing,
-  object: KubeObject,
-  old: KubeObject | null,
-): Problem | null {
-  const causes = [...validateMetadata(object, old, resource), ...resource.validate(object, old, subresource)];
+function invalidity(writing: Writing, object: KubeObject, old: KubeObject | null): Problem | null {
+  const { resource, subresource } = writing.route;
+  const errors = fieldErrors(writing, object, old, subresource);
+  if (isProblem(errors)) return errors;
+  const causes = [...validateMetadata(object, old, resource), ...errors];
   return causes.length === 0 ? null : invalid(resource, object.metadata.name, causes);
 }

@@ -5,6 +5,7 @@ import type { UserInfo } from '../../protocol/request.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import type { JsonObject, ParsedBody } from '../../objects/json.ts';
+import type { Sliced } from '../../protocol/computations.ts';
 
 /**
  * The shape of a field. It drives decoding (wrong types are 400, unknown fields are warned of or refused),
@@ -137,6 +138,8 @@ export interface Resource {
    */
   readonly validate:
     (object: KubeObject, old: KubeObject | null, subresource?: string) => readonly StatusCause[];
+  /** The same in slices, where it may take long. */
+  readonly validating?: (...given: Parameters<Resource['validate']>) => Sliced<readonly StatusCause[]>;
   /** In place of decoding by the schema alone. */
   readonly decode?: (body: ParsedBody) => Conformed | Problem;
   /** What a deletion changes when it begins, besides marking the object. */

@@ -15,7 +15,8 @@ import { authorizer, authorizerType, resourceAuthorizer,
   resourceCheckType } from '../cel/library/authorizer.ts';
 import type { Ask } from '../cel/library/authorizer.ts';
 import { kubernetesFunctions } from '../cel/library/kubernetes.ts';
-import { Meter } from '../cel/meter.ts';
+import type { Meter } from '../cel/meter.ts';
+import { evaluating, PausingMeter } from '../cel/pausing.ts';
 import { Lazy } from '../cel/plan.ts';
 import type { Bindings } from '../cel/plan.ts';
 import { parseTimestamp } from '../cel/time.ts';
@@ -27,6 +28,9 @@ import type { KubeObject, Namespace } from '../../objects/types.ts';
 import { limits } from '../../limits.ts';
 import type { Admission } from './attributes.ts';
 import { utf8Length } from '../../objects/text.ts';
+import type { Wanted } from '../../protocol/call.ts';
+import { compute } from '../../protocol/computations.ts';
+import type { Sliced } from '../../protocol/computations.ts';
 
 // ── types ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -217,12 +221,19 @@ export const outOfBudget =
 /** What is left of the cost that all expressions of a policy may have together. */
 export interface Budget { left: number }
 
+/** Runs the expressions that judge a write in slices. `name` must be unique among those for one write. */
+export function computeFor<Result>(write: Admission, name: string, work: () => Sliced<Result>): Result | Wanted {
+  const { writing: { context, route }, operation, object, old } = write;
+  const key = `${name} ${operation} ${route.namespace}/${(object ?? old)?.metadata?.name ?? write.name}`;
+  return compute(context, key, [object, old], work);
+}
+
 /** The value; a Fault in Kubernetes' words; null when the budget is used up. */
-export function evaluated(
+export function* evaluation(
   expression: string, compiled: Compiled, bindings: Bindings, budget: Budget,
-): Value | Fault | 'out of budget' {
+): Sliced<Value | Fault | 'out of budget'> {
   if (typeof compiled === 'string') return new Fault(`compilation error: ${compiled}`);
-  const meter = new Meter(limits.celCallCostMax), value = evaluate(compiled, bindings, meter);
+  const meter = new PausingMeter(), value = yield* evaluating(compiled, bindings, meter);
   if (meter.cost > budget.left) return 'out of budget';
   budget.left -= meter.cost;
   return isFault(value) ? new Fault(`expression '${expression}' resulted in error: ${value.message}`) : value;

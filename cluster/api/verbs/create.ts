@@ -29,6 +29,7 @@ import type { WriteOptions } from '../write/write.ts';
 import type { JsonObject } from '../../objects/json.ts';
 import type { ResourceRoute, Writing } from '../model/writing.ts';
 import { objectWarnings } from '../warnings/warnings.ts';
+import { fieldErrors } from '../write/field-errors.ts';
 
 export function createObject(writing: Writing): ApiResult | Problem {
   const { request, route, query } = writing, { resource } = route;
@@ -65,8 +66,9 @@ export function createDecoded(
   const writer = { route, user: writing.request.user, state: writing.state };
   const denied = escalation(writer, object, null) ?? signerProblem(writer, object, null);
   if (denied !== null) return denied;
-  const causes: readonly StatusCause[] =
-    [...validateMetadata(object, null, resource), ...resource.validate(object, null)];
+  const errors = fieldErrors(writing, object, null);
+  if (isProblem(errors)) return errors;
+  const causes: readonly StatusCause[] = [...validateMetadata(object, null, resource), ...errors];
   if (causes.length > 0) return invalid(resource, name, causes);
   const refused = validate(write);
   if (refused !== null) return refused;

@@ -30,6 +30,7 @@ import { answered, currentObject, decodeAs, objectResponse, updateCommand, write
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { fieldErrors } from '../write/field-errors.ts';
 
 // ── scale ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -102,7 +103,8 @@ function scaleByApply(writing: Writing, old: KubeObject | null): ApiResult | Pro
 export function scaleWarnings(
   writing: Writing, old: KubeObject, object: KubeObject, dryRun: boolean,
 ): readonly string[] | Problem {
-  const { resource, name } = writing.route, causes = resource.validate(object, old);
+  const { resource, name } = writing.route, causes = fieldErrors(writing, object, old);
+  if (isProblem(causes)) return causes;
   if (causes.length > 0) return invalid(resource, name, causes);
   const scaleIn = (one: KubeObject): KubeObject => scaleOf(resource, one) as unknown as KubeObject;
   const kind = { group: 'autoscaling', version: 'v1', kind: 'Scale' };

@@ -34,6 +34,7 @@ import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { objectWarnings } from '../warnings/warnings.ts';
+import { fieldErrors } from '../write/field-errors.ts';
 
 export function updateObject(writing: Writing): ApiResult | Problem {
   const { request, route, query } = writing, { resource } = route;
@@ -236,8 +237,11 @@ export function replaceObject(
   const writer = { route, user: request.user, state };
   const denied = escalation(writer, object, old) ?? signerProblem(writer, object, old);
   if (denied !== null) return denied;
-  if (causesOf(object, old, resource, subresource).length > 0) {
-    const causes = causesOf(object, comparable(old, object, resource), resource, subresource);
+  const errors = causesOf(writing, object, old);
+  if (isProblem(errors)) return errors;
+  if (errors.length > 0) {
+    const causes = causesOf(writing, object, comparable(old, object, resource));
+    if (isProblem(causes)) return causes;
     if (causes.length > 0) return invalid(resource, name, causes);
   }
   const refused = validate(admitted.write);
@@ -266,8 +270,8 @@ function prepareOf(resource: Resource, subresource: string): Resource['prepareSt
   }
 }
 
-const causesOf = (
-  object: KubeObject, old: KubeObject, resource: Resource, subresource: string,
-): readonly StatusCause[] =>
-  [...validateMetadata(object, old, resource), ...resource.validate(object, old, subresource)];
+function causesOf(writing: Writing, object: KubeObject, old: KubeObject): readonly StatusCause[] | Problem {
+  const { resource, subresource } = writing.route, errors = fieldErrors(writing, object, old, subresource);
+  return isProblem(errors) ? errors : [...validateMetadata(object, old, resource), ...errors];
+}
 

@@ -86,7 +86,8 @@ function lastPosition(list: List, item: Value, work: Work): Value {
 
 // ── sets ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-const has = (list: List, item: Value, work: Work): boolean => position(list, item, work) !== -1n;
+const has = (list: List, item: Value, work: Work): boolean =>
+  work.spend(0) && position(list, item, work) !== -1n;
 
 const containsAll = (list: List, wanted: List, work: Work): boolean =>
   wanted.all().every((item) => has(list, item, work));

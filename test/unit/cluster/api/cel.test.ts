@@ -12,6 +12,7 @@ import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { compile, errorText, evaluate, Fault, isProgram, Meter } from '../../../../cluster/api/cel/compile.ts';
 import { kubernetesFunctions } from '../../../../cluster/api/cel/library/kubernetes.ts';
+import { evaluating, PausingMeter } from '../../../../cluster/api/cel/pausing.ts';
 import { types, typeNamed } from '../../../../cluster/api/cel/types.ts';
 import { fromJson } from '../../../../cluster/api/cel/values.ts';
 import type { Value } from '../../../../cluster/api/cel/values.ts';
@@ -110,6 +111,37 @@ test('20,000 drawn expressions neither throw nor exceed what they may cost', () 
     if (!(value instanceof Fault)) assert.type(shown(value), 'string');
   }
   assert.ok(values > 2_000, `${values} were evaluated`);
+});
+
+test('an evaluation that is paused at every chance ends with the same value and cost', () => {
+  const random = createRandom(11), given = { ...seen, l: Array.from({ length: 30 }, (_, at) => at % 7) };
+  const variables = new Map(Object.keys(given).map((name) => [name, types.dyn]));
+  const bindings = new Map(Object.entries(given).map(([name, value]) => [name, fromJson(value)]));
+  const pick = (from) => from[random.below(from.length)];
+  const truth = (depth) => depth === 0 ? pick(['x > 2', '(x in l)', 'x != n', '6 / x > 1', 'true']) : pick([
+    () => `${list(depth - 1)}.${pick(['all', 'exists', 'exists_one'])}(x, ${truth(depth - 1)})`,
+    () => `((${truth(depth - 1)}) ${pick(['&&', '||', '=='])} (${truth(depth - 1)}))`,
+    () => `(${truth(depth - 1)} ? ${truth(depth - 1)} : sets.contains(l, ${list(depth - 1)}))`,
+    () => `optional.of(x + 1).optMap(x, ${truth(depth - 1)}).value()`,
+  ])();
+  const list = (depth) => depth === 0 ? pick(['l', 'dyn([int(x), 1])']) : pick([
+    () => `${list(depth - 1)}.filter(x, ${truth(depth - 1)})`,
+    () => `${list(depth - 1)}.map(x, ${truth(depth - 1)}, x + size(${list(depth - 1)}))`,
+    () => `(${list(depth - 1)} + ${list(depth - 1)})`,
+  ])();
+  const told = (value, { cost, steps }) => `${value.message ?? shown(value)}, cost ${cost}, ${steps} steps`;
+  let pauses = 0;
+  for (let round = 0; round < 100; round++) {
+    const expression = `[1, 3].map(x, ${pick([truth, list])(1 + random.below(3))})`;
+    const program = compile(expression, { variables, functions: kubernetesFunctions });
+    assert.ok(isProgram(program), `${expression}: ${program[0]?.message}`);
+    const whole = new Meter(), paused = new PausingMeter(1 + random.below(40));
+    const work = evaluating(program, bindings, paused);
+    let step = work.next();
+    for (; !step.done; step = work.next()) pauses += 1;
+    assert.is(told(step.value, paused), told(evaluate(program, bindings, whole), whole), expression);
+  }
+  assert.ok(pauses > 5_000, `${pauses} pauses`);
 });
 
 test('what would take for ever is stopped', () => {
