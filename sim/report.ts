@@ -60,6 +60,7 @@ export function faultText(fault: Fault): string {
     case 'shutdown': case 'hung-engine': case 'hung-volume': case 'missing-volumes': case 'frozen-disk':
       return `${fault.kind} ${fault.peer}`;
     case 'storage': return `storage ${fault.peer}: ${fault.harm}${fault.during === undefined ? '' : ` during ${fault.during}`}`;
+    case 'throws': return `throws ${fault.onPeer ?? 'everywhere'}: one in ${fault.oneIn} in ${fault.unit || 'all units'}`;
     case 'pressure': return `pressure ${fault.peer}: short of ${fault.short}`;
     case 'pod-traffic': return `pod-traffic ${fault.peer} ⇹ ${fault.other ?? 'all'}: drops ${fault.drops}`;
     case 'slow-disk': return `slow-disk ${fault.peer}: up to ${fault.conditions.syncMsMax} ms a sync`;

@@ -112,7 +112,7 @@ type FaultShapes = {
 };
 
 /** Fields that a plan of an earlier version does not have. */
-const optionalInFault: readonly string[] = ['keeps', 'containers', 'other', 'during'];
+const optionalInFault: readonly string[] = ['keeps', 'containers', 'other', 'during', 'onPeer'];
 
 function checkFault(value: unknown, path: string, peers: number): unknown {
   const shapes = faultShapes(peers), { kind } = record(value, path);
@@ -171,6 +171,10 @@ function faultShapes(peers: number): FaultShapes {
     'pressure': { peer, short: oneOf(['memory', 'disk', 'pids', 'images']) },
     'pod-traffic': { peer, other: peer, drops: oneOf(['all', 'large', 'probes']) },
     'storage': { peer, harm: oneOf(storageHarms), during: oneOf(volumeSteps) },
+    'throws': {
+      onPeer: peer, oneIn: integer(1, 1_000_000),
+      unit: (value, path) => (typeof value === 'string' ? value : fail(path, `text, not ${show(value)}`)),
+    },
     'late': { peer: integer(2, Math.max(2, peers)) }, 'leave': { peer },
     'replace': { peer, name: oneOf(['same', 'other']) },
   };

@@ -11,6 +11,7 @@ import type { ClockFault } from '../ports/clock.ts';
 import type { ContainerFaults } from '../ports/containers.ts';
 import type { PartitionDirection } from '../ports/network.ts';
 import type { LinkConditions } from '../ports/network/conditions.ts';
+import { drawThrows } from './throws.ts';
 
 export interface Span { readonly peers: number; readonly fromMs: number; readonly healMs: number }
 
@@ -23,7 +24,7 @@ const perMinute: Readonly<Record<FaultClass, number>> = {
   'clocks': 2, 'rates': 2, 'runtime': 2, 'containers': 3, 'late': 1, 'leave': 1, 'replace': 0.5,
   'rough-return': 1, 'upgrade': 3,
   'outage': 1, 'shutdown': 1, 'pressure': 2, 'engine': 2, 'volumes': 1, 'pod-traffic': 1, 'partial-partition': 1,
-  'frozen-disk': 3, 'replicas': 8,
+  'frozen-disk': 3, 'replicas': 8, 'throws': 4,
 };
 
 /** Milliseconds. */
@@ -42,7 +43,7 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'rough-return': [10_000, 30_000], 'upgrade': [5_000, 30_000],
   'outage': [25_000, 60_000], 'shutdown': [5_000, 40_000], 'pressure': [3_000, 20_000], 'engine': [2_000, 60_000],
   'volumes': [5_000, 60_000], 'pod-traffic': [20_000, 60_000], 'partial-partition': [20_000, 60_000],
-  'frozen-disk': [500, 40_000], 'replicas': [3_000, 40_000],
+  'frozen-disk': [500, 40_000], 'replicas': [3_000, 40_000], 'throws': [200, 30_000],
 };
 
 export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span): Fault[] {
@@ -123,6 +124,7 @@ function drawFault(random: Random, fault: FaultClass, peers: number, timed: Time
       const some = drawSome(random, peers, Math.ceil(peers / 2));
       return { ...timed, kind: 'crash', peers: random.chance(1, 8) ? upTo(peers) : some };
     }
+    case 'throws': return { ...timed, ...drawThrows(random, peer) };
     case 'rough-return': return { ...timed, kind: 'crash', peers: [peer] };
     case 'crash-loop': return { ...timed, kind: 'crash-loop', peer, everyMs: random.between(200, 4_000) };
     case 'crash-within': {

@@ -21,6 +21,7 @@ import { drawSetup } from './setup.ts';
 import type { ClusterSetup } from './setup.ts';
 import type { StorageFault } from './storage.ts';
 import { userNames } from './users.ts';
+import type { ThrowFault } from './throws.ts';
 
 export const faultClasses = [
   'partition', 'cut-leader', 'links', 'gray', 'bandwidth', 'clog', 'flap', 'swizzle',
@@ -29,7 +30,7 @@ export const faultClasses = [
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
   'rough-return', 'upgrade',
   'outage', 'shutdown', 'pressure', 'engine', 'volumes', 'pod-traffic', 'partial-partition', 'frozen-disk',
-  'replicas',
+  'replicas', 'throws',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
 
@@ -39,7 +40,8 @@ export type LinkName = readonly [from: number, to: number];
 export interface Timed { readonly atMs: number; readonly forMs: number }
 
 export type Fault = Timed
-  & (NetworkFault | ProcessFault | DiskFault | ClockSetting | RuntimeFault | MemberFault | HostFault | StorageFault);
+  & (NetworkFault | ProcessFault | DiskFault | ClockSetting | RuntimeFault | MemberFault | HostFault | StorageFault
+    | ThrowFault);
 
 export type NetworkFault =
   /** Peers in neither group see both: a bridge. */

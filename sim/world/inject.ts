@@ -92,6 +92,7 @@ function begin(world: World, fault: Fault): End {
     case 'pressure': case 'hung-engine': case 'hung-volume': case 'missing-volumes': case 'frozen-disk':
     case 'pod-traffic': return harmHost(world, fault);
     case 'storage': return world.replication.harm(world.machine(fault.peer).engine, fault);
+    case 'throws': return world.throws.begin(fault);
     case 'shutdown': return shutDown(world, fault.peer);
     case 'late': return hold(world, fault.peer);
     case 'leave': {

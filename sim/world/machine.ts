@@ -64,6 +64,7 @@ import type { SimWatchdog } from '../ports/watchdog.ts';
 import { startsAsWorker, withWorkers, workerDisk, workerLinks } from './workers.ts';
 import { createWorker } from '../../actors/worker/worker.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
+import type { Throws } from './throws.ts';
 
 export interface Machine {
   /** From 1. */
@@ -161,6 +162,7 @@ export interface MachineWorld {
   readonly lan?: SimLan;
   readonly csi?: SimCsi | undefined;
   readonly replication: SimReplication;
+  readonly throws: Throws;
   readonly trace: SimTrace;
   readonly checker: () => Checker;
   readonly report?: Report;
@@ -321,7 +323,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
   const calls = fused(ports, machine.fuse), door = (): string => world.doorOf(machine);
   const given = { ...withSetup(configOf(machine, plan, door), plan, number), ...world.nodes?.[number - 1]?.config };
-  const config = { ...withWorkers(given, plan, machine, recovery, door), supervision: { strict: true } };
+  const config = { ...withWorkers(given, plan, machine, recovery, door), supervision: world.throws.supervisionOf(number, given.supervision) };
   life.peer = (isWorker ? createWorker : createPeer)(calls, config, found, (event) => follow(world, machine, life, event));
   machine.life = life;
   world.witness?.started(number);

@@ -48,6 +48,8 @@ import { releases } from './upgrade.ts';
 import { becomeMember, createWorkerCheck } from './workers.ts';
 import type { Worker } from '../../actors/worker/worker.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
+import type { Throws } from './throws.ts';
+import { createThrows } from './throws.ts';
 
 export interface World {
   readonly plan: FaultPlan;
@@ -56,6 +58,7 @@ export interface World {
   readonly paths: SimPaths;
   readonly lan: SimLan;
   readonly replication: SimReplication;
+  readonly throws: Throws;
   readonly checker: Checker;
   readonly trace: SimTrace;
   /** In order of their numbers. */
@@ -139,9 +142,10 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   };
   const once = createOnce(plan.peers);
   const levels = createLevelCheck(report, heap.nowMs);
+  const throws = createThrows(plan.seed);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const inner: MachineWorld = {
-    report, levels, paths, lan, csi: options.csi, replication, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, csi: options.csi, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)
@@ -245,7 +249,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, lan, replication, checker, trace, machines, machine, start, report, inForce,
+    plan, heap, network, paths, lan, replication, throws, checker, trace, machines, machine, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);

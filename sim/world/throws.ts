@@ -1,0 +1,35 @@
+// Decides which pieces of supervised work throw. Any other throw fails the run.
+
+import type { SupervisionOptions, Unit } from '../../actors/core/failures.ts';
+import { createRandom, hash32 } from '../../cluster/random.ts';
+import type { ThrowFault } from '../faults/throws.ts';
+
+export interface Throws {
+  /** Returns a function that ends the fault. */
+  begin(fault: ThrowFault): () => void;
+  /** Adds the faults in force to what a scenario injects by itself. */
+  supervisionOf(peer: number, given: SupervisionOptions | undefined): SupervisionOptions;
+}
+
+export function createThrows(seed: number): Throws {
+  const random = createRandom(hash32(seed, 0x7468726f));
+  const inForce = new Set<ThrowFault>();
+
+  function strikes(peer: number, { name, key = '' }: Unit): boolean {
+    return [...inForce].some(
+      ({ onPeer = peer, unit, oneIn }) =>
+        onPeer === peer && `${name} ${key}`.startsWith(unit) && random.chance(1, oneIn),
+    );
+  }
+
+  return {
+    begin(fault) {
+      inForce.add(fault);
+      return () => inForce.delete(fault);
+    },
+    supervisionOf: (peer, given) => ({
+      strict: true,
+      inject: (unit) => (inForce.size > 0 && strikes(peer, unit)) || given?.inject?.(unit) === true,
+    }),
+  };
+}
