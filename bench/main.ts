@@ -17,6 +17,7 @@ import { benchLog } from './log.ts';
 import { member } from './member.ts';
 import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchScale, benchSim } from './sim.ts';
+import { benchStartup } from './startup.ts';
 import { benchStates } from './states.ts';
 import { benchVolume } from './volume.ts';
 import { benchWireguard } from './wireguard.ts';
@@ -45,7 +46,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: kubernetes, ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: kubernetes, startup, ${Object.keys(all).join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -67,4 +68,5 @@ if (first === '--role') {
   roles[role]?.();
 }
 else if (first === 'kubernetes') await benchKubernetes(process.argv.slice(3));
+else if (first === 'startup') await benchStartup(process.argv.slice(3));
 else await main(process.argv.slice(2));

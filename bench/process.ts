@@ -7,11 +7,20 @@ const tickMs = 10;
 
 /** CPU time, of the program and of the kernel for it, since the process began. */
 export function cpuMs(pid: number): number | null {
+  return ticksMs(pid, 11);
+}
+
+/** CPU time of the children that have ended and that the process has waited for. */
+export function childrenCpuMs(pid: number): number | null {
+  return ticksMs(pid, 13);
+}
+
+function ticksMs(pid: number, userField: number): number | null {
   const text = read(`/proc/${pid}/stat`);
   if (text === null) return null;
   // The name before the last parenthesis may hold anything; user and system time are the 14th and 15th field.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * tickMs;
+  return (Number(fields[userField]) + Number(fields[userField + 1])) * tickMs;
 }
 
 export function cpuMsOf(pids: readonly number[]): number | null {
