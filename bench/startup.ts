@@ -7,6 +7,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Node } from '../cluster/objects/types.ts';
+import { removePods } from '../runtime/admin/remove-pods.ts';
 import { openClient } from '../runtime/client/requests.ts';
 import { endWithUs, forget } from '../test/ending.ts';
 import { freePorts } from '../test/ports.ts';
@@ -41,7 +42,12 @@ export function benchStartup(others: readonly string[]): Promise<void> {
     const rows = (name: string, pick: (samples: Sample[]) => number[]): string[][] =>
       subjects.map(({ folder, samples }) => {
         const values = pick(samples);
-        return [name, folder, spread(values, count), ratio(median(values), median(pick(subjects.at(-1)?.samples ?? [])))];
+        return [
+          name,
+          folder,
+          spread(values, count),
+          ratio(median(values), median(pick(subjects.at(-1)?.samples ?? []))),
+        ];
       });
     const warm = (field: keyof Sample) => (samples: Sample[]) => samples.slice(1).map((sample) => sample[field]);
     printTable(
@@ -61,7 +67,7 @@ async function measure(folder: string, dir: string, cache: string): Promise<Samp
   const shoal = join(folder, 'runtime', 'cli', 'shoal');
   if (!existsSync(shoal)) throw new Error(`${folder} is neither a checkout nor an unpacked release`);
   mkdirSync(cache, { recursive: true });
-  const env = { ...process.env, NODE_COMPILE_CACHE: cache, SHOAL_SHARED_HOST: '1' };
+  const env = { ...process.env, NODE_COMPILE_CACHE: undefined, XDG_CACHE_HOME: cache, SHOAL_SHARED_HOST: '1' };
   const run = (...args: string[]): void => {
     const { status, stderr } = spawnSync(shoal, [...args, '--dir', dir], { env });
     if (status !== 0) throw new Error(`shoal ${args.join(' ')} failed: ${String(stderr)}`);
@@ -80,7 +86,7 @@ async function measure(folder: string, dir: string, cache: string): Promise<Samp
       forget(started);
       peer.kill();
       await exited;
-      run('reset', '--yes');
+      await removePods(dir, console.log);
     },
     kill: () => void peer.kill('SIGKILL'),
   };

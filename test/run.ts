@@ -7,6 +7,7 @@
 //
 // As root, SHOAL_TEST_USER=NAME also runs the files whose behaviour depends on root as that user.
 
+import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { createReport } from './runner/report.ts';
@@ -27,6 +28,8 @@ const files = globSync('test/**/*.test.ts').sort()
   .filter((file) => only.length === 0 || only.some((word) => file.includes(word)))
   .filter((file) => !skip.some((word) => file.includes(word)));
 
+// Builds the command's bundle once, and not within the time limit of a test.
+spawnSync(process.execPath, ['runtime/cli/shoal.ts', '--version']);
 const jobs = jobsFor(files, process.env['SHOAL_TEST_USER']), report = createReport(jobs);
 await runAll(jobs, async (job, slot) => report.add(job, await runJob(job, slot)));
 process.exit(report.finish() ? 0 : 1);

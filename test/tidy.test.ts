@@ -166,7 +166,7 @@ test('the product imports no wrapper of a released export', () => {
 
 test('what the package runs is among its dependencies', () => {
   const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
-  const bundled = /^runtime\/dashboard\/(client\/|bundle\.ts)/;
+  const bundled = /^runtime\/(dashboard\/client\/|(dashboard|cli\/loading)\/bundle\.ts)/;
   const missing = sources.filter(({ path }) => !/^(test|bench|tools)\//.test(path) && !bundled.test(path))
     .flatMap(({ path, imports }) => imports.filter((to) => !/^(\.|node:)/.test(to))
       .filter((to) => !(/^(@[^/]+\/)?[^/]+/.exec(to)[0] in dependencies)).map((to) => `${path} imports ${to}`));

@@ -210,9 +210,8 @@ program.command('sim').description('simulate a cluster under injected faults')
 
 addCompletion(program);
 
-try {
-  await program.parseAsync();
-} catch (error) {
+// Not awaited here, because the bundle can have no top-level await.
+export const finished: Promise<unknown> = program.parseAsync().catch((error: unknown) => {
   process.stderr.write(`shoal: ${error instanceof Error ? error.message : String(error)}\n`);
   process.exit(error instanceof WrongCall ? 2 : 1);
-}
+});

@@ -9,4 +9,5 @@ if (Number.parseInt(process.versions.node, 10) < nodeMajorMin) {
 }
 const { useCompileCache } = await import('../host/compile-cache.ts');
 useCompileCache();
-await import('./program.ts');
+const { runBundled } = await import('./loading/load.ts');
+if (!await runBundled()) await (await import('./program.ts')).finished;

@@ -7,6 +7,7 @@ import { givenUpReason, leftReason, promotedReason } from '../../actors/peer/dep
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import { maxSizeMBDefault } from '../peer/audit.ts';
+import { announceStarted } from '../host/compile-cache.ts';
 import { atLevel, createLog } from '../host/logging.ts';
 import type { LogSettings } from '../host/logging.ts';
 import { readJoinToken } from '../peer/join-token.ts';
@@ -224,6 +225,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   log(isWorker ? `peer ${running.id} is a worker` : `peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
   const unserved = running.serving.then(async () => {
+    announceStarted();
     if (process.connected) process.send?.({ type: 'serving' });
     if (settings.backup !== undefined && isWorker) log('warning: a worker takes no backups; schedule them on a member');
     else if (settings.backup !== undefined) {

@@ -3,6 +3,7 @@
 // without such a place everything works, but starts as slowly as the first time.
 // Source: the Node.js manual, module.enableCompileCache.
 
+import { channel, subscribe } from 'node:diagnostics_channel';
 import { enableCompileCache } from 'node:module';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -15,4 +16,16 @@ export function compileCacheDir(): string {
 /** For what is imported from now on. */
 export function useCompileCache(): void {
   enableCompileCache(compileCacheDir());
+}
+
+/** A channel, because the bundle and its loader each have their own copy of this module. */
+const startedChannel = 'shoal:started';
+
+/** Tells the loader that a peer has run its start-up code, which is now worth keeping. */
+export function announceStarted(): void {
+  channel(startedChannel).publish(null);
+}
+
+export function onStarted(listener: () => void): void {
+  subscribe(startedChannel, listener);
 }

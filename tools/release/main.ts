@@ -31,7 +31,8 @@ try {
   }
   const tarball = npmPack(checkout, work);
   mkdirSync(out, { recursive: true });
-  const files = flags.arch.flatMap((arch) => build(tarball, arch));
+  const files: string[] = [];
+  for (const arch of flags.arch) files.push(...(await build(tarball, arch)));
   const checksum = (file: string): string => createHash('sha256').update(readFileSync(file)).digest('hex');
   writeFileSync(join(out, 'SHA256SUMS'), files.map((file) => `${checksum(file)}  ${basename(file)}\n`).join(''));
   console.log([...files, join(out, 'SHA256SUMS')].join('\n'));
@@ -42,14 +43,14 @@ try {
   rmSync(work, { recursive: true, force: true });
 }
 
-function build(tarball: string, arch: Architecture): string[] {
+async function build(tarball: string, arch: Architecture): Promise<string[]> {
   console.error(`building for ${arch}`);
   const { version } = thisRelease,
     parent = join(work, arch),
     tree = join(parent, 'shoal');
   const archive = join(out, `shoal-${version}-linux-${arch}.tar.gz`),
     debian = join(out, `shoal_${version}_${arch}.deb`);
-  stageTree({ checkout, tarball, arch, tree, work });
+  await stageTree({ checkout, tarball, arch, tree, work });
   run('tar', [
     '-C',
     parent,

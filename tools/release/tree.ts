@@ -2,6 +2,8 @@
 
 import { chmodSync, copyFileSync, globSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { bundleProgram } from '../../runtime/cli/loading/bundle.ts';
+import { releaseBundle } from '../../runtime/cli/loading/load.ts';
 import { licenses } from '../build/licenses.ts';
 import { cpus, installNode, nodeVersion } from './node-binary.ts';
 import type { Architecture } from './node-binary.ts';
@@ -27,12 +29,15 @@ const unneeded = [
   '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}',
 ];
 
-export function stageTree({ checkout, tarball, arch, tree, work }: TreeOptions): void {
+export async function stageTree({ checkout, tarball, arch, tree, work }: TreeOptions): Promise<void> {
   mkdirSync(tree, { recursive: true });
   run('tar', ['-C', tree, '--strip-components=1', '--no-same-owner', '-xzf', tarball]);
   copyFileSync(join(checkout, 'package-lock.json'), join(tree, 'package-lock.json'));
   const target = ['--os=linux', `--cpu=${cpus[arch]}`, '--libc=glibc'];
   run('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-bin-links', '--no-audit', '--no-fund', ...target], tree);
+
+  const { script } = await bundleProgram(tree, 'lib/runtime/cli/program.js');
+  writeFileSync(join(tree, releaseBundle), script);
 
   const packages = globSync('{,**/}node_modules/{*,@*/*}/package.json', { cwd: tree }).map((path) => join(tree, path));
   const nodeLicense = installNode(arch, tree, work);

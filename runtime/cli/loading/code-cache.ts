@@ -1,0 +1,47 @@
+// Compiles the bundle, with the code that V8 compiled in an earlier run. Node's own cache is taken before a module
+// runs, so it lacks every function; this one is taken afterwards.
+
+import { mkdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Script } from 'node:vm';
+import { crc32 } from 'node:zlib';
+import { compileCacheDir } from '../../host/compile-cache.ts';
+import { replaceFile } from '../../host/replace-file.ts';
+
+export interface CompiledScript {
+  readonly script: Script;
+  /** Stores what has been compiled so far, unless the cache was of use. Never throws. */
+  keep(): void;
+}
+
+/** Runs that execute different code have different `use`s. */
+export function compileWithCache(source: Buffer, filename: string, use: string): CompiledScript {
+  // V8 checks its version and flags, but only the length of the source, and it trusts the data.
+  const sourceSum = crc32(source);
+  const checksum = (data: Uint8Array): number => crc32(data, sourceSum);
+  const file = join(compileCacheDir(), `${use}-${process.getuid?.()}-${crc32(filename).toString(16)}`);
+  let cachedData: Buffer | undefined;
+  try {
+    const stored = readFileSync(file);
+    if (stored.readUInt32BE() === checksum(stored.subarray(4))) cachedData = stored.subarray(4);
+  } catch {
+    // This is the first run.
+  }
+  const script = new Script(source.toString(), { filename, ...(cachedData && { cachedData }) });
+  const isCached = cachedData !== undefined && script.cachedDataRejected !== true;
+  return {
+    script,
+    keep() {
+      if (isCached) return;
+      try {
+        mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+        const data = script.createCachedData();
+        const header = Buffer.alloc(4);
+        header.writeUInt32BE(checksum(data));
+        replaceFile(file, Buffer.concat([header, data]), { durable: false });
+      } catch {
+        // Without a cache, the next start is only slower.
+      }
+    },
+  };
+}
