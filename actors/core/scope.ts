@@ -1,6 +1,7 @@
 // The services of one supervised child. Every callback that they make passes through the supervisor, and closing the
 // scope silences the child: its timers and actors end, it hears no more replies, and its new calls go nowhere.
 
+import { supervisionLimits } from '../../cluster/limits/supervision.ts';
 import type { RuntimeCall } from '../../cluster/ports.ts';
 import type { ActorClock, PeerServices } from './services.ts';
 
@@ -99,6 +100,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
         ports: host.ports,
         expect(port, timeoutMs, done) {
           probe?.();
+          if (timeoutMs >= supervisionLimits.endlessCallMs) return host.expect(port, timeoutMs, guarded(done));
           return tracked(done, (reply) => host.expect(port, timeoutMs, reply));
         },
       },

@@ -6,6 +6,11 @@ export const supervisionLimits = {
   restartMsMax: 10_000,
   /** Fencing and floating addresses lose what they hold after a pause of a few seconds. */
   urgentRestartMsMax: 800,
+  /**
+   * A restart doesn't wait for a host call that may take this long. Such a call is safe to repeat, and may end only
+   * through the successor: the flush of a stalled volume waits for its next writer.
+   */
+  endlessCallMs: 86_400_000,
   /** A failure is forgotten when it hasn't recurred for this long. Whatever retries must do so more often. */
   rememberMs: 60_000,
   /** Failures that a peer keeps apart. Beyond this, those of one controller or agent count as one. */

@@ -1,4 +1,4 @@
-// The node's side of replicated volumes: runs a worker for each volume that involves this node. In a cluster without
+// The node's side of replicated volumes: runs a statechart for each volume that involves this node. In a cluster without
 // replicated claims it asks the engine once for leftovers, and writes nothing.
 
 import { splitKey } from '../../../cluster/ids.ts';
@@ -17,10 +17,9 @@ import type { Agent } from '../agent.ts';
 import { createCapacityReporter } from './capacity.ts';
 import type { CapacityReporter } from './capacity.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
-import { emptyMemory, inheritedMemory } from './view.ts';
-import type { Memory } from './view.ts';
-import { involves, startVolumeWorker } from './volume.ts';
-import type { VolumeWorker } from './volume.ts';
+import { involves } from './view.ts';
+import { superviseVolume } from './volume.ts';
+import type { NodeVolume } from './volume.ts';
 
 const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, storageNodes, volumeRecords]);
 /** Simulated peers share the changes, and so this pass over them. */
@@ -31,7 +30,7 @@ const storageChanges = memoizeLong((changes: readonly Change[]) =>
 export function createReplicatedVolumeAgent(services: PeerServices): Agent {
   const { name: node } = services.self,
     hasEngine = services.host?.ports.replicatedStorage !== undefined;
-  const workers = new Map<string, VolumeWorker>();
+  const volumes = new Map<string, NodeVolume>();
   let capacity: CapacityReporter | null = null;
   let started = false;
 
@@ -40,7 +39,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     if (started || services.isStale?.() === true) return;
     started = true;
     for (const record of list<VolumeRecord>(services.state(), volumeRecords)) {
-      if (involves(record, node)) wake(record.metadata.name, inheritedMemory(record, node));
+      if (involves(record, node)) wake(record.metadata.name, true);
     }
     reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
     if (!hasEngine || levelOf(services.state()) < featureLevels.nodeHealth) return;
@@ -49,16 +48,18 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     });
   }
 
-  function wake(volume: string, memory: Memory = emptyMemory): void {
+  function wake(name: string, isAdopted = false): void {
     if (!hasEngine) return;
-    const worker =
-      workers.get(volume) ??
-      startVolumeWorker(services, volume, memory, {
-        finished: () => workers.delete(volume),
-        spaceChanged: () => capacity?.measure(),
-      });
-    workers.set(volume, worker);
-    worker.wake();
+    const known = volumes.get(name);
+    if (known !== undefined) return known.call((actor) => actor.send({ type: 'changed' }));
+    const volume = superviseVolume(services, name, isAdopted, {
+      spaceChanged: () => capacity?.measure(),
+      finished() {
+        volumes.delete(name);
+        volume.stop();
+      },
+    });
+    volumes.set(name, volume);
   }
 
   function reviewUse(claims: readonly PersistentVolumeClaim[]): void {
@@ -85,19 +86,19 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
         else if (resource === storageNodes) reviewUse([]);
         else if (resource === volumeRecords) {
           reviewUse([]);
-          if (workers.has(name) || involves(recordOf(services.state(), name), node)) wake(name);
+          if (volumes.has(name) || involves(recordOf(services.state(), name), node)) wake(name);
         }
       }
     },
     on: {
       replicatedStorage(event) {
-        if ('changed' in event) workers.get(event.changed)?.wake();
+        if ('changed' in event && volumes.has(event.changed)) wake(event.changed);
       },
     },
     stop() {
       started = false;
       capacity?.stop();
-      for (const worker of workers.values()) worker.stop();
+      for (const volume of volumes.values()) volume.stop();
     },
   };
 }

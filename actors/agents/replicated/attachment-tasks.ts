@@ -86,6 +86,7 @@ function writerTasks(
   const probe = (target: StoreTarget): Task => ({
     key: `probe ${target.node} ${epoch}`,
     command: { call: 'probe', target, key, timeoutMs: replicatedLimits.stallMs },
+    intervalMs: replicatedLimits.activePollMs,
     done: (now, reply) =>
       reply.ok
         ? now

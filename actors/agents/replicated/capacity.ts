@@ -26,11 +26,7 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
     callEngine(services, { call: 'capacity' }, (reply) =>
       report(reply, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })),
     );
-  const actor = startRoot(capacityMachine, {
-    id: 'replicated-volumes/capacity',
-    clock: services.clock,
-    input: { sync },
-  });
+  const actor = startRoot(capacityMachine, { id: 'replicated-capacity', clock: services.clock, input: { sync } });
 
   function report(reply: StorageReply, done: (ok: boolean) => void): void {
     const found = reply.ok

@@ -23,7 +23,7 @@ export interface View {
   readonly memory: Memory;
 }
 
-/** Lost when the peer restarts. Every entry names the session, epoch or attachment that it is about. */
+/** Lost when the peer restarts, and after a throw. Every entry names the session, epoch or attachment that it is about. */
 export interface Memory {
   /** The id of the retired copy that has been deleted. */
   readonly deleted: string | null;
@@ -55,6 +55,8 @@ export interface Task {
   readonly command: VolumeCommand | ContainersCommand;
   /** How the outcome changes the memory. */
   readonly done?: (memory: Memory, reply: StorageReply) => Memory;
+  /** The pause after a success, for a task that stays due. */
+  readonly intervalMs?: number;
 }
 
 /** Waits until no container of these pods runs, and kills them if `kill` is set. */
@@ -63,6 +65,9 @@ export interface ContainersCommand {
   readonly pods: readonly string[];
   readonly kill: boolean;
 }
+
+export const involves = (record: VolumeRecord | null, node: string): boolean =>
+  record !== null && [...record.copies, ...record.retired, record.attachment].some((each) => each?.node === node);
 
 export const attachmentHere = ({ record, node }: Pick<View, 'record' | 'node'>): Attachment | null =>
   record?.attachment?.node === node ? record.attachment : null;
@@ -87,7 +92,7 @@ export const emptyMemory: Memory = {
 };
 
 /**
- * The memory of a peer that has just started. Its last run may have begun a writer or a resync that it never
+ * The memory of an agent that has just started. Its last run may have begun a writer or a resync that it never
  * reported. Their writes may still be on their way, so neither is begun again under the same name.
  */
 export function inheritedMemory(record: VolumeRecord, node: string): Memory {

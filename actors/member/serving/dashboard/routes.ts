@@ -43,7 +43,7 @@ export const dashboardPrefix = '/shoal/v1/dashboard/';
 /** The ids of a pod's actors start with KIND/NAMESPACE/NAME/. */
 const podActorKinds = ['pod', 'container', 'volumes', 'resize'];
 /** The actors of a node whose ids name no object. */
-const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'eviction/'];
+const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'eviction/', 'replicated-volumes/'];
 
 /** Returns a handler that says whether the request was for the dashboard. */
 export function createDashboardRoutes(

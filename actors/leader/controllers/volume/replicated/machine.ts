@@ -136,8 +136,10 @@ function withTimeouts(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
     phase === 'fencing' || phase === 'blocked' ? !isServing(copy) : !hasMark(copy, mark),
   );
   const isCheckpoint = phase === 'checkpointing';
-  // Writes matter more than a checkpoint.
-  if (late.length === 0 || (isCheckpoint && members.length - late.length < record.requiredCopies)) return record;
+  // Writes matter more than a checkpoint, and only the attachment's node can start the next epoch's writer.
+  const isNeeded =
+    members.length - late.length < record.requiredCopies || late.some(({ node }) => node === record.attachment?.node);
+  if (late.length === 0 || (isCheckpoint && isNeeded)) return record;
   const timeoutMs = isCheckpoint ? replicatedLimits.checkpointTimeoutMs : replicatedLimits.stepTimeoutMs;
   if (!facts.hasWaited(`${phase} ${epoch} ${mark}`, timeoutMs)) return record;
   return withCopies(record, (copy) =>
