@@ -228,7 +228,7 @@ function dependencies(
       const ready = (): void => handle(() => {
         if (facts.volumes === 'mounting') facts.volumes = 'mounted';
       });
-      volumes.setUp(facts.pod, ready, (message) => handle(() => { facts.mountError = message; }));
+      volumes.setUp(facts.pod, ready, (message, reason) => handle(() => { facts.mountError = { message, ...reason && { reason } }; }));
     },
     unmountVolumes() {
       if (facts.volumes === 'unmounting' || facts.volumes === 'unmounted') return;

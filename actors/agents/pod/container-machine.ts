@@ -22,7 +22,7 @@ import { words } from './words.ts';
 import { dueDifferences } from './resize.ts';
 
 export type ContainerEvent =
-  | { readonly type: 'start' }
+  | { readonly type: 'start' | 'pull' }
   | ({ readonly type: 'stop' } & StopOrder)
   | { readonly type: 'facts.changed' | 'runtime.up' | 'grace.expired' }
   | CallEvent
@@ -42,6 +42,12 @@ const hook = (name: 'postStart' | 'preStop') => ({
   src: 'runHandler' as const,
   input: ({ context }: Args) => container.hookInput(context, name),
 });
+
+const launchEvents = {
+  stop: { actions: ['acceptStop', 'tellLaunch'] },
+  'facts.changed': { actions: 'tellLaunch' },
+  'runtime.up': { actions: 'tellLaunch' },
+} as const;
 
 export const containerMachine = setup({
   types: { context: {} as ContainerContext, input: {} as ContainerInput, events: {} as ContainerEvent },
@@ -116,6 +122,17 @@ export const containerMachine = setup({
         { guard: 'isWanted', target: 'deciding', actions: 'clearStop' },
         { guard: and(['mustStop', 'isRunning']), target: 'running' },
       ],
+      on: { pull: 'pulling' },
+    },
+    // Fetches the image ahead of the pod's start.
+    pulling: {
+      invoke: {
+        id: 'launch',
+        src: 'launchMachine',
+        input: ({ context: { deps, name } }) => ({ deps, name, imageOnly: true }),
+        onDone: 'stopped',
+      },
+      on: launchEvents,
     },
     deciding: {
       always: [
@@ -134,11 +151,7 @@ export const containerMachine = setup({
         input: ({ context: { deps, name } }) => ({ deps, name }),
         onDone: 'deciding',
       },
-      on: {
-        stop: { actions: ['acceptStop', 'tellLaunch'] },
-        'facts.changed': { actions: 'tellLaunch' },
-        'runtime.up': { actions: 'tellLaunch' },
-      },
+      on: launchEvents,
     },
     running: {
       entry: 'beginRun',

@@ -78,9 +78,9 @@ function troubleOf({ context, children, value }: Snapshot): Trouble | null {
   if (typeof value === 'object' && context.stopCause === 'postStart') {
     return { reason: 'PostStartHookError', message: 'PostStartHook failed' };
   }
-  if (value !== 'launching' && value !== 'backOff') return null;
   const launch = children['launch']?.getSnapshot() as SnapshotFrom<typeof launchMachine> | undefined;
   if (launch?.context.trouble) return launch.context.trouble;
+  if (value !== 'launching' && value !== 'backOff') return null;
   const last = latest(context);
   if (last?.fact.state !== 'exited' || !restarts(context)) return null;
   if (last.cause === 'ContainerCannotRun') return { reason: 'RunContainerError', message: last.fact.message };

@@ -68,7 +68,7 @@ export interface PodContext {
   creatingSandbox: boolean;
   volumes: 'unknown' | 'mounting' | 'mounted' | 'unmounting' | 'unmounted';
   /** The last failure while they were `mounting`. */
-  mountError?: string;
+  mountError?: Partial<Trouble>;
   probes?: ProbeCount[];
 }
 

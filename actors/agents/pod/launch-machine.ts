@@ -5,7 +5,7 @@
 // Each failure sets `trouble`, which becomes the container's waiting reason, and records an event.
 // A create or start call is never abandoned, because it could leave a container that nobody stops.
 
-import { assertEvent, assign, enqueueActions, not, setup } from 'xstate';
+import { and, assertEvent, assign, enqueueActions, not, setup } from 'xstate';
 import { assert } from '../../../cluster/assert.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { ContainerSpec, RuntimeCall } from '../../../cluster/ports.ts';
@@ -22,6 +22,8 @@ import { words } from './words.ts';
 export interface LaunchInput {
   readonly deps: PodDependencies;
   readonly name: string;
+  /** Ends as soon as the image is on the node. */
+  readonly imageOnly?: boolean;
 }
 
 export interface LaunchContext extends LaunchInput {
@@ -49,6 +51,7 @@ export const launchMachine = setup({
   types: { context: {} as LaunchContext, input: {} as LaunchInput, events: {} as LaunchEvent },
   actors: { runtimeCall },
   guards: {
+    isImageOnly: ({ context }) => context.imageOnly === true,
     isCancelled: ({ context }) => context.cancelled,
     isCreated: ({ context }) => factOf(context)?.state === 'created',
     canStart: ({ context }) => factOf(context)?.state === 'created' && !context.cancelled,
@@ -126,7 +129,9 @@ export const launchMachine = setup({
   on: { stop: { actions: 'cancel' } },
   states: {
     // The peer may have restarted between creating the container and starting it.
-    resuming: { always: [{ guard: 'isCreated', target: 'starting' }, { target: 'preparing' }] },
+    resuming: {
+      always: [{ guard: and(['isCreated', not('isImageOnly')]), target: 'starting' }, { target: 'preparing' }],
+    },
     preparing: {
       always: [
         { guard: 'isCancelled', target: 'done' },
@@ -146,7 +151,7 @@ export const launchMachine = setup({
           invoke: calling(({ image }) => ({ call: 'image', image })),
           on: {
             'call.done': [
-              { guard: 'imageIsPresent', target: 'configuring', actions: ['clearTrouble', 'reportPresent'] },
+              { guard: 'imageIsPresent', target: 'imageReady', actions: ['clearTrouble', 'reportPresent'] },
               {
                 guard: 'pullsNever',
                 target: 'imageBackOff',
@@ -162,7 +167,7 @@ export const launchMachine = setup({
           entry: 'reportPulling',
           invoke: calling(({ image }) => ({ call: 'pull', image })),
           on: {
-            'call.done': { target: 'configuring', actions: ['clearTrouble', 'reportPulled'] },
+            'call.done': { target: 'imageReady', actions: ['clearTrouble', 'reportPulled'] },
             'call.failed': [
               { guard: 'runtimeIsDown', target: 'imageBackOff', actions: ['noteFailure', 'reportFailure'] },
               { target: 'pullFailed', actions: ['noteFailure', 'reportPullFailed', 'reportReason'] },
@@ -174,6 +179,7 @@ export const launchMachine = setup({
           entry: ['notePullBackOff', 'reportPullBackOff', 'reportReason'],
           after: { pullBackOff: 'resolving' },
         },
+        imageReady: { always: [{ guard: 'isImageOnly', target: '#launch.done' }, { target: 'configuring' }] },
         // Waits here while a ConfigMap, a Secret or a volume is missing.
         configuring: {
           entry: 'configure',

@@ -14,6 +14,7 @@
 // list. In `ended`, nothing of the pod is left on the node.
 
 import { and, assertEvent, assign, cancel, enqueueActions, not, or, setup } from 'xstate';
+import { isSingleReplica } from '../../../cluster/state/exclusive-claims.ts';
 import { retryDelayMs } from './backoff.ts';
 import { everything, garbage, liveSandboxes, unstarted } from './cleanup.ts';
 import type { Cleaner } from './cleanup.ts';
@@ -74,6 +75,7 @@ export const podMachine = setup({
     wasEvicted: ({ context }) => (context.verdict ?? context.deps.facts.pod.status)?.reason === 'Evicted',
     hasSandbox: ({ context }) => currentSandbox(context.deps.facts)?.fact.running === true,
     hasSandboxProblem: ({ context: { deps } }) => sandboxProblem(deps.facts.pod, deps.lookup) !== null,
+    needsImagesFirst: ({ context: { deps: { facts } } }) => facts.volumes === 'unknown' && isSingleReplica(facts.pod),
     volumesMounted: ({ context }) => context.deps.facts.volumes === 'mounted',
     volumesUnmounted: ({ context }) => context.deps.facts.volumes === 'unmounted',
     initContainerDone: ({ context }) => order.initIsDone(context, context.initIndex),
@@ -86,6 +88,9 @@ export const podMachine = setup({
   },
   delays: { sandboxRetry: ({ context }) => retryDelayMs(context.sandboxFailures) },
   actions: {
+    pullImages: ({ context: { deps: { facts: { pod } }, containers } }) => {
+      for (const { name } of [...initContainersOf(pod), ...pod.spec.containers]) containers.send(name, { type: 'pull' });
+    },
     mountVolumes: ({ context }) => context.deps.mountVolumes(),
     unmountVolumes: ({ context }) => context.deps.unmountVolumes(),
 
@@ -185,11 +190,19 @@ export const podMachine = setup({
       initial: 'mounting',
       states: {
         mounting: {
-          entry: 'mountVolumes',
-          always: [
-            { guard: 'hasSandboxProblem', target: 'sandboxBackOff' },
-            { guard: 'volumesMounted', target: 'creatingSandbox' },
-          ],
+          initial: 'deciding',
+          states: {
+            deciding: { always: [{ guard: 'needsImagesFirst', target: 'images' }, { target: 'volumes' }] },
+            // Asking for its claim stops the pod that has it, which is in vain if an image can't be pulled.
+            images: { entry: 'pullImages', always: { guard: 'allStopped', target: 'volumes' } },
+            volumes: {
+              entry: 'mountVolumes',
+              always: [
+                { guard: 'hasSandboxProblem', target: '#pod.active.sandboxBackOff' },
+                { guard: 'volumesMounted', target: '#pod.active.creatingSandbox' },
+              ],
+            },
+          },
         },
         creatingSandbox: {
           invoke: {

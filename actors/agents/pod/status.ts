@@ -126,8 +126,8 @@ function stateOf(view: PodView, name: string, last: KnownContainer | null, place
   if (trouble !== null) return { waiting: trouble };
   if (last?.fact.state === 'exited') return { terminated: terminated(last, place) };
   const reason = initContainersOf(pod).length > 0 && role !== 'ephemeral' ? 'PodInitializing' : 'ContainerCreating';
-  const message = view.sandboxError ?? (view.facts.volumes === 'mounting' ? view.facts.mountError : undefined);
-  return { waiting: { reason, ...message === undefined ? {} : { message } } };
+  if (view.sandboxError !== null) return { waiting: { reason, message: view.sandboxError } };
+  return { waiting: { reason, ...view.facts.volumes === 'mounting' && view.facts.mountError } };
 }
 
 function terminated(known: KnownContainer, place: StatusPlace): NonNullable<ContainerState['terminated']> {

@@ -15,6 +15,7 @@ import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/workloads.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { withSingleReplicaMark } from '../../../cluster/state/exclusive-claims.ts';
 import { claimable, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsOf } from '../../../cluster/state/timings.ts';
@@ -83,8 +84,8 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
 const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
   owner: set, template: set.spec.template,
   user: controllerUser(set.kind === 'ReplicaSet' ? 'replicaset-controller' : 'replication-controller'),
-  newPod: () => withFastFailover(
-    podFromTemplate(set, set.spec.template, context), set.spec.template, timingsOf(state).tolerationSeconds),
+  newPod: () => withSingleReplicaMark(state, set, withFastFailover(
+    podFromTemplate(set, set.spec.template, context), set.spec.template, timingsOf(state).tolerationSeconds)),
 });
 
 // ── status ───────────────────────────────────────────────────────────────────────────────────────────────

@@ -22,6 +22,7 @@ import type { Rounds } from './mutatingwebhooks.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { oneDefault, ranked } from './priority.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
+import { warnOfSharedClaims } from './shared-claims.ts';
 import { withServiceAccount } from './serviceaccount.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
@@ -51,6 +52,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
+  { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'VersionSkew', validate: checkVersionSkew },
 ];
 

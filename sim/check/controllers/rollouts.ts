@@ -59,6 +59,14 @@ export function createRolloutsOracle(
     return [since, ...near.map(({ revision }) => revision).filter((revision) => revision < until)];
   }
 
+  /** Whether a pod of the Deployment waited for its claim at `seen` or later, so that the old one had to stop first. */
+  function wasClaimWanted(seen: number, key: ObjectKey): boolean {
+    const { namespace, name } = splitKey(key), prefix = `${resources.pods}/${namespace}/`;
+    return history.after(prefix, 0, Infinity).some((change) => change.key.startsWith(`${prefix}${name}-`)
+      && (change.revision > seen || history.objectAt(change.key, seen) === change.object)
+      && (change.object as Pod).status?.containerStatuses?.[0]?.state?.waiting?.reason === 'WaitingForClaim');
+  }
+
   /** The sets were given new sizes, some of them smaller ones, or larger ones. */
   function checkSizes(seen: number, uid: string, changes: readonly Change[]): void {
     const key = history.keyOfUid(uid), revision = changes[0]?.revision ?? 0;
@@ -68,7 +76,7 @@ export function createRolloutsOracle(
     const names = changes.map(({ key: set }) => splitKey(set).name).join(' and ');
     for (const wrong of [missingAfter, excessAfter]) {
       const found = all.map((rollout) => (rollout === null ? null : wrong(rollout, sizes)));
-      if (found.includes(null)) continue;
+      if (found.includes(null) || (wrong === missingAfter && wasClaimWanted(seen, key))) continue;
       report('rollout-as-told', `${key} scaled ${names} at revision ${revision}, which leaves ${found[0]}`);
     }
   }

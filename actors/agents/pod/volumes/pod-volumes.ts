@@ -8,6 +8,8 @@ import { startRoot } from '../../../core/root.ts';
 import type { PeerServices, RuntimeResult } from '../../../core/services.ts';
 import { nodeDns } from '../../dns/node-dns.ts';
 import { callEach, callVolumes, writesEtcFiles } from './calls.ts';
+import { createClaimGate } from './claim-gate.ts';
+import type { ClaimGate, Obstacle } from './claim-gate.ts';
 import type { CsiVolumes } from './csi/node-volumes.ts';
 import { createCsiVolumes } from './csi/node-volumes.ts';
 import { createPodCsiMounts } from './csi/pod-mounts.ts';
@@ -25,7 +27,7 @@ import { within } from '../../../core/supervisor.ts';
 export interface PodVolumes {
   pod(): Pod;
   /** Calls `ready` once every volume is set up. Replaces an earlier callback. */
-  whenReady(ready: () => void, failed?: (message: string) => void): void;
+  whenReady(ready: () => void, failed?: MountFailed): void;
   /** Syncs for a container that is about to be created. `done` is called even if the sync fails or is stopped. */
   prepare(pod: Pod, podIP: string, done: (status: VolumeStatus) => void, sandbox?: string): void;
   /** What is set up now. */
@@ -36,9 +38,14 @@ export interface PodVolumes {
   invalidate(): void;
   /** The record of a replicated volume changed. */
   recordChanged(): void;
+  /** Another pod of this node changed or ended, which may have freed a claim. */
+  neighborsChanged(): void;
   /** Calls `synced` once the pod's replicated volumes have been written out. */
   stop(synced?: () => void): void;
 }
+
+/** `reason` replaces the containers' usual waiting reason. */
+export type MountFailed = (message: string, reason?: string) => void;
 
 export interface Prepared extends Wanted {
   readonly path: string;
@@ -63,6 +70,7 @@ export function createPodVolumes(
   initial: Pod,
   pull: PullImage = (image, done) => services.runtime({ call: 'pull', image }, done),
   csiVolumes: CsiVolumes = createCsiVolumes(services, recorder),
+  gate: ClaimGate = createClaimGate(() => [initial]),
 ): PodVolumes {
   const prepared = new Map<string, Prepared>();
   const errors = new Map<string, string>();
@@ -77,12 +85,26 @@ export function createPodVolumes(
   let podIP = pod.status?.podIP;
   let sandboxId: string | undefined;
   let onReady: (() => void) | null = null;
-  let onFailure: ((message: string) => void) | undefined;
+  let onFailure: MountFailed | undefined;
+  /** What kept the pod from its claims in the last sync. */
+  let obstacle: Obstacle | null = null;
   let stopped = false;
   const id = `volumes/${pod.metadata.namespace}/${pod.metadata.name}/${pod.metadata.uid}`;
   const actor = startRoot(syncMachine, { id, clock: services.clock, input: { sync } });
 
   function sync(): void {
+    gate.enter(services, pod, (found) => {
+      if (stopped) return;
+      const isNews = found?.message !== obstacle?.message;
+      obstacle = found;
+      if (found === null) return setUpAll();
+      if (isNews) recorder.event(pod, 'Normal', found.reason ?? 'FailedMount', found.message);
+      onFailure?.(found.message, found.reason);
+      actor.send({ type: 'failed' });
+    });
+  }
+
+  function setUpAll(): void {
     const waiters = awaitingSync.splice(0);
     errors.clear();
     const due = wanted().filter(({ name, call }) => stale.has(name) || !sameContent(call, prepared.get(name)?.call));
@@ -197,6 +219,9 @@ export function createPodVolumes(
     recordChanged() {
       within(services, replicated.changed);
       if (replicated.isOverdue()) changed();
+    },
+    neighborsChanged() {
+      if (obstacle !== null) changed();
     },
     stop(synced) {
       stopped = true;

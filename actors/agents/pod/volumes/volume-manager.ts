@@ -7,13 +7,14 @@ import type { Concerns } from '../../../../cluster/state/concerns.ts';
 import type { Recorder } from '../../../core/recorder.ts';
 import type { PeerServices, RuntimeResult } from '../../../core/services.ts';
 import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.ts';
+import { createClaimGate } from './claim-gate.ts';
 import { planMountPoints, planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
 import { createCsiVolumes } from './csi/node-volumes.ts';
 import { filesInMemoryBytes, measureFootprint } from './footprint.ts';
 import type { Footprint } from './footprint.ts';
 import { createPodVolumes } from './pod-volumes.ts';
-import type { PodVolumes, PullImage } from './pod-volumes.ts';
+import type { MountFailed, PodVolumes, PullImage } from './pod-volumes.ts';
 import { mountedVolumes } from './wanted.ts';
 import { measureEmptyDirs } from './measure.ts';
 import { hasFeature } from '../../../core/kubelet-settings.ts';
@@ -21,7 +22,7 @@ import { hasFeature } from '../../../core/kubelet-settings.ts';
 /** Callbacks are called synchronously if there is nothing to wait for. */
 export interface VolumeManager {
   /** Retries until every volume is set up, then calls `ready` and keeps the volumes current. */
-  setUp(pod: Pod, ready: () => void, failed?: (message: string) => void): void;
+  setUp(pod: Pod, ready: () => void, failed?: MountFailed): void;
   /** Adds the container's mounts to its spec and creates it in the runtime. */
   createContainer(pod: Pod, podIP: string, spec: ContainerSpec, done: (result: RuntimeResult) => void): void;
   /** Call once none of the pod's containers will run again. It waits for CSI drivers. If the rest fails, `sweep` retries. */
@@ -55,6 +56,7 @@ export function createVolumeManager(
   /** Pods that have ended but may still have leftovers. Those go even though the pod's object stays. */
   const ended = new Set<string>();
   const csi = createCsiVolumes(services, recorder);
+  const gate = createClaimGate(() => [...active.values()].map((volumes) => volumes.pod()));
   let listed = !hasVolumesPort(services),
     knowsLeftovers = listed;
 
@@ -65,9 +67,13 @@ export function createVolumeManager(
   const ownerOf = (pod: Pod): PeerServices => servicesOf(pod.metadata.uid) ?? services;
 
   function volumesOf(pod: Pod): PodVolumes {
-    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(ownerOf(pod), recorder, pod, pull, csi);
+    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(ownerOf(pod), recorder, pod, pull, csi, gate);
     active.set(pod.metadata.uid, volumes);
     return volumes;
+  }
+
+  function retryClaims(): void {
+    for (const volumes of active.values()) volumes.neighborsChanged();
   }
 
   function tearDown(uid: string, done: () => void): void {
@@ -77,6 +83,8 @@ export function createVolumeManager(
     else ended.add(uid);
     if (volumes === undefined && !isLeftover) return csi.release(uid, done);
     active.delete(uid);
+    gate.leave(uid);
+    retryClaims();
     const release = (): void => csi.release(uid, () => remove(uid, volumes, done));
     if (volumes === undefined) release();
     else volumes.stop(release);
@@ -166,6 +174,7 @@ export function createVolumeManager(
         const pod = object as Pod;
         if (pod.spec.volumes !== undefined) active.get(pod.metadata.uid)?.changed(pod);
       }
+      if (pods.has(services.self.name)) retryClaims();
       if (references.size === 0 && !tokenKeys) return;
       for (const volumes of active.values()) {
         const { metadata, spec } = volumes.pod();

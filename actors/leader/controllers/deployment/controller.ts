@@ -12,8 +12,10 @@ import type { ObjectKey } from '../../../../cluster/ids.ts';
 import {
   controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
+import { isActive } from '../../../../cluster/objects/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Deployment, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
+import { isSingleReplica, isWaitingForClaim } from '../../../../cluster/state/exclusive-claims.ts';
 import { claimable, get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
@@ -91,7 +93,7 @@ function deploymentsOf(state: State, { key, object, previous }: Change): readonl
     });
     return owned.length > 0 ? [...new Set(owned)] : adopters(state, namespace, object as ReplicaSet);
   }
-  // Recreate waits for the last old pod to go; nothing else of a pod matters here.
+  // Recreate waits for the last old pod to go, and a rolling update for a new one to ask for its claim.
   if (resource !== resources.pods || previous === null) return [];
   const owner = controllerOf(object);
   if (owner?.kind !== 'ReplicaSet') return [];
@@ -99,7 +101,8 @@ function deploymentsOf(state: State, { key, object, previous }: Change): readonl
   const above = set === null ? null : controllerOf(set);
   if (above === null) return [];
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, above.name));
-  return deployment === null || isRolling(deployment) ? [] : [keyOf(resources.deployments, deployment)];
+  if (deployment === null || (isRolling(deployment) && !awaitsHandOver(object as Pod))) return [];
+  return [keyOf(resources.deployments, deployment)];
 }
 
 function adopters(state: State, namespace: string, set: ReplicaSet): readonly string[] {
@@ -146,7 +149,23 @@ function rollingUpdate(state: State, rollout: Rollout, context: ReconcileContext
   if (grown !== null) return conclude(rollout, [grown], [], context, 'rollout');
   const shrunk = shrinkOld(deployment, newSet, oldSets);
   if (shrunk.length > 0) return conclude(rollout, shrunk, [], context, 'rollout');
-  return finish(rollout, context);
+  return handOver(state, rollout, newSet, context) ?? finish(rollout, context);
+}
+
+const awaitsHandOver = (pod: Pod): boolean => isSingleReplica(pod) && isWaitingForClaim(pod) && isActive(pod);
+
+/** Stops the old pod although the new one isn't available, because the new one needs its claim. */
+function handOver(state: State, rollout: Rollout, newSet: ReplicaSet, context: ReconcileContext): Reconciliation | null {
+  const shrunk = rollout.oldSets.filter((set) => replicasOf(set) > 0).map((set) => ({ set, replicas: 0 }));
+  if (shrunk.length === 0) return null;
+  const pod = claimable<Pod>(state, resources.pods, newSet)
+    .find((each) => controllerOf(each)?.uid === newSet.metadata.uid && awaitsHandOver(each));
+  if (pod === undefined) return null;
+  const message = `Stopping the old pod first: the new pod ${pod.metadata.name} has its images, `
+    + 'and only one of them may write to their claim at a time';
+  const note: Note = { object: rollout.deployment, type: 'Normal', reason: 'HandingOverClaim', message };
+  const { steps } = conclude(rollout, shrunk, [], context, 'rollout');
+  return { steps: steps.map((step) => ({ ...step, notes: [note, ...step.notes ?? []] })) };
 }
 
 function recreate(state: State, rollout: Rollout, context: ReconcileContext): Reconciliation {

@@ -4,7 +4,7 @@
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import { inSyncSet, isOpen } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeFacts } from './facts.ts';
+import type { VolumeFacts, VolumeUser } from './facts.ts';
 
 export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment } = record;
@@ -13,7 +13,7 @@ export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): Volu
   const state = attachment.report?.state;
   const isFormatted = state === 'mounted' || (state === 'formatted' && record.formattedBytes === 0);
   const next = isFormatted ? { ...record, formattedBytes: record.sizeBytes } : record;
-  const current = { ...attachment, pods: podsOf(attachment, facts) };
+  const current = { ...attachment, pods: podsOf(attachment, facts, canGrow(record, facts)) };
   return { ...next, attachment: hasEnded(record, current, facts) ? null : current };
 }
 
@@ -41,11 +41,16 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   };
 }
 
-/** Pods join only while an earlier one remains, so that the node never unmounts under a pod that it has been given. */
-function podsOf({ node, pods }: Attachment, facts: VolumeFacts): readonly string[] {
+/**
+ * Pods join only while an earlier one remains, so that the node never unmounts under a pod that it has been given.
+ * A volume grows only while it is unmounted, so a pod that waits for another anyway then waits for the next attachment.
+ */
+function podsOf({ node, pods }: Attachment, facts: VolumeFacts, isGrowthDue: boolean): readonly string[] {
   const here = facts.users.filter((user) => user.node === node);
   if (!here.some(({ uid }) => pods.includes(uid))) return [];
-  return here.filter(({ uid, isTerminating }) => pods.includes(uid) || !isTerminating).map(({ uid }) => uid);
+  const mayJoin = ({ isTerminating, waitsFor = [] }: VolumeUser): boolean =>
+    !isTerminating && !(isGrowthDue && waitsFor.length > 0);
+  return here.filter((user) => pods.includes(user.uid) || mayJoin(user)).map(({ uid }) => uid);
 }
 
 function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, facts: VolumeFacts): boolean {

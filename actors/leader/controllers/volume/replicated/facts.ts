@@ -9,7 +9,7 @@ export interface VolumeFacts {
   /** Its claim is gone, and its reclaim policy is Delete. */
   readonly isDeleted: boolean;
   /** The scheduled pods that use its claim and have not ended, oldest first. */
-  readonly users: readonly { readonly uid: string; readonly node: string; readonly isTerminating: boolean }[];
+  readonly users: readonly VolumeUser[];
   /** The node for which the volume was provisioned. */
   readonly selectedNode: string | null;
   node(name: string): NodeFacts;
@@ -25,6 +25,14 @@ export interface VolumeFacts {
   newKey(): string;
   /** Random text that is valid in a file name. */
   suffix(): string;
+}
+
+export interface VolumeUser {
+  readonly uid: string;
+  readonly node: string;
+  readonly isTerminating: boolean;
+  /** The uids of the running pods that must stop before its node starts it. */
+  readonly waitsFor?: readonly string[];
 }
 
 export interface NodeFacts {

@@ -15,6 +15,7 @@ import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/r
 import { claimKey, claimNamesOf } from '../../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../../../../cluster/objects/types.ts';
+import { predecessorsOf } from '../../../../../cluster/state/exclusive-claims.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { rankedBy } from './facts.ts';
@@ -69,6 +70,7 @@ export function usersOf(state: State, claim: PersistentVolumeClaim | null): Volu
     uid: pod.metadata.uid,
     node: pod.spec.nodeName ?? '',
     isTerminating: isTerminating(pod),
+    waitsFor: predecessorsOf(state, pod, claim, pods).map(({ metadata }) => metadata.uid),
   }));
 }
 
