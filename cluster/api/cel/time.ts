@@ -70,7 +70,7 @@ export function parseDuration(text: string): Duration | null {
   const sign = /^[+-]/.exec(text)?.[0] ?? '', body = text.slice(sign.length);
   if (body === '0') return new Duration(0n);
   if (body === '' || text.length > 200) return null;
-  const part = /(\d*)(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/y;
+  const part = /(\d*)(?:\.(\d*))?(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/y;
   let nanos = 0n;
   while (part.lastIndex < body.length) {
     const found = part.exec(body);

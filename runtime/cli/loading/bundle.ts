@@ -35,9 +35,9 @@ export async function bundleProgram(root: string, entry: string): Promise<Bundle
     write: false,
     metafile: true,
   }).finally(stop);
-  // One character beyond ASCII would double the script's size in memory. esbuild escapes all but those in comments.
+  // One character beyond ASCII would double the script's size in memory. esbuild escapes those in strings.
   const script = (outputFiles[0]?.text ?? '').replaceAll(/^ *(\/\/|\/?\*).*/gm, (line) =>
-    line.replaceAll(/[^ -~]/g, '?'),
+    line.replaceAll(/\P{ASCII}/gu, '?'),
   );
   return { script, inputs: Object.keys(metafile.inputs) };
 }
@@ -52,7 +52,7 @@ function keepLocations(root: string): Plugin {
         if (file.includes('node_modules/')) return null;
         const contents = readFileSync(path, 'utf8')
           .replaceAll(/\bimport\.meta\b/g, () => `__metaOf(${JSON.stringify(file)})`)
-          .replaceAll(/\bawait import\((?!\s*['"])/g, 'await __importUnbundled(');
+          .replaceAll(/(?<![.\w])import\((?!\s*['"])/g, '__importUnbundled(');
         return { contents, loader: extname(path) === '.ts' ? 'ts' : 'js' };
       });
     },

@@ -1,7 +1,7 @@
 // Keeps a checkout's bundle current: the first command after a change to the sources builds it again.
 
 import { mkdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 
 export const checkoutBundleFile = 'node_modules/.cache/shoal/program.js';
 
@@ -28,11 +28,13 @@ export async function checkoutBundle(root: string, entry: string): Promise<Buffe
     mkdirSync(dirname(file), { recursive: true });
     const { bundleProgram } = await import('./bundle.ts');
     const { replaceFile } = await import('../../host/replace-file.ts');
-    const startMs = Date.now();
+    // A file's time has fractions of a millisecond.
+    const startMs = Date.now() + 1;
     const { script, inputs } = await bundleProgram(root, entry);
     // npm writes its own lock file whenever it changes a library.
     const own = inputs.filter((input) => !input.includes('node_modules/'));
-    const files = [...own, 'node_modules/.package-lock.json', 'runtime/cli/loading/bundle.ts'];
+    const bundler = relative(root, join(import.meta.dirname, 'bundle.ts'));
+    const files = [...own, 'node_modules/.package-lock.json', bundler];
     const text = Buffer.from(`//${JSON.stringify(files.map((input) => [input, stampOf(input)]))}\n${script}`);
     // A file that was saved during the build may be in the bundle as it was before.
     const times = files.map((input) => statSync(join(root, input)).mtimeMs);

@@ -2,7 +2,8 @@
 // runs, so it lacks every function; this one is taken afterwards.
 
 import { mkdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 import { compileCacheDir } from '../../host/compile-cache.ts';
@@ -19,7 +20,9 @@ export function compileWithCache(source: Buffer, filename: string, use: string):
   // V8 checks its version and flags, but only the length of the source, and it trusts the data.
   const sourceSum = crc32(source);
   const checksum = (data: Uint8Array): number => crc32(data, sourceSum);
-  const file = join(compileCacheDir(), `${use}-${process.getuid?.()}-${crc32(filename).toString(16)}`);
+  // The folder is named like Node's own, which `shoal uninstall` removes. The tag stands for V8's version and flags.
+  const folder = join(compileCacheDir(), `${process.version}-bundle-${process.getuid?.()}`);
+  const file = join(folder, `${use}-${crc32(`${filename} ${cachedDataVersionTag()}`).toString(16)}`);
   let cachedData: Buffer | undefined;
   try {
     const stored = readFileSync(file);
@@ -34,7 +37,7 @@ export function compileWithCache(source: Buffer, filename: string, use: string):
     keep() {
       if (isCached) return;
       try {
-        mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+        mkdirSync(folder, { recursive: true, mode: 0o700 });
         const data = script.createCachedData();
         const header = Buffer.alloc(4);
         header.writeUInt32BE(checksum(data));
