@@ -37,7 +37,7 @@ const longest = e2e('three-hosts', 'docker', 'machines', 'package', 'dashboard',
 /** Without root, the process runtime has no cgroups and no DNS, and commands may not touch the network. */
 const dependsOnRoot = new RegExp(
   String.raw`/(${[
-    'e2e/(commands|streams-process|pod-lifecycle)',
+    'e2e/(commands|process|streams-process|pod-lifecycle)',
     'contract/(containers|disk-full|hung-mounts|mounts|volumes|watchdog)',
     'runtime/(admin|host|storage)/.*',
     'process-runtime',

@@ -36,7 +36,8 @@ function run(name) {
 }
 
 if (wanted === '--list') {
-  for (const name of names) console.log(`${name.padEnd(14)}${summary(name)}`);
+  for (const name of names)
+    console.log(`${name.padEnd(Math.max(...names.map(({ length }) => length)) + 2)}${summary(name)}`);
 } else if (wanted !== undefined && !names.includes(wanted)) {
   console.error(`no trial is named "${wanted}"; there are: ${names.join(', ')}`);
   process.exitCode = 2;

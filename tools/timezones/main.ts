@@ -1,4 +1,4 @@
-// `npm run timezones [-- ZONEINFO_DIR]`: regenerates cluster/timezones/data.json from the compiled IANA database,
+// `npm run timezones [-- ZONEINFO_DIR [FILE]]`: regenerates cluster/timezones/data.json from the compiled IANA database,
 // which is in the public domain. cluster/timezones/zones.ts describes the encoding.
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const zones: Record<string, string> = {};
 for (const [, name = ''] of index.matchAll(/^Z (\S+)/gm)) zones[name] = encode(readFileSync(join(dir, name)));
 for (const [, target = '', name = ''] of index.matchAll(/^L (\S+) (\S+)/gm)) zones[name] = target;
 writeFileSync(
-  new URL('../../cluster/timezones/data.json', import.meta.url),
+  process.argv[3] ?? new URL('../../cluster/timezones/data.json', import.meta.url),
   `${JSON.stringify({ version, zones }, null, 1)}\n`,
 );
 console.log(`wrote ${Object.keys(zones).length} time zones of release ${version}`);

@@ -1,0 +1,69 @@
+# What takes too long for every change: fresh seeds and the trials each night, and the mutants each week.
+name: Scheduled
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+    - cron: '17 5 * * 0'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  seeds:
+    if: github.event.schedule != '17 5 * * 0'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      - name: Simulate 1,000 seeds that no earlier run has had
+        run: |
+          first=$((1000000 + GITHUB_RUN_NUMBER * 1000))
+          npm run sim -- swarm --seeds "$first..$((first + 999))" --workers 4 --keep-going --save-failures failures
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failed-seeds
+          path: failures/
+
+  mutants:
+    if: github.event.schedule != '17 2 * * *'
+    strategy:
+      fail-fast: false
+      matrix:
+        area: [raft, gossip, api, scheduler, controllers]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run sim -- mutants --area ${{ matrix.area }} --workers 4
+
+  trials:
+    if: github.event.schedule != '17 5 * * 0'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install what the trials need
+        run: |
+          sudo env "PATH=$PATH" .ci/run --install
+          sudo apt-get install -y --no-install-recommends postgresql
+      - name: Check out 0.3.0, for the rolling upgrade
+        run: |
+          git worktree add --detach ../previous 5345a715
+          cd ../previous && npm ci
+      - run: sudo env "PATH=$PATH" "SHOAL_PREVIOUS=$PWD/../previous" npm run trial

@@ -1,0 +1,12 @@
+// Divides the test files between `npm test` and `npm run test:hosts`. Each file is in exactly one tier.
+
+/** Three real peers that lose one. They run pods as processes, which needs neither root nor an engine. */
+const oneCluster = 'test/e2e/process.test.ts';
+
+export const tiers = ['basic', 'hosts'];
+
+export const tierOf = (file) =>
+  /^test\/(tidy\.|unit\/|scenario\/)/.test(file) || file === oneCluster ? 'basic' : 'hosts';
+
+export const otherTierHint =
+  "`npm run test:hosts` runs the rest: the adapters, the simulator's own tests, and clusters on separate hosts.";
