@@ -2,7 +2,7 @@
 
 import { objectKey } from '../../cluster/ids.ts';
 import { supervisionLimits } from '../../cluster/limits/supervision.ts';
-import { failuresAnnotation, failuresText } from '../../cluster/objects/node-failures.ts';
+import { failuresAnnotation, toPublish } from '../../cluster/objects/node-failures.ts';
 import { resources, updateOp } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Node } from '../../cluster/objects/types.ts';
 import { get } from '../../cluster/state/query.ts';
@@ -51,7 +51,8 @@ export function createFailureReport(services: PeerServices): FailureReport {
 
   function publish(): void {
     const node = ownNode();
-    const wanted = failuresText(services.failures?.current() ?? []);
+    const failures = toPublish(services.failures?.current() ?? []);
+    const wanted = failures.length === 0 ? undefined : JSON.stringify(failures);
     const { [failuresAnnotation]: current, ...others } = node?.metadata.annotations ?? {};
     if (wanted === undefined && current === undefined) return actor.send({ type: 'clean' });
     if (node === null || wanted === current || services.isStale?.() === true) return actor.send({ type: 'written' });

@@ -13,13 +13,20 @@ export interface PublishedFailure {
   readonly message: string;
 }
 
-/** The text stays the same while the same things keep failing, because each change is a write. */
-export function failuresText(failures: readonly PublishedFailure[]): string | undefined {
-  const published = failures
-    .toSorted((a, b) => Number(a.key !== null) - Number(b.key !== null))
-    .slice(0, supervisionLimits.publishedMax)
+type Timed = PublishedFailure & { readonly firstMs: number; readonly lastMs: number };
+
+/**
+ * The latest failures, newest first. Half of the places are kept for those of a whole agent or controller. The result
+ * stays the same while the same things keep failing, because each change is a write.
+ */
+export function toPublish(failures: readonly Timed[]): PublishedFailure[] {
+  const { publishedMax } = supervisionLimits;
+  const latest = failures.toSorted((a, b) => b.lastMs - a.lastMs);
+  const whole = latest.filter(({ key }) => key === null).slice(0, publishedMax / 2);
+  return [...new Set([...whole, ...latest])]
+    .slice(0, publishedMax)
+    .sort((a, b) => b.firstMs - a.firstMs)
     .map(({ name, key, message }) => ({ name, key: key === null ? null : printable(key, keyLengthMax), message }));
-  return published.length === 0 ? undefined : JSON.stringify(published);
 }
 
 export const printable = (text: string, lengthMax: number): string =>

@@ -115,7 +115,7 @@ function clocksOf({ clocks, faults }: FaultPlan): Pick<AuditContext, 'drift' | '
   return { drift: Math.max(...rates), hasTrueClocks: !isSet && rates.every((rate) => rate === 0) };
 }
 
-function simNode({ plan, heap, paths, lan }: World, machine: Machine): SimNode {
+function simNode({ plan, heap, paths, lan, throws }: World, machine: Machine): SimNode {
   const { name, host, storage, pressure, number } = machine;
   const hits = (fault: Fault): boolean => 'peer' in fault && fault.peer === number;
   return {
@@ -126,7 +126,7 @@ function simNode({ plan, heap, paths, lan }: World, machine: Machine): SimNode {
     routes: machine.traffic.routes,
     networkPlan: machine.podNetwork.plan,
     get run() {
-      return machine.runs;
+      return machine.runs + throws.inKubelet(number);
     },
     get lost() {
       return machine.lost;

@@ -9,11 +9,15 @@ export interface Throws {
   begin(fault: ThrowFault): () => void;
   /** Adds the faults in force to what a scenario injects by itself. */
   supervisionOf(peer: number, given: SupervisionOptions | undefined): SupervisionOptions;
+  /** How often the peer's kubelet and its pods' actors have thrown. */
+  inKubelet(peer: number): number;
 }
 
 export function createThrows(seed: number): Throws {
   const random = createRandom(hash32(seed, 0x7468726f));
   const inForce = new Set<ThrowFault>();
+  const kubeletThrows = new Map<number, number>();
+  const inKubelet = (peer: number): number => kubeletThrows.get(peer) ?? 0;
 
   function strikes(peer: number, { name, key = '' }: Unit): boolean {
     return [...inForce].some(
@@ -23,13 +27,18 @@ export function createThrows(seed: number): Throws {
   }
 
   return {
+    inKubelet,
     begin(fault) {
       inForce.add(fault);
       return () => inForce.delete(fault);
     },
     supervisionOf: (peer, given) => ({
       strict: true,
-      inject: (unit) => (inForce.size > 0 && strikes(peer, unit)) || given?.inject?.(unit) === true,
+      inject(unit) {
+        const throws = (inForce.size > 0 && strikes(peer, unit)) || given?.inject?.(unit) === true;
+        if (throws && unit.name === 'agents/kubelet') kubeletThrows.set(peer, inKubelet(peer) + 1);
+        return throws;
+      },
     }),
   };
 }

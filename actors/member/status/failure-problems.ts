@@ -1,7 +1,7 @@
 // The failures that peers have contained lately, as problems.
 
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { failuresOn } from '../../../cluster/objects/node-failures.ts';
+import { failuresOn, toPublish } from '../../../cluster/objects/node-failures.ts';
 import type { PublishedFailure } from '../../../cluster/objects/node-failures.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
@@ -14,24 +14,23 @@ const listedMax = 10;
 const nodesNamedMax = 3;
 
 export function failureProblems({ state, config, failures }: Core): Problem[] {
-  const found = new Map<string, { readonly failure: PublishedFailure; readonly nodes: string[] }>();
-  function add(node: string, failure: PublishedFailure): void {
-    const id = `${failure.name} ${failure.key}`;
-    const entry = found.get(id) ?? { failure, nodes: [] };
-    entry.nodes.push(node);
-    found.set(id, entry);
-  }
-
   // This peer's own come from its memory, since it may be unable to write them.
-  for (const failure of failures.current()) add(config.name, failure);
+  const reports: { node: string; published: readonly PublishedFailure[] }[] = [
+    { node: config.name, published: toPublish(failures.current()) },
+  ];
   for (const node of list<Node>(state, resources.nodes)) {
     const published = node.metadata.name === config.name ? [] : failuresOn(node);
-    if (published.length === 0 || conditionOf(node.status?.conditions, 'Ready')?.status === 'Unknown') continue;
-    for (const failure of published) add(node.metadata.name, failure);
+    const isOutdated = (): boolean => conditionOf(node.status?.conditions, 'Ready')?.status === 'Unknown';
+    if (published.length > 0 && !isOutdated()) reports.push({ node: node.metadata.name, published });
   }
 
-  const all = [...found.values()].sort((a, b) => Number(a.failure.key !== null) - Number(b.failure.key !== null));
-  const messages = all.slice(0, listedMax).map(({ failure, nodes }) => describe(failure, nodes.sort()));
+  const newestFirst = reports
+    .flatMap(({ node, published }) => published.map((failure, rank) => ({ node, failure, rank })))
+    .sort((a, b) => a.rank - b.rank);
+  const all = [...Map.groupBy(newestFirst, ({ failure }) => `${failure.name} ${failure.key}`).values()];
+  const messages = all
+    .slice(0, listedMax)
+    .flatMap((same) => (same[0] ? describe(same[0].failure, same.map(({ node }) => node).sort()) : []));
   if (all.length > listedMax) {
     messages.push('There are more internal errors. See `kubectl get events -A --field-selector reason=InternalError`.');
   }

@@ -59,7 +59,7 @@ export interface AuditContext {
 /** What is really on a machine. */
 export interface SimNode {
   readonly name: string;
-  /** Changes whenever its peer starts. */
+  /** Changes whenever its peer starts, or its kubelet or a pod's actor fails. */
   readonly run: number;
   /** It is down or cut off for good. */
   readonly lost: boolean;
