@@ -59,7 +59,7 @@ export interface PeerStatus {
   /** Absent if the cluster has none. */
   readonly floatingIPs?: readonly FloatingIpStatus[];
   /** Absent in answers of release 0.1.0. */
-  readonly upgrade?: UpgradeStatus;
+  readonly upgrade?: UpgradeStatus | undefined;
   /** Null where nobody counts. */
   readonly network: NetworkStats | null;
 }

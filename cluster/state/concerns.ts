@@ -2,10 +2,10 @@
 // sorted once, by who has to look, instead of being gone through by all who listen.
 //
 // What always holds: the changes of one pod are in order; `nobody` is the one value for changes that neither
-// a kubelet nor a routing table need look at.
+// a kubelet nor a routing table need look at. This runs while an entry is applied, so no object may make it throw.
 
 import { csiResources } from '../objects/csi.ts';
-import type { VolumeAttachment } from '../objects/csi.ts';
+import { textAt } from '../objects/fields.ts';
 import { floatingIps } from '../objects/floating-ip.ts';
 import { networkPolicies } from '../objects/network-policy.ts';
 import { resources, serviceNameLabel } from '../objects/objects.ts';
@@ -73,7 +73,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
         break;
       case resources.nodes: nodes.set(name, change.type === 'DELETED'); break;
       case storage.volumes: case volumeRecords: volumes.push(name); break;
-      case csiResources.attachments: csiNodes.add((change.object as VolumeAttachment).spec.nodeName); break;
+      case csiResources.attachments: csiNodes.add(textAt(change.object, 'spec.nodeName')); break;
       case csiResources.nodes: csiNodes.add(name); break;
       case csiResources.drivers: csiDrivers = true; break;
       case tokenKeysResource: tokenKeys = true; break;
@@ -96,6 +96,6 @@ export function concernsOf(changes: readonly Change[]): Concerns {
 
 /** One that was deleted and made again within a snapshot may have been on another. */
 function nodesOf({ object, previous }: Change): ReadonlySet<string> {
-  const names = [object, previous].map((pod) => (pod as Pod | null)?.spec.nodeName ?? '');
+  const names = [object, previous].map((pod) => (pod as Partial<Pod> | null)?.spec?.nodeName ?? '');
   return new Set(names.filter((name) => name !== ''));
 }

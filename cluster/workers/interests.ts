@@ -1,12 +1,14 @@
 // A member's index from a changed object to the workers whose own objects it may affect.
 
 import { splitKey } from '../ids.ts';
-import type { ObjectKey } from '../ids.ts';
+import type { ObjectKey, ResourceName } from '../ids.ts';
 import type { Change } from '../objects/commands.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { KubeObject, Pod } from '../objects/types.ts';
 import { list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
+import { rethrow } from './failed.ts';
+import type { Failed } from './failed.ts';
 import { everyNode, namingResources, nodesNamedBy, ownSet } from './own-set.ts';
 
 export interface Interests {
@@ -17,13 +19,26 @@ export interface Interests {
   forget(node: string): void;
 }
 
-export function createInterests(initial: State): Interests {
+export function createInterests(initial: State, failed: Failed = rethrow): Interests {
   const named = new Map<string, Set<ObjectKey>>(),
     followers = new Map<ObjectKey, Set<string>>();
   const followed = new Map<string, ReadonlyMap<ObjectKey, unknown>>();
   for (const resource of namingResources) {
     for (const object of list(initial, resource))
-      for (const node of nodesNamedBy(resource, object)) add(named, node, keyOf(resource, object));
+      for (const node of nodesOf(resource, object)) add(named, node, keyOf(resource, object));
+  }
+
+  /** A worker would take a missing object for a deleted one, so one that can't be read names every node it mentions. */
+  function nodesOf(resource: ResourceName, object: KubeObject | null): readonly string[] {
+    if (object === null) return [];
+    try {
+      return nodesNamedBy(resource, object);
+    } catch (error) {
+      failed(keyOf(resource, object), error);
+      return JSON.stringify(object)
+        .split('"')
+        .filter((text) => text !== everyNode);
+    }
   }
 
   function advance(changes: readonly Change[]): ReadonlySet<string> {
@@ -31,12 +46,12 @@ export function createInterests(initial: State): Interests {
     for (const { type, key, object, previous } of changes) {
       const { resource } = splitKey(key);
       if (resource === resources.pods) {
-        nodes.add((object as Pod).spec.nodeName ?? '');
+        nodes.add((object as Partial<Pod>).spec?.nodeName ?? '');
         continue;
       }
       for (const node of followers.get(key) ?? []) nodes.add(node);
-      for (const node of nodesNamedBy(resource, previous)) remove(named, node, key);
-      for (const node of type === 'DELETED' ? [] : nodesNamedBy(resource, object)) {
+      for (const node of nodesOf(resource, previous)) remove(named, node, key);
+      for (const node of type === 'DELETED' ? [] : nodesOf(resource, object)) {
         add(named, node, key);
         nodes.add(node);
       }
@@ -55,7 +70,7 @@ export function createInterests(initial: State): Interests {
   return {
     advance,
     follow(state, node) {
-      const found = ownSet(state, node, [...(named.get(node) ?? []), ...(named.get(everyNode) ?? [])].sort());
+      const found = ownSet(state, node, [...(named.get(node) ?? []), ...(named.get(everyNode) ?? [])].sort(), failed);
       replace(node, found);
       return found;
     },

@@ -44,6 +44,8 @@ import { recordOf } from '../state/replicated-volumes.ts';
 import type { State } from '../state/state.ts';
 import { timingsKey } from '../state/timings.ts';
 import { boundVolumeOf, claimOfTask, moveTargetOf } from '../state/volume-tasks.ts';
+import { rethrow } from './failed.ts';
+import type { Failed } from './failed.ts';
 import { publicAuthority, publicTokenKeys } from './keys.ts';
 
 /** `refers` and `view` may read only objects that are in the set themselves, because only changes to those are followed. */
@@ -125,9 +127,15 @@ export function nodesNamedBy(resource: ResourceName, object: KubeObject | null):
 
 /**
  * The node's objects in the form in which it may have them. Null stands for one that it would get if it existed.
- * `named` are the keys of the objects that name the node.
+ * `named` are the keys of the objects that name the node. If a view throws, so does this: a worker would take a
+ * missing object for a deleted one.
  */
-export function ownSet(state: State, node: string, named: Iterable<ObjectKey>): Map<ObjectKey, KubeObject | null> {
+export function ownSet(
+  state: State,
+  node: string,
+  named: Iterable<ObjectKey>,
+  failed: Failed = rethrow,
+): Map<ObjectKey, KubeObject | null> {
   const keys = new Set([...startingKeys(node), ...named, ...podsOnNode(state, node).map(keyOfPod)]);
   const found = new Map<ObjectKey, KubeObject | null>();
   for (const key of keys) {
@@ -135,7 +143,11 @@ export function ownSet(state: State, node: string, named: Iterable<ObjectKey>): 
       object = get(state, key);
     if (applies === undefined) continue;
     found.set(key, object && withoutManagers(applies.view?.(object, node, state) ?? object));
-    if (object !== null) for (const next of applies.refers?.(object, state) ?? []) keys.add(next);
+    try {
+      if (object !== null) for (const next of applies.refers?.(object, state) ?? []) keys.add(next);
+    } catch (error) {
+      failed(key, error);
+    }
   }
   return found;
 }

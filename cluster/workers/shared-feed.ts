@@ -12,6 +12,8 @@ import { lowerBound } from '../state/order.ts';
 import { get, list } from '../state/query.ts';
 import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
+import { rethrow } from './failed.ts';
+import type { Failed } from './failed.ts';
 import { chunksOf } from './lines.ts';
 import { sharedLines, sharedLineText, sharedViewOf } from './shared-set.ts';
 
@@ -29,9 +31,9 @@ export interface SharedFeed {
   expire(nowMs: number): void;
 }
 
-export function createSharedFeed(initial: State): SharedFeed {
+export function createSharedFeed(initial: State, failed: Failed = rethrow): SharedFeed {
   let contents = contentsOf(initial),
-    view = sharedViewOf(contents);
+    view = sharedViewOf(contents, failed);
   let log: { readonly revision: Revision; readonly key: ObjectKey }[] = [];
   let knownAfter = contents.revision,
     resumableFrom = contents.revision;
@@ -54,7 +56,7 @@ export function createSharedFeed(initial: State): SharedFeed {
       const { resource } = splitKey(key);
       selectsAnew ||= resource === networkPolicies || resource === resources.namespaces;
     }
-    view = sharedViewOf(contents);
+    view = sharedViewOf(contents, failed);
     if (selectsAnew && (hadPolicies || contents.objects.count(networkPolicies) > 0 || [...keys].some(isPolicy))) {
       // Another member may have shown a worker a selection of pods that lasted for only a part of these changes.
       resumableFrom = contents.revision;
@@ -106,7 +108,7 @@ export function createSharedFeed(initial: State): SharedFeed {
     canResume: (from) => from >= resumableFrom && from >= knownAfter,
     complete(nowMs) {
       expire(nowMs);
-      whole ??= { revision: revision(), atMs: nowMs, chunks: replayable(chunksOf(sharedLines(contents))) };
+      whole ??= { revision: revision(), atMs: nowMs, chunks: replayable(chunksOf(sharedLines(contents, failed))) };
       return [whole.chunks, since(whole.revision) ?? []].values().flatMap((chunks) => chunks);
     },
   };

@@ -15,6 +15,8 @@ import { matchesSelector } from '../objects/selector.ts';
 import type { EndpointSlice, KubeObject, Node, ObjectMeta, Pod } from '../objects/types.ts';
 import { list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
+import { rethrow } from './failed.ts';
+import type { Failed } from './failed.ts';
 import type { Line } from './lines.ts';
 
 type Slim = (object: never) => KubeObject;
@@ -34,13 +36,21 @@ const slimForms = new Map<ResourceName, Slim>([
 export const sharedResources: readonly ResourceName[] = [...slimForms.keys()];
 
 /** Returns the form in which workers get an object of that state, or null if they don't. */
-export function sharedViewOf(state: State): (key: ObjectKey, object: KubeObject | null) => KubeObject | null {
-  const isPeer = policyPeersOf(state);
+export function sharedViewOf(
+  state: State,
+  failed: Failed = rethrow,
+): (key: ObjectKey, object: KubeObject | null) => KubeObject | null {
+  const isPeer = policyPeersOf(state, failed);
   return (key, object) => {
     const { resource } = splitKey(key),
       slim = slimForms.get(resource);
-    if (object === null || slim === undefined || (resource === resources.pods && !isPeer(object as Pod))) return null;
-    return slim(object as never);
+    if (object === null || slim === undefined) return null;
+    try {
+      return resource === resources.pods && !isPeer(object as Pod) ? null : slim(object as never);
+    } catch (error) {
+      failed(key, error);
+      return null;
+    }
   };
 }
 
@@ -55,8 +65,8 @@ export function sharedLineText(line: Line): string {
 }
 
 /** `state` must not move on while the lines are read. */
-export function* sharedLines(state: State): Generator<Line, void, void> {
-  const view = sharedViewOf(state);
+export function* sharedLines(state: State, failed: Failed = rethrow): Generator<Line, void, void> {
+  const view = sharedViewOf(state, failed);
   for (const resource of sharedResources) {
     if (resource === resources.pods && state.objects.count(networkPolicies) === 0) continue;
     for (const object of list(state, resource)) {
@@ -160,8 +170,21 @@ const selectorsOf = memoize((policies: readonly NetworkPolicy[]): readonly PeerS
   }),
 );
 
-function policyPeersOf(state: State): (pod: Pod) => boolean {
-  const selectors = selectorsOf(list<NetworkPolicy>(state, networkPolicies)),
+/** A policy that can't be read names no peers, so on workers it admits no pods. */
+function readableSelectors(policies: readonly NetworkPolicy[], failed: Failed): readonly PeerSelector[] {
+  try {
+    return selectorsOf(policies);
+  } catch (error) {
+    const [only] = policies;
+    if (only === undefined || policies.length > 1)
+      return policies.flatMap((policy) => readableSelectors([policy], failed));
+    failed(keyOf(networkPolicies, only), error);
+    return [];
+  }
+}
+
+function policyPeersOf(state: State, failed: Failed): (pod: Pod) => boolean {
+  const selectors = readableSelectors(list<NetworkPolicy>(state, networkPolicies), failed),
     { objects } = state;
   const byNamespace = new Map<string, readonly PeerSelector[]>();
   function selectorsIn(name: string): readonly PeerSelector[] {

@@ -13,6 +13,7 @@ import { lastIncarnation } from '../../../cluster/state/windows.ts';
 import { encodeCommand } from '../../../cluster/wire.ts';
 import type { SubmitOutcome } from '../../core/services.ts';
 import type { Core } from '../../core/core.ts';
+import { contain } from '../../core/supervisor.ts';
 
 interface Pending {
   readonly id: CommandId;
@@ -87,9 +88,11 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
     }
     const id = nextId();
     const command: Command = fence === null ? { id, ops } : { id, fence, ops };
-    const compact = encodeCommand({ ...command, ops: withDeltas(core.state, ops) });
-    // A delta that rewrites most of an object can be the longer of the two.
-    const data = compact.length <= limits.entryBytesMax ? compact : encodeCommand(command);
+    const data = encode(command);
+    if (data === null) {
+      core.defer(() => done(unencodable));
+      return;
+    }
     if (data.length > limits.entryBytesMax) {
       core.defer(() => done(tooLarge(data.length)));
       return;
@@ -99,6 +102,17 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
     if (pending.size === 0) core.arm('commands/retry', limits.commandRetryMs, retry);
     pending.set(sequence, entry);
     enqueue(entry);
+  }
+
+  function encode(command: Command): Uint8Array | null {
+    try {
+      const compact = encodeCommand({ ...command, ops: withDeltas(core.state, command.ops) });
+      // A delta that rewrites most of an object can be the longer of the two.
+      return compact.length <= limits.entryBytesMax ? compact : encodeCommand(command);
+    } catch (error) {
+      contain(core, { name: 'writes', key: command.ops[0]?.key ?? '' }, error);
+      return null;
+    }
   }
 
   /**
@@ -224,6 +238,10 @@ const overloaded: SubmitOutcome = {
     reason: 'Unavailable', message: 'too many writes are under way on this peer; please try again later',
     overloaded: true,
   },
+};
+
+const unencodable: SubmitOutcome = {
+  ok: false, refusal: { reason: 'Invalid', message: 'the write could not be encoded; see this peer\'s log' },
 };
 
 function tooLarge(bytes: number): SubmitOutcome {

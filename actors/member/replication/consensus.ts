@@ -29,6 +29,7 @@ import { createBacklog } from './backlog.ts';
 import type { Batch } from './commands.ts';
 import { createCompaction } from './compaction.ts';
 import type { Core } from '../../core/core.ts';
+import { describeEntry, fatal } from './fatal.ts';
 import { expireHistory } from './history.ts';
 import { traceLeaderChanges } from './leader-changes.ts';
 import { createWriteTimes } from './write-times.ts';
@@ -121,15 +122,19 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
   function feed(event: LogEvent, batch: Batch | null = null): void {
     if (installing && isRepeated(event) && inbox.length >= limits.heldMessagesMax) return;
     inbox.push({ event, batch });
-    if (!stepping) run([], null);
+    asStep(nothing);
   }
 
   /** Events that the work causes wait until it is done. It is dropped during an install, which empties the backlog. */
   function asStep(work: () => void): void {
     if (stepping) return;
     stepping = true;
-    work();
-    run([], null);
+    try {
+      work();
+      run([], null);
+    } catch (error) {
+      throw fatal('the replicated log failed', error);
+    }
   }
 
   /** Carries out these effects, and then steps through the inbox. */
@@ -207,7 +212,11 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       if (entry.index !== core.state.revision + 1) fail(`entry ${entry.index} after ${core.state.revision}`);
       const level = levelSetBy(entry);
       if (level > releaseOf(core).maxLevel && stopsAt(level)) return;
-      applied.push(applyEntry(core.state, entry, core.once));
+      try {
+        applied.push(applyEntry(core.state, entry, core.once));
+      } catch (error) {
+        throw fatal(`can't apply ${describeEntry(entry)}`, error);
+      }
       if (entry.kind === 'config') {
         appliedMembers = membersOf(entry, appliedMembers);
         hooks.membership(appliedMembers, entry.index);
@@ -333,6 +342,8 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     snapshotNow: snapshots.now,
   };
 }
+
+const nothing = (): void => {};
 
 /** Its sender tries again if it is lost. */
 const isRepeated = ({ type }: LogEvent): boolean => type === 'message' || type === 'leader-known' || type === 'learned';

@@ -15,6 +15,7 @@ import type { TimelineEntry } from '../../../cluster/protocol/dashboard.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Core } from '../../core/core.ts';
+import { attempt } from '../../core/supervisor.ts';
 
 export interface Timeline {
   leader(peer: PeerId | null, term: Term): void;
@@ -118,7 +119,10 @@ export function createTimeline(core: Core): Timeline {
     changed(changes) {
       if (!isCaughtUp) return;
       for (const { type, key, object, previous } of changes) {
-        if (splitKey(key).resource === resources.nodes) recordNode(type, object as Node, previous as Node | null);
+        if (splitKey(key).resource !== resources.nodes) continue;
+        attempt(core, { name: 'dashboard', key, object: () => object }, () =>
+          recordNode(type, object as Node, previous as Node | null),
+        );
       }
     },
     caughtUp() {

@@ -39,6 +39,7 @@ import type { KubeletPages } from '../../node-api/kubelet-pages.ts';
 import { withWorkers } from './workers.ts';
 import type { WorkerLookup } from './workers.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { attempt } from '../../core/supervisor.ts';
 
 export interface ApiServer {
   readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
@@ -86,14 +87,16 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     liveness: dependencies.liveness ?? replication.gossip.liveness,
     isStale: () => phase() !== 'running',
   };
+  /** Each adds to the status. One that throws is left out. */
+  const additions: Readonly<Record<string, (status: PeerStatus) => PeerStatus>> = {
+    workers: (before) => withWorkers(before, core, worker, observer.liveness),
+    paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
+    'floating addresses': (before) => withFloatingIps(before, observer),
+  };
   const status = (): PeerStatus =>
-    withFloatingIps(
-      withPathProblems(
-        withWorkers(replication.status(phase()), core, worker, observer.liveness),
-        core.state,
-        dependencies.paths?.report(),
-      ),
-      observer,
+    Object.entries(additions).reduce(
+      (before, [key, add]) => attempt(core, { name: 'status', key }, () => add(before)) ?? before,
+      replication.status(phase()),
     );
 
   const streams = createLogStreams(core, {

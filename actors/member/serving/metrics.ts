@@ -18,6 +18,7 @@ import { levelOf } from '../../../cluster/state/level.ts';
 import { releaseOf } from '../../core/core.ts';
 import { volumeMetrics } from './volume-metrics.ts';
 import { buildInfo, kubeletMetricsPage, ofKubelet, ofProcess, samplesOf } from '../../node-api/metrics.ts';
+import { attempt } from '../../core/supervisor.ts';
 
 export { kubeletMetricsPage };
 
@@ -31,12 +32,15 @@ export interface MetricsSources {
 
 export function metricsPage(core: Core, { status, requests, runtime, workers }: MetricsSources): string {
   const { kubelet, leader } = workers();
+  // These read users' objects.
+  const from = (key: string, read: () => readonly Family[]): readonly Family[] =>
+    attempt(core, { name: 'metrics', key }, read) ?? [];
   return metricsText([
-    buildInfo, ...requests(), ...ofState(core), ...ofAuthority(core), ...ofLeader(leader), ...ofKubelet(core, kubelet),
+    buildInfo, ...requests(), ...ofState(core), ...from('authority', () => ofAuthority(core)), ...ofLeader(leader), ...ofKubelet(core, kubelet),
     ...runtime(), ...ofLog(core, status()), ...ofProcess(core.config.process?.() ?? null),
     single('shoal_feature_level', 'gauge', "The cluster's feature level.", levelOf(core.state)),
     single('shoal_feature_level_supported', 'gauge', 'The highest level this peer supports.', releaseOf(core).maxLevel),
-    ...volumeMetrics(core.state),
+    ...from('volumes', () => volumeMetrics(core.state)),
     ...core.failures.families(),
     ...core.config.metrics?.() ?? [],
   ]);

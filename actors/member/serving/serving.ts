@@ -47,6 +47,7 @@ import type { Usages } from '../../node-api/usage.ts';
 import type { Watches } from './watches.ts';
 import { createContention } from './contention.ts';
 import type { KubeletPages } from '../../node-api/kubelet-pages.ts';
+import { contain } from '../../core/supervisor.ts';
 
 export interface Serving {
   event(event: ClientsEvent): void;
@@ -140,7 +141,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 
   function begin(incoming: ApiRequest): void {
     if (!live.has(incoming.id)) return;
-    if (incoming.path.startsWith('/shoal/')) return ours(incoming);
+    if (incoming.path.startsWith('/shoal/')) return contained(incoming, () => ours(incoming));
     const need = freshness(incoming, core.state);
     switch (need.type) {
       case 'local': {
@@ -172,8 +173,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 
   /** The dashboard doesn't wait for the leader, unless stale reads are turned off. */
   function dashboard(asked: ApiRequest): void {
-    const serve = (): void => void parts.own(asked, (response) =>
-      respond(asked.id, isCutOff() ? withWarning(response, staleness()) : response));
+    const serve = (): void => void contained(asked, () => parts.own(asked, (response) =>
+      respond(asked.id, isCutOff() ? withWarning(response, staleness()) : response)));
     if (allowsStaleReads(core)) serve();
     else parts.reads.read((result) => (result === 'fresh' ? serve() : respond(asked.id, notCurrent())));
   }
@@ -234,7 +235,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         if (parts.pages === undefined) return respond(incoming.id, failure(404, 'NotFound', 'this peer has no kubelet'));
         return parts.pages.get(result.node, result.path, (response) => respond(incoming.id, response));
       case 'usage':
-        return parts.usages.find(result.wanted, (found) => respond(incoming.id, result.render(found)));
+        return parts.usages.find(result.wanted, (found) =>
+          contained(incoming, () => respond(incoming.id, result.render(found))));
       default: return unreachable(result);
     }
   }
@@ -252,6 +254,19 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     }
   }
 
+  /** Answers 500 and returns undefined if `work` throws. */
+  function contained<Result>({ id, path }: ApiRequest, work: () => Result): Result | undefined {
+    const unit = { name: 'api', key: path };
+    try {
+      core.failures.probe?.(unit);
+      return work();
+    } catch (error) {
+      contain(core, unit, error);
+      respond(id, failure(500, 'InternalError', 'Internal error occurred: see this peer\'s log'));
+      return undefined;
+    }
+  }
+
   const think = (id: RequestId): Thinking => newThinking(id, context, true);
 
   function propose(incoming: ApiRequest, ops: readonly Op[], pending: PendingCommand, one: Thinking): void {
@@ -263,7 +278,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
           : uncertain === true ? failure(504, 'Timeout', message) : unavailableResponse(message));
         return;
       }
-      const rendered = pending.render(outcome);
+      const rendered = contained(incoming, () => pending.render(outcome));
+      if (rendered === undefined) return;
       if (typeof rendered !== 'string') respond(incoming.id, rendered);
       else if (rendered === 'more') evaluate({ ...incoming, progress: pending.progress }, 'fresh', think(incoming.id));
       else if (one.races < (pending.beaten === undefined ? limits.patchRetriesMax : limits.conflictRetriesMax)) {

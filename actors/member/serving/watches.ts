@@ -5,6 +5,8 @@
 // all watches that ask for the same in the same form; a watch of a custom kind ends when that is defined
 // anew, and its client goes on with another one.
 
+import { splitKey } from '../../../cluster/ids.ts';
+import { problem } from '../../../cluster/protocol/status.ts';
 import type { RequestId, Revision } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { outdatedBy } from '../../../cluster/api/routing/outdated.ts';
@@ -17,6 +19,8 @@ import type { Converted } from './converted.ts';
 import type { Core } from '../../core/core.ts';
 import { createInterest } from './interest.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Unit } from '../../core/failures.ts';
+import { attempt, contain } from '../../core/supervisor.ts';
 
 /** Watches that all get the same: what they are sent is encoded once. */
 interface Group {
@@ -62,8 +66,14 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
       end(id);
       return true;
     }
-    const { later } = watch, nowWallMs = core.ports.clock.wallMs();
-    const first = later !== undefined ? '' : missed.map((change) => watch.encode(change, nowWallMs)).join('');
+    const { later } = watch;
+    const lines = later !== undefined ? [] : missed.map((change) => encode(watch, change));
+    if (lines.includes(undefined)) {
+      core.ports.clients.chunk(id, internalErrorLine);
+      end(id);
+      return true;
+    }
+    const first = lines.join('');
     if (open.size === 0) core.arm('watches/bookmark', limits.bookmarkIntervalMs, bookmarks);
     const group = groupOf(watch);
     open.set(id, { id, watch, group });
@@ -71,7 +81,8 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
     core.arm(`watch/${id}`, watch.timeoutMs, () => finish(id));
     if (first !== '') core.ports.clients.chunk(id, first);
     if (later === undefined) return true;
-    group.converted = createConverted(id, later, {
+    group.converted = createConverted(id, (change, context) =>
+      attempt(core, unitOf(change), () => later(change, context)) ?? internalError, {
       callouts, think: () => think(id), told: (lines) => tell(group, lines),
       over: (line) => finish(id, line),
     });
@@ -106,16 +117,37 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
   function applied(changes: readonly Change[]): void {
     if (open.size === 0) return;
     for (const change of changes) {
-      for (const group of groups.concernedBy(change)) {
-        if (!change.key.startsWith(group.watch.prefix)) continue;
-        if (group.converted !== null) pass(group, group.converted, change);
-        else tell(group, group.watch.encode(change, core.ports.clock.wallMs()));
-      }
-      const outdated = outdatedBy(change);
-      for (const group of outdated === null ? [] : [...groups.of(outdated)]) {
-        for (const id of [...group.members]) finish(id);
+      try {
+        offer(change);
+      } catch (error) {
+        contain(core, unitOf(change), error);
+        // Any watch of this resource may have missed the change.
+        for (const group of [...groups.of(`${splitKey(change.key).resource}/`)]) abort(group);
       }
     }
+  }
+
+  function offer(change: Change): void {
+    for (const group of groups.concernedBy(change)) {
+      if (!change.key.startsWith(group.watch.prefix)) continue;
+      if (group.converted !== null) pass(group, group.converted, change);
+      else {
+        const line = encode(group.watch, change);
+        if (line === undefined) abort(group);
+        else tell(group, line);
+      }
+    }
+    const outdated = outdatedBy(change);
+    for (const group of outdated === null ? [] : [...groups.of(outdated)]) {
+      for (const id of [...group.members]) finish(id);
+    }
+  }
+
+  const encode = (watch: WatchRequest, change: Change): string | undefined =>
+    attempt(core, unitOf(change), () => watch.encode(change, core.ports.clock.wallMs()));
+
+  function abort({ members }: Group): void {
+    for (const id of [...members]) finish(id, internalErrorLine);
   }
 
   function flush(): void {
@@ -179,6 +211,11 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
     count: () => open.size,
   };
 }
+
+const unitOf = ({ key, object }: Change): Unit => ({ name: 'watches', key, object: () => object });
+
+const internalError = problem(500, 'InternalError', 'Internal error occurred: see this peer\'s log');
+const internalErrorLine = `${JSON.stringify({ type: 'ERROR', object: internalError.problem })}\n`;
 
 function expiredLine(from: Revision, state: State): string {
   const object = {

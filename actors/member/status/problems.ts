@@ -6,6 +6,8 @@ import { quorum } from '../../../cluster/log/voters.ts';
 import { checksIn, fixes } from '../../../cluster/objects/node-checks.ts';
 import type { DuplicateMember } from '../../../cluster/ports.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Failures } from '../../core/failures.ts';
+import { attempt } from '../../core/supervisor.ts';
 import { claimProblems } from './claim-problems.ts';
 import { addressProblems } from './address-problems.ts';
 import { imageProblems } from './image-problems.ts';
@@ -18,24 +20,32 @@ import type { Problem } from '../../peer/status.ts';
 
 export type { Problem };
 
+/** A source that throws costs only its own problems. */
 export function problemsOf(
   state: State,
   members: readonly MemberStatus[],
   livenessOf: LivenessOf,
   duplicates: readonly DuplicateMember[],
+  failures?: Failures,
 ): Problem[] {
   const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const from = (source: string, find: () => readonly Problem[]): readonly Problem[] =>
+    attempt({ failures }, { name: 'status', key: source }, find) ?? [];
   return [
-    ...sorted.flatMap((member) => ofMember(state, member, livenessOf) ?? []),
-    ...addressProblems(state, sorted),
+    ...sorted.flatMap((member) =>
+      from(`member ${member.name}`, () => [ofMember(state, member, livenessOf) ?? []].flat()),
+    ),
+    ...from('addresses', () => addressProblems(state, sorted)),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
-    ...(members.length < 3 ? [tooFew(members.length)] : (ofVoters(state, sorted) ?? ofDomains(state, sorted))),
-    ...networkProblems(state),
-    ...subnetProblems(state),
-    ...volumeProblems(state),
-    ...claimProblems(state),
-    ...imageProblems(state),
-    ...ofRuntimes(state, sorted),
+    ...from('voters', () =>
+      members.length < 3 ? [tooFew(members.length)] : (ofVoters(state, sorted) ?? ofDomains(state, sorted)),
+    ),
+    ...from('network', () => networkProblems(state)),
+    ...from('subnets', () => subnetProblems(state)),
+    ...from('volumes', () => volumeProblems(state)),
+    ...from('claims', () => claimProblems(state)),
+    ...from('images', () => imageProblems(state)),
+    ...from('runtimes', () => ofRuntimes(state, sorted)),
   ];
 }
 

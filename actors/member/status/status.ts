@@ -13,6 +13,7 @@ import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
 import { nodeOf } from './member-nodes.ts';
 import { upgradeStatus } from './upgrade-status.ts';
 import { failureProblems } from './failure-problems.ts';
+import { attempt } from '../../core/supervisor.ts';
 
 export type { MemberStatus, PeerStatus, WorkerStatus };
 
@@ -24,7 +25,7 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
   live.add(core.self);
   const members = log.members.map((member): MemberStatus => {
     const { status, beat } = livenessOf(member.id);
-    const release = releaseOfNode(nodeOf(core.state, member.name));
+    const release = attempt(core, { name: 'status', key: 'upgrade' }, () => releaseOfNode(nodeOf(core.state, member.name)));
     return {
       id: member.id, name: member.name, voter: member.voter, leader: member.id === log.leader,
       liveness: member.id === core.self ? 'alive' : status,
@@ -45,9 +46,9 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
     survives: log.leader === null ? 0 : Math.max(0, failuresSurvived(log.members, healthy)), members,
     problems: [
       ...failureProblems(core),
-      ...problemsOf(core.state, members, livenessOf, core.ports.network.duplicates?.() ?? []),
+      ...problemsOf(core.state, members, livenessOf, core.ports.network.duplicates?.() ?? [], core.failures),
     ],
-    upgrade: upgradeStatus(core.state, members),
+    upgrade: attempt(core, { name: 'status', key: 'upgrade' }, () => upgradeStatus(core.state, members)),
     network: core.ports.network.stats?.() ?? null,
   };
 }

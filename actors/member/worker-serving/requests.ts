@@ -15,6 +15,8 @@ import { mayRequestToken } from '../../../cluster/workers/pod-tokens.ts';
 import { checkWrite } from '../../../cluster/workers/writes.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
+import type { Unit } from '../../core/failures.ts';
+import { attempt } from '../../core/supervisor.ts';
 import type { Cluster } from './cluster.ts';
 
 export function write(
@@ -24,7 +26,10 @@ export function write(
   data: Uint8Array,
   done: (outcome: WriteOutcome) => void,
 ): void {
-  const ops = checkedOps(core, worker, data);
+  const ops: readonly Op[] | Refusal = attempt(core, requestsOf(worker), () => checkedOps(core, worker, data)) ?? {
+    reason: 'Invalid',
+    message: internalError,
+  };
   if ('reason' in ops) {
     const { reason, message } = ops;
     if (reason === 'Forbidden' || reason === 'Invalid')
@@ -35,6 +40,13 @@ export function write(
     done(outcome.ok ? { ...outcome, objects: outcome.objects.map(identityOf) } : outcome),
   );
 }
+
+export const requestsOf = ({ metadata }: WorkerRecord): Unit => ({
+  name: 'workers',
+  key: `a request of ${metadata.name}`,
+});
+
+export const internalError = "internal error; see the log of this worker's member";
 
 function checkedOps(core: Core, worker: WorkerRecord, data: Uint8Array): readonly Op[] | Refusal {
   const command = decodeCommand(data),

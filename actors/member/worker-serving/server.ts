@@ -25,6 +25,7 @@ import { createRoster } from './roster.ts';
 import type { Roster } from './roster.ts';
 import { createSessions } from './sessions.ts';
 import type { Sessions } from './sessions.ts';
+import { contain } from '../../core/supervisor.ts';
 
 export interface WorkerServer extends Pick<Roster, 'get'> {
   start(): void;
@@ -88,6 +89,12 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
     sessions = createSessions(core, cluster, health, reports.claim);
     for (const { id } of cluster.members()) share(id);
     return sessions;
+  }
+
+  /** The next tick builds the filters again from the state. */
+  function dropSessions(): void {
+    sessions?.releaseAll();
+    sessions = null;
   }
 
   function add(record: WorkerRecord): void {
@@ -216,11 +223,15 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
       if (!isTicking && workersIn(core.state).length === 0) return;
       const changes = applied.flatMap((each) => each.changes);
       followRecords(changes);
-      sessions?.advance(changes);
+      try {
+        sessions?.advance(changes);
+      } catch (error) {
+        contain(core, { name: 'workers' }, error);
+        dropSessions();
+      }
     },
     replaced(changes) {
-      sessions?.releaseAll();
-      sessions = null;
+      dropSessions();
       followRecords(changes);
     },
     memberChanged(peer) {

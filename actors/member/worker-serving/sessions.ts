@@ -8,18 +8,21 @@ import { workerLimits } from '../../../cluster/limits/workers.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
 import type { Claim, FromWorker, Readiness, Reply, ToWorker } from '../../../cluster/protocol/workers.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { workerNamed } from '../../../cluster/state/workers.ts';
 import { encodeWorkerMessage } from '../../../cluster/wire/workers.ts';
+import type { Failed } from '../../../cluster/workers/failed.ts';
 import { createInterests } from '../../../cluster/workers/interests.ts';
 import { framesOf } from '../../../cluster/workers/lines.ts';
 import { everyNode } from '../../../cluster/workers/own-set.ts';
 import { createSharedFeed } from '../../../cluster/workers/shared-feed.ts';
 import type { Core } from '../../core/core.ts';
+import { attempt, contain } from '../../core/supervisor.ts';
 import { knownMembers } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 import type { Attach } from './door.ts';
 import type { HealthFeed } from './health-feed.ts';
-import { issueCertificate, issueToken, write } from './requests.ts';
+import { internalError, issueCertificate, issueToken, requestsOf, write } from './requests.ts';
 import { startTransfer } from './transfer.ts';
 import type { Transfer } from './transfer.ts';
 import { lagsBehind, nextUpdate } from './updates.ts';
@@ -68,10 +71,12 @@ export function createSessions(
   claim: (claim: Claim) => void,
 ): Sessions {
   const links = core.ports.network.workers;
+  const failed: Failed = (key, error) =>
+    contain(core, { name: 'workers', key, object: () => get(core.state, key) }, error);
   const sources: Sources = {
     health,
-    shared: createSharedFeed(core.state),
-    interests: createInterests(core.state),
+    shared: createSharedFeed(core.state, failed),
+    interests: createInterests(core.state, failed),
     members: () => knownMembers(cluster.members()),
   };
   const sessions = new Map<PeerId, Session>(),
@@ -107,6 +112,27 @@ export function createSessions(
     claim({ worker, state, ready: false, reason: '' });
   }
 
+  /** After a throw, what the worker was sent is in doubt. It keeps what it has, and attaches again. */
+  function guarded(session: Session, work: () => void): void {
+    const unit = { name: 'workers', key: `the session of ${session.name}` };
+    try {
+      core.failures.probe?.(unit);
+      work();
+    } catch (error) {
+      contain(core, unit, error);
+      end(session.worker, 'released');
+    }
+  }
+
+  function sendUpdate(session: Session): void {
+    const update = nextUpdate(session, session.name, core, sources);
+    if (update === null) return;
+    session.sequence += 1;
+    session.transfer = startTransfer(framesOf(session.id, session.sequence, update), (frame) =>
+      send(session.worker, frame),
+    );
+  }
+
   function wake(session: Session): void {
     if (
       sessions.get(session.worker) !== session ||
@@ -121,12 +147,7 @@ export function createSessions(
   function flush(): void {
     for (const session of due.values().take(workerLimits.updatesPerEvent).toArray()) {
       due.delete(session);
-      const update = nextUpdate(session, session.name, core, sources);
-      if (update === null) continue;
-      session.sequence += 1;
-      session.transfer = startTransfer(framesOf(session.id, session.sequence, update), (frame) =>
-        send(session.worker, frame),
-      );
+      guarded(session, () => sendUpdate(session));
     }
     if (due.size > 0) core.arm('workers/flush', 0, flush);
   }
@@ -203,12 +224,13 @@ export function createSessions(
         reply(outcome);
       });
     } else if (asked.what === 'token') {
-      const issued = issueToken(core, record, asked);
+      const issued = attempt(core, requestsOf(record), () => issueToken(core, record, asked)) ?? internalError;
       if (typeof issued !== 'string') session.tokens.push(issued);
       reply(typeof issued === 'string' ? { ok: false, message: issued } : { ok: true, text: '' });
     } else {
       session.certifiedMs = core.now();
-      reply(issueCertificate(core, record, asked.text));
+      const issued = attempt(core, requestsOf(record), () => issueCertificate(core, record, asked.text));
+      reply(issued ?? { ok: false, message: internalError });
     }
   }
 
@@ -253,7 +275,7 @@ export function createSessions(
       if (session?.id !== message.session) return;
       session.silentMs = 0;
       if (message.type === 'heartbeat') heartbeat(session, message);
-      else if (message.type === 'ack') acknowledged(session, message.sequence, message.frames);
+      else if (message.type === 'ack') guarded(session, () => acknowledged(session, message.sequence, message.frames));
       else request(session, message);
     },
     advance(changes) {

@@ -10,6 +10,8 @@ import type { NodeView } from '../../../../cluster/protocol/dashboard.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { apiPortKey } from '../../../agents/kubelet/registration.ts';
+import type { Failures } from '../../../core/failures.ts';
+import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/member-nodes.ts';
 import type { MemberStatus, WorkerStatus } from '../../status/status.ts';
 
@@ -17,10 +19,11 @@ export function nodesOf(
   state: State,
   members: readonly MemberStatus[],
   workers: readonly WorkerStatus[] = [],
+  failures?: Failures,
 ): NodeView[] {
   const byName = new Map([...workers, ...members].map((member) => [member.name, member]));
   const names = new Set([...byName.keys(), ...list(state, resources.nodes).map(({ metadata }) => metadata.name)]);
-  return [...names].map((name) => {
+  function viewOf(name: string): NodeView {
     const node = nodeOf(state, name);
     const member = byName.get(name);
     return {
@@ -37,6 +40,10 @@ export function nodesOf(
       // The conditions of a dead member are out of date.
       brokenPaths: member?.liveness === 'dead' ? [] : brokenPathsOf(node),
     };
+  }
+  return [...names].flatMap((name) => {
+    const unit = { name: 'dashboard', key: `Node ${name}`, object: () => nodeOf(state, name) };
+    return attempt({ failures }, unit, () => viewOf(name)) ?? [];
   });
 }
 

@@ -20,6 +20,7 @@ import {
 import type { Problem } from '../../../../cluster/protocol/status.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { Core } from '../../../core/core.ts';
+import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/member-nodes.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus } from '../../status/status.ts';
 import type { ActorQueries } from '../../../node-api/actor-queries.ts';
@@ -106,7 +107,7 @@ export function createDashboardRoutes(
       : {
           term,
           survives,
-          nodes: nodesOf(state, members, workers),
+          nodes: nodesOf(state, members, workers, core.failures),
           problems: problems.map(({ message }) => message),
           timeline: sources.timeline(),
         };
@@ -117,9 +118,10 @@ export function createDashboardRoutes(
       ...sources.staleness?.(),
       user: user.name,
       nowMs: core.ports.clock.wallMs(),
-      servers: serversOf(state, members),
+      servers: attempt(core, { name: 'dashboard', key: 'servers' }, () => serversOf(state, members)) ?? [],
       revision: state.revision,
-      workloads: knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList),
+      workloads:
+        knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList, core.failures),
     };
   }
 
@@ -191,13 +193,7 @@ export function createDashboardRoutes(
 
   return (request, respond) => {
     if (!request.path.startsWith(dashboardPrefix)) return false;
-    try {
-      route(request, respond);
-    } catch (error) {
-      // These routes only read, so a failure need not stop the peer.
-      core.trace('api', 'panicked', { request: `${request.method} ${request.path}`, why: String(error) });
-      respond(failure(500, 'InternalError', "Internal error occurred: see this peer's log"));
-    }
+    route(request, respond);
     return true;
   };
 }

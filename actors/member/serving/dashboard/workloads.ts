@@ -21,8 +21,11 @@ import { mobilityOf } from '../../../../cluster/state/mobility.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../../cluster/state/volume-summaries.ts';
+import type { Failures } from '../../../core/failures.ts';
+import { attempt } from '../../../core/supervisor.ts';
 import { jobOutcome, podCause, workloadCause } from './causes.ts';
 import { claimView } from './claims.ts';
+import { rowsOf } from './rows.ts';
 import { ingresses, ingressView, serviceView } from './services.ts';
 
 /** An empty namespace stands for all of them. */
@@ -39,7 +42,7 @@ const workloadKinds: ReadonlyMap<string, ResourceName> = new Map([
   ['ReplicationController', resourceName('core/replicationcontrollers')],
 ]);
 
-export function workloadsOf(state: State, namespace: string, mayList: MayList): Workloads {
+export function workloadsOf(state: State, namespace: string, mayList: MayList, failures?: Failures): Workloads {
   const allNamespaces = list(state, resources.namespaces).map(({ metadata }) => metadata.name);
   const allowed = (resource: ResourceName): string[] =>
     mayList(resource, '') ? allNamespaces : allNamespaces.filter((each) => mayList(resource, each));
@@ -68,20 +71,20 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
   const inherited = (object: KubeObject): string | undefined => applicationByUid.get(controllerOf(object)?.uid ?? '');
   let omitted = 0;
   for (const [kind, resource] of workloadKinds) {
-    for (const object of visible(resource)) {
+    rowsOf(failures, visible(resource), (object) => {
       const { namespace: within = '', name, uid } = object.metadata;
       const owner = inherited(object);
       if (owner === undefined && applications.size === dashboardLimits.objectsMax) omitted += 1;
       else applicationByUid.set(uid, owner ?? add(within, kind, name, object));
-    }
+    });
   }
 
-  function shown<T extends KubeObject>(resource: ResourceName): T[] {
+  function shown<T extends KubeObject, Row>(resource: ResourceName, rowOf: (object: T) => Row): Row[] {
     const all = visible<T>(resource);
     omitted += Math.max(0, all.length - dashboardLimits.objectsMax);
-    return all.slice(0, dashboardLimits.objectsMax);
+    return rowsOf(failures, all.slice(0, dashboardLimits.objectsMax), rowOf);
   }
-  const pods = shown<Pod>(resources.pods).map((pod) => {
+  const pods = shown(resources.pods, (pod: Pod) => {
     const { kind, name } = declaredOwner(pod);
     return podView(state, pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
   });
@@ -89,7 +92,8 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
     ({ metadata }: KubeObject) =>
     (resource: ResourceName): boolean =>
       mayList(resource, metadata.namespace ?? '');
-  const volumes = new Map(volumeSummaries(state).map((volume) => [volume.name, volume]));
+  const summaries = attempt({ failures }, { name: 'dashboard', key: 'volumes' }, () => volumeSummaries(state)) ?? [];
+  const volumes = new Map(summaries.map((volume) => [volume.name, volume]));
   // The right to list all pods reveals only those namespaces that have some.
   const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
   return {
@@ -97,9 +101,9 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
     pods,
     namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
     applications: [...applications.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
-    services: shown<Service>(resources.services).map((service) => serviceView(state, service, beside(service))),
-    ingresses: shown(ingresses).map((ingress) => ingressView(state, ingress, beside(ingress))),
-    claims: shown<PersistentVolumeClaim>(storage.claims).map((claim) =>
+    services: shown(resources.services, (service: Service) => serviceView(state, service, beside(service))),
+    ingresses: shown(ingresses, (ingress) => ingressView(state, ingress, beside(ingress))),
+    claims: shown(storage.claims, (claim: PersistentVolumeClaim) =>
       claimView(state, claim, claim.status?.phase === 'Bound' ? volumes.get(claim.spec.volumeName ?? '') : undefined),
     ),
     omitted,
