@@ -75,6 +75,8 @@ export interface PeerConfig {
   readonly supervision?: SupervisionOptions | undefined;
   /** Used while this peer leads. */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
+  /** What this peer doesn't run while it leads. See leader/pause.ts. */
+  readonly paused?: readonly string[] | undefined;
 }
 
 /** XState's clock interface, on the peer's own timers. */

@@ -112,4 +112,6 @@ export interface PeerServices {
   readonly electionTimeoutMs?: number | undefined;
   /** Used while this peer leads. */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
+  /** What this peer doesn't run while it leads. See leader/pause.ts. */
+  readonly paused?: readonly string[] | undefined;
 }

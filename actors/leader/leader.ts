@@ -62,6 +62,7 @@ import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
 import type { Predict } from './node/rebalance.ts';
+import { isPaused } from './pause.ts';
 import { createRecorder } from '../core/recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
 import type { SchedulerFigures } from './scheduler/machine.ts';
@@ -166,25 +167,28 @@ const idleScheduler: SchedulerFigures = {
 };
 
 export function createLeaderActors(services: PeerServices, term: Term, leaseAges?: LeaseAges): LeaderActors {
-  const nodes = supervise(services, { name: 'nodes' }, { create: (own) => createNodeActors(own, term) });
-  const scheduler = supervise(services, { name: 'scheduler' }, {
+  const runs = (name: string): boolean => !isPaused(services.paused, name);
+  const nodes = !runs('nodes') ? null : supervise(services, { name: 'nodes' }, {
+    create: (own) => createNodeActors(own, term),
+  });
+  const scheduler = !runs('scheduler') ? null : supervise(services, { name: 'scheduler' }, {
     create: (own, isRestart) => createScheduler(own, term, isRestart),
   });
   const shared: Shared = {
     eviction: createEvictionController(services),
     leaseAges,
     // A pod that makes this throw is the rebalancer's failure, so the call itself is not the scheduler's.
-    predict: (pod) => scheduler.call(({ predict }) => predict)?.(pod) ?? null,
+    predict: (pod) => scheduler?.call(({ predict }) => predict)?.(pod) ?? null,
   };
-  const running = Object.entries(controllers)
+  const running = Object.entries(controllers).filter(([name]) => runs(name))
     .map(([name, define]) => superviseController(services, term, name, (own) => define(own, shared)));
   let stopped = false;
   services.trace('leader', 'started', { term });
   return {
     changes(changes) {
       if (stopped) return;
-      nodes.call((child) => child.changes(changes));
-      scheduler.call((child) => child.changes(changes));
+      nodes?.call((child) => child.changes(changes));
+      scheduler?.call((child) => child.changes(changes));
       // Each change goes to all controllers before the next, so that `splitKey` parses its key only once.
       const woken: string[][] = [];
       for (const change of changes) {
@@ -194,15 +198,15 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
       }
       woken.forEach((keys, at) => running[at]?.call((controller) => controller.wake(keys)));
     },
-    liveness: (peer) => nodes.call((child) => child.liveness(peer)),
+    liveness: (peer) => nodes?.call((child) => child.liveness(peer)),
     figures: () => ({
-      scheduler: scheduler.call((child) => child.figures()) ?? idleScheduler,
+      scheduler: scheduler?.call((child) => child.figures()) ?? idleScheduler,
       queues: running.flatMap(({ call }) => call((controller) => controller.figures()) ?? []),
     }),
     stop() {
       if (stopped) return;
       stopped = true;
-      for (const part of [nodes, scheduler, ...running]) part.stop();
+      for (const part of [nodes, scheduler, ...running]) part?.stop();
       services.trace('leader', 'stopped', { term });
     },
   };

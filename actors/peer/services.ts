@@ -35,5 +35,6 @@ export function createPeerServices(core: Core, clock: ActorClock, sources: PeerS
     failures: core.failures,
     electionTimeoutMs: core.config.electionTimeoutMs,
     schedulingPolicy: core.config.schedulingPolicy,
+    paused: core.config.paused,
   };
 }

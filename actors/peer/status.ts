@@ -88,6 +88,7 @@ export interface Problem {
     | 'BrokenPath'
     | 'BadAddress'
     | 'FloatingIP'
+    | 'Paused'
     | 'ClockSkew';
   readonly message: string;
 }

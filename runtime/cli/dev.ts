@@ -36,6 +36,7 @@ import { runningPeer } from '../admin/pid.ts';
 import { releaseTrafficOf, removePods } from '../admin/remove-pods.ts';
 import { makeToken } from './token.ts';
 import { ownKubeletDirs } from '../host/kubelet-dirs.ts';
+import { pausedSetting } from './pause-flag.ts';
 
 export interface DevFlags {
   readonly peers?: number;
@@ -44,6 +45,7 @@ export interface DevFlags {
   readonly containerRuntimeEndpoint?: string;
   readonly apiPort: number;
   readonly hello?: boolean;
+  readonly pause?: readonly string[];
 }
 
 const peersDefault = 3, startTimeoutMs = 90_000, stopTimeoutMs = 30_000, lookEveryMs = 200;
@@ -218,6 +220,7 @@ async function prepare(session: Session, n: number, runtime: RuntimeChoice,
     cpuMilli: availableParallelism() * 1000, memoryBytes: Math.floor(totalmem() / session.peers),
     join: through, membership: known?.membership ?? 'none',
     encryptionKeyFile: known?.encryptionKeyFile ?? null,
+    paused: flags.pause === undefined ? known?.paused : await pausedSetting(flags.pause),
     audit: known?.audit ?? null, ...ownKubeletDirs(home),
   });
 }

@@ -85,12 +85,19 @@ function peerFlags(command: Command): Command {
     .addOption(endpointOption())
     .option('--scheduler-policy <name|file>',
       'how pods are placed while this peer leads: default, best-fit, packing, dot-product, random, or a file')
+    .addOption(pauseOption())
     .option('--audit-policy-file <file>', 'an audit.k8s.io/v1 Policy that selects the requests to log')
     .option('--audit-log-path <file>', 'the audit log file; - is standard output, "" turns auditing off')
     .option('--audit-log-maxsize <MB>', 'rotate the audit log at this size (default: 100)',
       number)
     .option('--audit-log-maxbackup <n>', 'number of rotated audit logs to keep (default: all)', number);
   return addBackupFlags(addNetworkFlags(kubeletFlags(addElectionFlags(addOidcFlags(common)))));
+}
+
+function pauseOption(): Option {
+  return new Option('--pause <name>',
+    'a controller not to run while leading, or scheduler, all (workloads) or none; repeatable')
+    .argParser((text: string, before: readonly string[] = []) => [...before, ...text.split(',')]);
 }
 
 function endpointOption(): Option {
@@ -184,6 +191,7 @@ program.command('dev').description('run a development cluster of several peers o
     'containerd', 'process']).default('auto'))
   .addOption(endpointOption())
   .option('--api-port <port>', 'the first peer\'s API port; the others use the following ports', port, 6_443)
+  .addOption(pauseOption())
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 

@@ -37,6 +37,7 @@ import type { Schedule } from '../admin/backup/schedule.ts';
 import type { ElectionFlags } from './election-flags.ts';
 import { mergeKubeletFlags } from './kubelet-flags.ts';
 import type { KubeletFlags } from './kubelet-flags.ts';
+import { pausedSetting } from './pause-flag.ts';
 import { givenToken } from './token-flags.ts';
 import type { TokenFlags } from './token-flags.ts';
 
@@ -61,6 +62,7 @@ export interface StartFlags extends ElectionFlags, KubeletFlags, BackupFlags, Lo
   readonly containerRuntimeEndpoint?: string;
   readonly encryptionKeyFile?: string;
   readonly schedulerPolicy?: string;
+  readonly pause?: readonly string[];
   readonly auditPolicyFile?: string;
   readonly auditLogPath?: string;
   readonly auditLogMaxsize?: number;
@@ -143,6 +145,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     podRange: known.podRange,
     schedulerPolicy: flags.schedulerPolicy === undefined ? known.schedulerPolicy
       : (await import('../peer/scheduling-policy.ts')).policySetting(flags.schedulerPolicy),
+    paused: flags.pause === undefined ? known.paused : await pausedSetting(flags.pause),
     backup: await backupSettings(flags, known.backup),
     audit: auditOf(flags, known.audit),
     oidc: oidcSettings(flags, known.oidc),

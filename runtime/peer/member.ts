@@ -151,6 +151,7 @@ function memberConfig(dir: string, host: OpenHost, authority: KeyPair | null, pe
     loop: createLoopWatch(),
     electionTimeoutMs: settings.electionTimeoutMs,
     staleReads: settings.staleReads,
+    paused: settings.paused,
     heapBytesMax: getHeapStatistics().heap_size_limit,
     issueWorkerCertificate: createWorkerIssuer({
       remoteHost: host.ports.network.remoteHost,

@@ -73,6 +73,8 @@ export interface Settings extends LogSettings {
   readonly audit: AuditSettings | null;
   /** The name of a built-in scheduling policy, or the absolute path of a file. */
   readonly schedulerPolicy?: string | undefined;
+  /** The controllers that this peer doesn't run while it leads. */
+  readonly paused?: readonly string[] | undefined;
 }
 
 /**

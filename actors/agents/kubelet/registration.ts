@@ -17,6 +17,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
+import { pausedAnnotation } from '../../../cluster/objects/node-pause.ts';
 import { workerLabel } from '../../../cluster/objects/workers.ts';
 import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
 import { engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabilities.ts';
@@ -104,12 +105,13 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
   }
   // A promoted worker loses its label.
   const { [workerLabel]: _, ...keptLabels } = stored.metadata.labels ?? {};
+  const { [pausedAnnotation]: __, ...keptAnnotations } = stored.metadata.annotations ?? {};
   const next: Node = {
     ...stored,
     metadata: {
       ...stored.metadata,
       labels: { ...keptLabels, ...labels },
-      annotations: { ...stored.metadata.annotations, ...upgradeAnnotations(stored), ...annotations },
+      annotations: { ...keptAnnotations, ...upgradeAnnotations(stored), ...annotations },
     },
     status: { ...stored.status, ...status },
   };
@@ -130,10 +132,13 @@ function ownLabels({ self }: PeerServices): Readonly<Record<string, string>> {
   };
 }
 
-function ownAnnotations({ self }: PeerServices): Readonly<Record<string, string>> {
+function ownAnnotations({ self, paused }: PeerServices): Readonly<Record<string, string>> {
   const apiPort = self.labels[apiPortKey] ?? self.nodeInfo[apiPortKey];
   const features = self.kubelet?.features;
-  return { [peerIdKey]: self.id, ...features && { [engineFeaturesAnnotation]: features.join(',') }, ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }) };
+  return {
+    [peerIdKey]: self.id, ...features && { [engineFeaturesAnnotation]: features.join(',') },
+    ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }), ...paused && { [pausedAnnotation]: paused.join(',') },
+  };
 }
 
 function ownStatus({ self }: PeerServices, stored: Node | null, devices: DeviceInventory): NonNullable<Node['status']> {

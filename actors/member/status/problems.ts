@@ -14,6 +14,7 @@ import { imageProblems } from './image-problems.ts';
 import { domainsOf, natSitesOf, nodeOf } from './member-nodes.ts';
 import { networkProblems } from './network-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
+import { pauseProblems } from './pause-problems.ts';
 import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
 import type { Problem } from '../../peer/status.ts';
@@ -35,6 +36,7 @@ export function problemsOf(
     ...sorted.flatMap((member) =>
       from(`member ${member.name}`, () => [ofMember(state, member, livenessOf) ?? []].flat()),
     ),
+    ...pauseProblems(state, sorted),
     ...from('addresses', () => addressProblems(state, sorted)),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
     ...from('voters', () =>
