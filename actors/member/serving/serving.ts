@@ -31,6 +31,7 @@ import type { Callouts, Thinking } from '../../core/callouts.ts';
 import type { Commands } from '../replication/commands.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
+import { cutShortOnFailure } from './cut-short.ts';
 import { dashboardPrefix } from './dashboard/routes.ts';
 import { createFairness, headersOf, place } from './fairness.ts';
 import type { Flows } from './flows.ts';
@@ -323,7 +324,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     figures.completed(id, response.status);
     // A client that keeps its connection would keep asking this peer.
     if (response.status === 503 && isCutOff()) core.ports.clients.dismiss?.(id);
-    core.ports.clients.respond(id, { ...response, headers: { ...response.headers, ...placed.headers } });
+    const rest = response.rest && { rest: cutShortOnFailure(core, response.rest) };
+    core.ports.clients.respond(id, { ...response, ...rest, headers: { ...response.headers, ...placed.headers } });
   }
 
   function gone(id: RequestId, status?: number): void {

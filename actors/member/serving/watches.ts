@@ -17,6 +17,7 @@ import type { Callouts, Thinking } from '../../core/callouts.ts';
 import { createConverted } from './converted.ts';
 import type { Converted } from './converted.ts';
 import type { Core } from '../../core/core.ts';
+import { cutShortOnFailure } from './cut-short.ts';
 import { createInterest } from './interest.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Unit } from '../../core/failures.ts';
@@ -59,7 +60,7 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
 
   function start(id: RequestId, watch: WatchRequest, headers: WatchRequest['headers'] = {}): boolean {
     if (open.size >= limits.watchesMax) return false;
-    core.ports.clients.open(id, 200, { ...watch.headers, ...headers }, watch.initial);
+    core.ports.clients.open(id, 200, { ...watch.headers, ...headers }, watch.initial && cutShortOnFailure(core, watch.initial));
     const missed = changesSince(core.state, watch.from, watch.prefix);
     if (missed === 'expired') {
       core.ports.clients.chunk(id, expiredLine(watch.from, core.state));

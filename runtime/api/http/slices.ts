@@ -8,6 +8,7 @@
 import { constants, createGzip } from 'node:zlib';
 import type { Gzip } from 'node:zlib';
 import type { Slices } from '../../../cluster/protocol/request.ts';
+import { CutShort } from '../../../cluster/protocol/cut-short.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';
 import { createTurns } from './turns.ts';
@@ -47,7 +48,14 @@ export function pull(
       idle = true;
       return;
     }
-    const next = slices.next();
+    let next;
+    try {
+      next = slices.next();
+    } catch (error) {
+      if (!(error instanceof CutShort)) throw error;
+      stop();
+      return exchange.destroy();
+    }
     if (next.done === true) {
       stop();
       return sink.finish(done);
