@@ -41,7 +41,8 @@ const files = globSync('test/**/*.test.ts').sort()
 spawnSync(process.execPath, ['runtime/cli/shoal.ts', '--version']);
 const jobs = jobsFor(files, process.env['SHOAL_TEST_USER']), report = createReport(jobs);
 const run = async (job, slot) => report.add(job, await runJob(job, slot));
-if (serial) for (const job of jobs) await run(job, 0);
+// Alone, a simulation has no peers to yield to, and needs no low priority.
+if (serial) for (const job of jobs) await run({ ...job, kind: 'light' }, 0);
 else await runAll(jobs, run);
 const passed = report.finish();
 if (tier === 'basic') console.log(otherTierHint);

@@ -1,9 +1,12 @@
 // Keeps a checkout's bundle current: the first command after a change to the sources builds it again.
 
-import { mkdirSync, readFileSync, statSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 export const checkoutBundleFile = 'node_modules/.cache/shoal/program.js';
+
+/** npm writes this whenever it changes a library. */
+const installedLibraries = 'node_modules/.package-lock.json';
 
 /** The bundle's first line lists what it was built from. */
 type Stamps = readonly (readonly [file: string, stamp: string])[];
@@ -24,17 +27,17 @@ export async function checkoutBundle(root: string, entry: string): Promise<Buffe
   }
   try {
     // Under sudo, this would leave a folder that the checkout's owner can't remove.
-    if (statSync(join(root, 'node_modules')).uid !== process.getuid?.()) return null;
+    if (statSync(join(root, installedLibraries)).uid !== process.getuid?.()) return null;
     mkdirSync(dirname(file), { recursive: true });
+    accessSync(dirname(file), constants.W_OK);
     const { bundleProgram } = await import('./bundle.ts');
     const { replaceFile } = await import('../../host/replace-file.ts');
     // A file's time has fractions of a millisecond.
     const startMs = Date.now() + 1;
     const { script, inputs } = await bundleProgram(root, entry);
-    // npm writes its own lock file whenever it changes a library.
     const own = inputs.filter((input) => !input.includes('node_modules/'));
     const bundler = relative(root, join(import.meta.dirname, 'bundle.ts'));
-    const files = [...own, 'node_modules/.package-lock.json', bundler];
+    const files = [...own, installedLibraries, bundler];
     const text = Buffer.from(`//${JSON.stringify(files.map((input) => [input, stampOf(input)]))}\n${script}`);
     // A file that was saved during the build may be in the bundle as it was before.
     const times = files.map((input) => statSync(join(root, input)).mtimeMs);
