@@ -178,4 +178,24 @@ test('with all paused, no pod is made, nodes are still watched, and every member
   c.until('a taint', () => get(c.state(), `core/nodes//peer-${other}`).spec.taints !== undefined, 20_000);
 });
 
+test('a throw while an entry is applied stops the peer, and names the entry and its keys', () => {
+  const c = cluster();
+  const prototype = Object.getPrototypeOf(c.state().objects);
+  const { get: original } = prototype;
+  prototype.get = function (key) {
+    if (key === 'core/configmaps/default/fatal' && new Error().stack.includes('state/apply.ts'))
+      throw new TypeError('oops');
+    return original.call(this, key);
+  };
+  try {
+    const message = /can't apply entry \d+ of term \d+ \(core\/configmaps\/default\/fatal\): TypeError: oops/;
+    assert.throws(
+      () => c.call(c.at, 'POST', configMapsPath, configMap('fatal')),
+      (error) => message.test(error.message),
+    );
+  } finally {
+    prototype.get = original;
+  }
+});
+
 test.run();

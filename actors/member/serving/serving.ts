@@ -165,6 +165,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 
   /** What Kubernetes has no path for: whoever acts as somebody else does so here, too. */
   function ours(incoming: ApiRequest): void {
+    core.failures.probe?.({ name: 'api', key: incoming.path });
     const acting = impersonated(incoming, core.state);
     if (isProblem(acting)) return respond(incoming.id, problemResponse(acting));
     const asked = acting === null ? incoming : { ...incoming, user: acting };
@@ -257,12 +258,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 
   /** Answers 500 and returns undefined if `work` throws. */
   function contained<Result>({ id, path }: ApiRequest, work: () => Result): Result | undefined {
-    const unit = { name: 'api', key: path };
     try {
-      core.failures.probe?.(unit);
       return work();
     } catch (error) {
-      contain(core, unit, error);
+      contain(core, { name: 'api', key: path }, error);
       respond(id, failure(500, 'InternalError', 'Internal error occurred: see this peer\'s log'));
       return undefined;
     }
