@@ -171,7 +171,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
 }
 
 /** A checker that checks nothing, and shows each peer to `after` once it has handled an event. */
-function observer(after: (peer: Observed) => void): Checker {
+export function observer(after: (peer: Observed) => void): Checker {
   const ignore = (): void => {};
   const silenced = Object.entries(createChecker(ignore, [])).map(([name, member]) => [
     name,

@@ -7,7 +7,7 @@ import { inProject, patch, post, remove } from './project.ts';
 const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 
 /** CN=jane, O=developers */
-const personRequest = `-----BEGIN CERTIFICATE REQUEST-----
+export const personRequest = `-----BEGIN CERTIFICATE REQUEST-----
 MIHfMIGGAgEAMCQxDTALBgNVBAMMBGphbmUxEzARBgNVBAoMCmRldmVsb3BlcnMw
 WTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAAQXv57yh/Z+1wotb/5eJgOqfa0NFR5b
 yRj/kQIHQf4+r6E414wVkKD1A9T87GDrrjP/+IWY2WZi0sP9uFEa/znloAAwCgYI
