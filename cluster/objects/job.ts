@@ -8,7 +8,7 @@ export interface ExitCodes {
   /** Left out: any container. */
   readonly containerName?: string;
   readonly operator: 'In' | 'NotIn';
-  readonly values: readonly number[];
+  readonly values?: readonly number[];
 }
 
 export interface FailureRule {

@@ -25,3 +25,7 @@ export type Loose<T> = T extends readonly (infer U)[]
 
 /** Why a large int64 is refused rather than rounded. */
 export const inexactInteger = `Shoal can't store integers beyond ${Number.MAX_SAFE_INTEGER} exactly`;
+
+/** Looks up a key that a user chose. `record[key]` would find something for `constructor` in any record. */
+export const ownValue = <Value>(record: Readonly<Record<string, Value>> | undefined, key: string): Value | undefined =>
+  record !== undefined && Object.hasOwn(record, key) ? record[key] : undefined;

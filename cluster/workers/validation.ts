@@ -33,11 +33,13 @@ export function invalidity(key: ObjectKey, object: KubeObject, old: KubeObject |
   if (isProblem(conformed)) return invalid(conformed.problem.message ?? 'a field has the wrong type');
   if (conformed.complaints.length > 0) return invalid(conformed.complaints.join(', '));
   const subresource = old !== null && 'status' in changed ? 'status' : '';
-  const [cause] = [
-    ...('metadata' in changed ? validateMetadata(object, old, kind) : []),
-    ...kind.validate(object, old, subresource),
-  ];
-  return cause === undefined ? null : invalid(`${cause.field}: ${cause.message}`);
+  const causesIn = (one: KubeObject): readonly string[] =>
+    [...('metadata' in changed ? validateMetadata(one, old, kind) : []), ...kind.validate(one, old, subresource)].map(
+      ({ field, message }) => `${field}: ${message}`,
+    );
+  // A controller may have made an invalid pod from a valid template. That must not keep its node from reporting.
+  const cause = causesIn(object).find((each) => old === null || !causesIn(old).includes(each));
+  return cause === undefined ? null : invalid(cause);
 }
 
 /** The API drops nulls while it decodes, so its readers expect none. Kubernetes prints one for a probe time that is unset. */

@@ -51,7 +51,7 @@ export const guaranteeMutants: readonly Mutant[] = [
     'exit-codes-inverted',
     'job-policies-hold',
     'a failure rule with NotIn matches the listed codes',
-    [`${controllers}/job/policy.ts`, "=== (operator === 'In')", ''],
+    [`${controllers}/job/policy.ts`, "operator === (values.includes(code) ? 'In' : 'NotIn')", 'values.includes(code)'],
     calm('dispatcher'),
   ),
   mutant(

@@ -11,6 +11,7 @@ import { containersOf } from './context.ts';
 import type { Lookup } from './context.ts';
 import { resourceValue } from '../../../cluster/objects/resource-value.ts';
 import { withPodLimits } from '../../../cluster/objects/pod-resources.ts';
+import { ownValue } from '../../../cluster/objects/json.ts';
 
 export interface EnvPlace {
   readonly pod: Pod;
@@ -118,12 +119,12 @@ function valueOf(variable: EnvVar, container: Container, place: EnvPlace): Value
   if (from?.configMapKeyRef !== undefined) {
     const { name, key, optional } = from.configMapKeyRef;
     const object = place.lookup.configMap(namespace, name);
-    return keyOf('ConfigMap', namespace, name, key, object === null ? null : object.data?.[key], optional);
+    return keyOf('ConfigMap', namespace, name, key, object === null ? null : ownValue(object.data, key), optional);
   }
   if (from?.secretKeyRef !== undefined) {
     const { name, key, optional } = from.secretKeyRef;
     const object = place.lookup.secret(namespace, name);
-    const data = object?.data?.[key];
+    const data = ownValue(object?.data, key);
     const text = data === undefined ? undefined : secretText(data);
     if (text === null) return { error: unfitValue(variable.name, 'is not valid UTF-8') };
     return keyOf('Secret', namespace, name, key, object === null ? null : text, optional);

@@ -9,6 +9,7 @@ import type { Verdict } from '../pod/context.ts';
 import type { Footprint } from '../pod/volumes/footprint.ts';
 import { isCritical } from './conditions.ts';
 import type { Shortage } from './conditions.ts';
+import { ownValue } from '../../../cluster/objects/json.ts';
 
 /** How many bytes of one resource a pod uses, by the name of each container and emptyDir volume. */
 export interface PodUse {
@@ -31,7 +32,11 @@ const totalOf = ({ containers, volumes, other = 0 }: PodUse): number =>
 
 /** An emptyDir in memory takes no disk. */
 export const emptyDirBytes = ({ pod, volumes }: PodUse): number =>
-  sum((pod.spec.volumes ?? []).map(({ name, emptyDir }) => (emptyDir?.medium === 'Memory' ? 0 : (volumes[name] ?? 0))));
+  sum(
+    (pod.spec.volumes ?? []).map(({ name, emptyDir }) =>
+      emptyDir?.medium === 'Memory' ? 0 : (ownValue(volumes, name) ?? 0),
+    ),
+  );
 
 /** What counts against the pod's ephemeral-storage limit. */
 export const ephemeralBytes = (use: PodUse): number =>
@@ -123,13 +128,13 @@ export function overStorageLimits(uses: readonly PodUse[]): Victim[] {
 function brokenLimit(use: PodUse): string | null {
   const { pod } = use;
   const volume = pod.spec.volumes?.find(({ name, emptyDir }) =>
-    exceeds(use.volumes[name], bytesOf(emptyDir?.sizeLimit)),
+    exceeds(ownValue(use.volumes, name), bytesOf(emptyDir?.sizeLimit)),
   );
   if (volume !== undefined) {
     return `Usage of EmptyDir volume "${volume.name}" exceeds the limit "${volume.emptyDir?.sizeLimit}".`;
   }
   const limitBytes = (container: Container): number => bytesOf(limitOf(container));
-  const container = containersOf(pod).find((each) => exceeds(use.containers[each.name], limitBytes(each)));
+  const container = containersOf(pod).find((each) => exceeds(ownValue(use.containers, each.name), limitBytes(each)));
   if (container !== undefined) {
     return `Container ${container.name} exceeded its local ephemeral storage limit "${limitOf(container)}".`;
   }

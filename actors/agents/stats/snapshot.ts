@@ -8,6 +8,7 @@ import type { InterfaceCounters, RuntimeUsage, UsageCounters, UsageDetails } fro
 import { currentSandbox } from '../pod/context.ts';
 import type { PodContext } from '../pod/context.ts';
 import type { PodUse } from '../pressure/victims.ts';
+import { ownValue } from '../../../cluster/objects/json.ts';
 
 export interface Snapshot {
   readonly atMs: number;
@@ -39,7 +40,7 @@ export function podStats(pods: readonly PodContext[], usage: RuntimeUsage, disks
       const counters = fact.state === 'running' ? counted.get(fact.id) : undefined;
       return counters === undefined
         ? []
-        : [{ ...counters, ...counters.details, fact, diskBytes: disk?.containers[fact.name] }];
+        : [{ ...counters, ...counters.details, fact, diskBytes: ownValue(disk?.containers, fact.name) }];
     });
     if (containers.length === 0) return [];
     const interfaces = usage.sandboxes?.find(({ id }) => id === currentSandbox(facts)?.fact.id)?.interfaces ?? [];

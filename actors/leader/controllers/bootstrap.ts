@@ -19,6 +19,7 @@ import { service as serviceResource } from '../../../cluster/api/resources/servi
 import { sameContent } from '../../../cluster/canonical.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import { apiPortOf } from '../../../cluster/objects/node-ports.ts';
 
 /** The kubelet writes the port of its peer's API on its Node. */
 export const apiPortAnnotation = 'shoal.dev/api-port';
@@ -100,8 +101,8 @@ interface Server { readonly address: string; readonly port: number }
 function serverOf(node: Node): Server | null {
   const ready = conditionOf(node.status?.conditions, 'Ready')?.status === 'True';
   const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-  const port = Number(node.metadata.annotations?.[apiPortAnnotation] ?? 0);
-  return ready && address !== undefined && Number.isInteger(port) && port > 0 ? { address, port } : null;
+  const port = apiPortOf(node);
+  return ready && address !== undefined && port !== null ? { address, port } : null;
 }
 
 const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[serviceNameLabel] === serviceName

@@ -26,6 +26,7 @@ import { expectedPods, replicasOf } from './expected.ts';
 import type { Expected } from './expected.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { resolve } from './deployment/rolling.ts';
+import { int32Max } from '../../../cluster/api/resources/validate.ts';
 
 const budgets = resources.podDisruptionBudgets;
 
@@ -77,7 +78,7 @@ export function countBudget(state: State, key: string, { nowWallMs }: ReconcileC
     ...awaited.names.length === 0 ? {} : { disruptedPods: left },
     // Without any pod it stays closed, for the first ones that come before they are counted.
     disruptionsAllowed: expected.count > 0 ? Math.max(0, healthy - desired) : 0,
-    currentHealthy: healthy, desiredHealthy: desired, expectedPods: expected.count,
+    currentHealthy: healthy, desiredHealthy: Math.min(desired, int32Max), expectedPods: Math.min(expected.count, int32Max),
     ...conditions === undefined ? {} : { conditions },
   }, nowWallMs);
   return written(budget, status, [...notesOf(budget, pods, expected), ...awaited.notes])

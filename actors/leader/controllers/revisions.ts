@@ -43,10 +43,10 @@ export function syncHistory(
   if (ops.length > 0) return { steps: separateSteps(ops) };
 
   const all = own.toSorted((a, b) => (a.revision ?? 0) - (b.revision ?? 0));
-  const nextNumber = (all.at(-1)?.revision ?? 0) + 1;
+  const nextNumber = Math.min((all.at(-1)?.revision ?? 0) + 1, Number.MAX_SAFE_INTEGER);
   const latest = all.findLast((one) => holdsTemplate(one, owner));
   if (latest !== undefined) {
-    if (latest === all.at(-1)) return { all, latest };
+    if (latest.revision === nextNumber || latest === all.at(-1)) return { all, latest };
     // A rollback reuses the old revision under a new number.
     return { steps: [{ ops: [updateOp(workloads.revisions, latest, { ...latest, revision: nextNumber })] }] };
   }

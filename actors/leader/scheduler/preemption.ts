@@ -19,6 +19,7 @@ import type { Profile } from './profile.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
 import { countPod, nodesPromised, trialOf, weightOf } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
+import { ownValue } from '../../../cluster/objects/json.ts';
 
 export interface Preemption {
   readonly node: string;
@@ -118,7 +119,7 @@ function beyondBudgets(source: VictimSource, pods: readonly Pod[]): ReadonlySet<
   const left = new Map<string, number>(), beyond = new Set<Pod>();
   for (const pod of pods) {
     for (const { metadata, status } of source.budgetsOf(pod)) {
-      if (status?.disruptedPods?.[pod.metadata.name] !== undefined) continue;
+      if (ownValue(status?.disruptedPods, pod.metadata.name) !== undefined) continue;
       const allowed = (left.get(metadata.uid) ?? status?.disruptionsAllowed ?? 0) - 1;
       left.set(metadata.uid, allowed);
       if (allowed < 0) beyond.add(pod);

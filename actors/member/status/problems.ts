@@ -83,7 +83,7 @@ export function ofMember(
   }
   if (beat?.ready === false) return { reason: 'NotReady', message: `${name} is not ready: ${beat.reason}.` };
   const pressure = nodeOf(state, name)?.status?.conditions?.find(
-    ({ type, status }) => type.endsWith('Pressure') && status === 'True',
+    ({ type = '', status }) => type.endsWith('Pressure') && status === 'True',
   );
   if (pressure === undefined) return null;
   const message = `${name} reports ${pressure.type} and may evict pods. See \`kubectl describe node ${name}\`.`;

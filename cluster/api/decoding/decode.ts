@@ -64,7 +64,7 @@ function check(value: Json, schema: Schema, owner: string, checking: Checking): 
       return typeof value === 'string' ? value : mistyped(value, 'resource.Quantity', owner, checking);
     case 'int-or-string':
       if (typeof value === 'string') return value;
-      return isInteger(value) ? value + 0 : mistyped(value, 'intstr.IntOrString', owner, checking);
+      return isInteger(value) ? checkInteger(value, 32, owner, checking) : mistyped(value, 'intstr.IntOrString', owner, checking);
     case 'time': return checkTime(value, schema.micro === true, owner, checking);
     case 'bytes':
       if (typeof value !== 'string') return mistyped(value, '[]uint8', owner, checking);

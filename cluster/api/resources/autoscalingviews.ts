@@ -7,6 +7,9 @@
 import type { KubeObject } from '../../objects/types.ts';
 import { at, fieldsOf, isMissing, listAt, numberAt, withAt, withoutAt } from '../../objects/fields.ts';
 import type { Fields } from '../../objects/fields.ts';
+import { isProblem } from '../../protocol/status.ts';
+import { conform } from '../decoding/decode.ts';
+import { schemaOfKind } from '../kinds/schema.ts';
 
 const prefix = 'autoscaling.alpha.kubernetes.io';
 const kept = {
@@ -81,6 +84,14 @@ function parsed(text: string | undefined): unknown {
   }
 }
 
+/** The value as v2 has it at this path. As in Kubernetes, an annotation with wrong types counts as nothing. */
+function decoded(path: string, value: unknown): unknown {
+  if (value === undefined) return undefined;
+  const kind = 'HorizontalPodAutoscaler', body = { value: withAt({}, path, value), duplicates: [] };
+  const conformed = conform(body, schemaOfKind('autoscaling', 'v2', kind), kind, 'v2');
+  return isProblem(conformed) ? undefined : at(conformed.value, path);
+}
+
 const asList = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 
 export function autoscalerToV2(one: KubeObject): KubeObject {
@@ -88,18 +99,21 @@ export function autoscalerToV2(one: KubeObject): KubeObject {
   const notes = one.metadata.annotations ?? {};
   const cpu = numberAt(one, 'spec.targetCPUUtilizationPercentage');
   const cpuNow = numberAt(one, 'status.currentCPUUtilizationPercentage');
+  const listed = asList(parsed(notes[kept.metrics])).map((each) => renamed(each, ofSpec, false));
   const metrics = [
-    ...asList(parsed(notes[kept.metrics])).map((each) => renamed(each, ofSpec, false)),
+    ...asList(decoded('spec.metrics', listed)),
     ...cpu === undefined ? [] : [{
       type: 'Resource',
       resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: cpu } },
     }],
   ];
   // The annotation has all that was measured, the field only the percentage of CPU.
-  const measured = asList(parsed(notes[kept.current])).map((each) => renamed(each, ofStatus, false));
+  const reported = asList(parsed(notes[kept.current])).map((each) => renamed(each, ofStatus, false));
+  const measured = asList(decoded('status.currentMetrics', reported));
   const current = measured.length > 0 || cpuNow === undefined ? measured
     : [{ type: 'Resource', resource: { name: 'cpu', current: { averageUtilization: cpuNow } } }];
-  const behavior = parsed(notes[kept.behavior]), conditions = asList(parsed(notes[kept.conditions]));
+  const behavior = decoded('spec.behavior', parsed(notes[kept.behavior]));
+  const conditions = asList(decoded('status.conditions', parsed(notes[kept.conditions])));
   let out = withAnnotations({ ...one, apiVersion: 'autoscaling/v2' }, {});
   out = withoutAt(out, 'spec.targetCPUUtilizationPercentage');
   out = withoutAt(out, 'status.currentCPUUtilizationPercentage');

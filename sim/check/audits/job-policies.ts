@@ -97,7 +97,7 @@ function actionOn({ spec }: Job, { status }: Pod): FailureRule['action'] {
           return (
             code !== 0 &&
             (codes.containerName ?? name) === name &&
-            codes.values.includes(code) === (codes.operator === 'In')
+            (codes.values ?? []).includes(code) === (codes.operator === 'In')
           );
         });
   return spec.podFailurePolicy?.rules.find(matches)?.action ?? 'Count';

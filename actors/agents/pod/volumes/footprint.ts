@@ -5,6 +5,7 @@ import { etcVolumeName, spaceFor } from '../../../../cluster/objects/volume-file
 import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 import type { Prepared } from './pod-volumes.ts';
+import { ownValue } from '../../../../cluster/objects/json.ts';
 
 export interface Footprint {
   /** ConfigMap volumes, hosts and resolv.conf. They count against the pod's storage limit, as in Kubernetes. */
@@ -39,7 +40,7 @@ export function measureFootprint(
     const { bytes = {}, inodes = {} } = reply.ok ? reply : {};
     done({
       fileBytes: configBytes + (bytes[etcVolumeName] ?? 0),
-      imageBytes: sum(namesOf('image').map((name) => bytes[name] ?? 0)),
+      imageBytes: sum(namesOf('image').map((name) => ownValue(bytes, name) ?? 0)),
       inodes: sum(Object.values(inodes)),
     });
   });

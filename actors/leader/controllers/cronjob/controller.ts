@@ -124,7 +124,7 @@ function lookedAt(cron: CronJob, jobs: readonly Job[]): Known {
   for (const one of status.active ?? []) {
     const job = jobs.find(({ metadata }) => metadata.uid === one.uid);
     const end = job === undefined ? null : endOf(job);
-    if (job === undefined) notes.push(noteOf(cron, 'MissingJob', `Active job went missing: ${one.name}`));
+    if (job === undefined) notes.push(noteOf(cron, 'MissingJob', `Active job went missing: ${one.name ?? ''}`));
     else if (end === null) active.push(one);
     else {
       const what = `Saw completed job: ${one.name}, condition: ${end.type}`;

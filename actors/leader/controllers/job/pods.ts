@@ -16,6 +16,7 @@ import type { ReconcileContext } from '../controller.ts';
 import { isEnded, isTerminating } from '../../../../cluster/objects/pod-state.ts';
 import { podFromTemplate, prefixLengthMax } from '../pod-template.ts';
 import { rulingOn } from './policy.ts';
+import { int32Max } from '../../../../cluster/api/resources/validate.ts';
 
 const indexKey = 'batch.kubernetes.io/job-completion-index';
 const failuresKey = 'batch.kubernetes.io/job-index-failure-count';
@@ -51,7 +52,11 @@ export const isSucceeded = ({ status }: Pod): boolean => status?.phase === 'Succ
 export const isFailed = (job: Job, pod: Pod): boolean =>
   !isSucceeded(pod) && (hasEnded(pod) || (isTerminating(pod) && !waitsForEnds(job)));
 
-const numberIn = ({ metadata }: Pod, key: string): number => Number(metadata.annotations?.[key] ?? 0) || 0;
+/** As in Kubernetes, what is not a count that fits into 32 bits is 0. */
+function numberIn({ metadata }: Pod, key: string): number {
+  const count = Number(metadata.annotations?.[key]);
+  return Number.isInteger(count) && count > 0 && count <= int32Max ? count : 0;
+}
 
 /** No pod of this index comes after this one, which has failed. */
 export function failsIndex(job: Job, pod: Pod): boolean {

@@ -40,9 +40,9 @@ function matched({ onExitCodes, onPodConditions = [] }: FailureRule, pod: Pod): 
 }
 
 /** Success is never meant, also not by `NotIn`. */
-function isMeant({ containerName, operator, values }: ExitCodes, container: string, code: number): boolean {
+function isMeant({ containerName, operator, values = [] }: ExitCodes, container: string, code: number): boolean {
   if (code === 0 || (containerName !== undefined && containerName !== container)) return false;
-  return values.includes(code) === (operator === 'In');
+  return operator === (values.includes(code) ? 'In' : 'NotIn');
 }
 
 /** Which rule of the success policy the succeeded indexes meet; null: none does. */

@@ -13,6 +13,7 @@ import { noteOf } from '../pod-creation.ts';
 import { textOf } from './indexes.ts';
 import { isEnding, isIndexed, isPerIndex, isTracked } from './pods.ts';
 import type { Ending, Tally } from './tally.ts';
+import { int32Max } from '../../../../cluster/api/resources/validate.ts';
 
 export interface Counted {
   readonly ops: readonly Op[];
@@ -39,8 +40,8 @@ export function statusAfter(
   const startTime = spec.suspend === true && ending === null ? undefined : begun;
   const completed = textOf(tally.completedIndexes);
   const counts = {
-    active: active.length, failed: (before.failed ?? 0) + failed,
-    succeeded: isIndexed(job) ? tally.succeeded : (before.succeeded ?? 0) + succeeded,
+    active: active.length, failed: Math.min((before.failed ?? 0) + failed, int32Max),
+    succeeded: isIndexed(job) ? tally.succeeded : Math.min((before.succeeded ?? 0) + succeeded, int32Max),
   };
   const status: JobStatus = {
     ...Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0)),

@@ -8,7 +8,7 @@ import { hashText } from '../../../../cluster/random.ts';
 import { holdingObstacle } from '../../../../cluster/state/floating-ips.ts';
 import { slicesOfService } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { apiPortKey } from '../../../agents/kubelet/registration.ts';
+import { apiPortOf } from '../../../../cluster/objects/node-ports.ts';
 
 export interface HolderRequest {
   readonly ip: string;
@@ -69,6 +69,6 @@ function endpointNodes(state: State, service: Service): ReadonlyMap<string, 'rea
 
 /** Clients know only one port, so the virtual IP stays among the nodes that use the most common one. */
 function withCommonApiPort(nodes: readonly Node[]): readonly Node[] {
-  const groups = [...Map.groupBy(nodes, ({ metadata }) => Number(metadata.annotations?.[apiPortKey] ?? 0))];
+  const groups = [...Map.groupBy(nodes, (node) => apiPortOf(node) ?? 0)];
   return groups.sort(([portA, a], [portB, b]) => b.length - a.length || portA - portB)[0]?.[1] ?? [];
 }
