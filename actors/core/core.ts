@@ -131,6 +131,7 @@ export interface Core {
   readonly runs: Runs;
   /** This peer's running root actors, for inspection. */
   readonly actors?: ReadonlySet<AnyActorRef> | undefined;
+  readonly actorClock: ActorClock;
   readonly failures: FailureLog;
   /** Hears of each contained failure. */
   failed?: (failure: Failure, object: KubeObject | null) => void;
@@ -152,6 +153,7 @@ export function createCore(ports: Ports, config: PeerConfig, state: State, incar
   const core: Core = {
     ports, once: ports.once ?? alone, config, incarnation, state, runs: createRuns(ports.disk),
     self: ports.network.self, random: randomOf(ports), actors: timers.actorClock.actors,
+    actorClock: timers.actorClock,
     failures: createFailureLog(
       {
         nowMs: () => core.now(),

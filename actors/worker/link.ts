@@ -10,9 +10,13 @@ import { isRefusal } from '../../cluster/wire/fields.ts';
 import { decodeWorkerMessage } from '../../cluster/wire/workers.ts';
 import type { Changed } from '../../cluster/workers/held-set.ts';
 import type { Core } from '../core/core.ts';
+import { startRoot } from '../core/root.ts';
+import type { RootActor } from '../core/root.ts';
+import { linkMachine } from './link-machine.ts';
 import { createRequests } from './requests.ts';
 import type { Requests } from './requests.ts';
 import { createSearch } from './search.ts';
+import type { Search } from './search.ts';
 import { startSession } from './session.ts';
 import type { Session } from './session.ts';
 import type { Store } from './store.ts';
@@ -43,16 +47,18 @@ export interface LinkHooks {
 }
 
 export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
-  let session: Session | null = null,
-    isSynced = false,
-    resumes = true;
-  let crowd = 0,
-    failures = 0,
-    problem = '',
-    wasCutOff = false;
+  let session: Session | null = null;
+  /** The member of the last session, and how many workers it served. */
+  let lastMember: PeerId | null = null;
+  let crowd = 0;
+  /** Sessions in a row that ended before their first update. */
+  let failures = 0;
+  let resumes = true;
+  let problem = '';
   const requests = createRequests(core, () => move('a lease renewal took too long'));
-  const search = createSearch(core, {
+  const search: Search = createSearch(core, {
     members: store.members,
+    isSearching: () => actor.snapshot().matches({ connection: 'searching' }),
     rank: ({ id, name }) =>
       Number(hooks.isDown(id)) +
       Number(
@@ -61,61 +67,69 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
       ),
     position: () => ({ cursor: store.cursor(), resumes: resumes && store.cursor().revision > 0 }),
     attached(member, id) {
+      actor.send({ type: 'accepted' });
       session = startSession(core, member, id, failures, {
         readiness: hooks.readiness,
         update,
         silent: () => move('it stopped answering'),
       });
     },
-    removed: hooks.removed,
+    removed(epoch) {
+      actor.send({ type: 'removed' });
+      hooks.removed(epoch);
+    },
     failed(reason) {
       problem = reason;
+      actor.send({ type: 'failed' });
     },
   });
 
   const nameOf = (member: PeerId): string => store.members().find(({ id }) => id === member)?.name ?? member;
 
-  function awaitMember(spreadMs: number): void {
-    core.arm('link/cut-off', workerLimits.cutOffMs + 2 * spreadMs, () => {
-      // A large first update takes a while.
-      if (session !== null && !store.isLoaded()) return awaitMember(spreadMs);
-      wasCutOff = true;
-      core.trace('workers', 'cut-off', { reason: problem || 'no member answers' });
-      hooks.cutOff();
-    });
-  }
+  const actor: RootActor<typeof linkMachine> = startRoot(linkMachine, {
+    id: 'link',
+    clock: core.actorClock,
+    input: {
+      below: (bound) => core.random.below(bound),
+      addresses: () => search.addresses(lastMember),
+      dial: search.dial,
+      endSearch: search.stop,
+      isLoading: () => session !== null && !store.isLoaded(),
+      cutOff() {
+        core.trace('workers', 'cut-off', { reason: problem || 'no member answers' });
+        hooks.cutOff();
+      },
+    },
+  });
+  const isAttached = (): boolean => actor.snapshot().value.connection === 'attached';
 
   function move(reason: string): void {
     if (session === null) return;
-    const { member } = session,
-      wasSynced = isSynced;
+    const wasAttached = isAttached();
+    lastMember = session.member;
     crowd = session.crowd() ?? crowd;
-    failures = wasSynced ? 0 : failures + 1;
+    failures = wasAttached ? 0 : failures + 1;
     session.end();
-    [session, isSynced] = [null, false];
+    session = null;
     requests.use(null);
-    const spreadMs = crowd * workerLimits.spreadMsPerWorker;
-    // A member that accepts and then fails must not be dialled in a tight loop.
-    search.start(wasSynced ? (requests.hasUrgent() ? 0 : spreadMs) : spreadMs + workerLimits.retryMs, member);
-    if (!wasSynced) return;
-    core.trace('workers', 'detached', { member: nameOf(member), reason });
-    awaitMember(spreadMs);
+    actor.send({ type: 'lost', spreadMs: crowd * workerLimits.spreadMsPerWorker, isUrgent: requests.hasUrgent() });
+    if (!wasAttached) return;
+    core.trace('workers', 'detached', { member: nameOf(lastMember), reason });
     hooks.detached();
   }
 
   function update(frames: readonly UpdateFrame[]): boolean {
     const result = store.apply(frames),
-      isFirst = !isSynced;
+      isFirst = !isAttached();
     resumes = result !== null;
     if (result === null || session === null) {
       move('its update did not fit');
       return false;
     }
     if (isFirst) {
-      isSynced = true;
-      core.disarm('link/cut-off');
+      const wasCutOff = actor.snapshot().value.contact === 'cutOff';
+      actor.send({ type: 'updated' });
       core.trace('workers', 'attached', { member: nameOf(session.member), revision: result.head.revision, wasCutOff });
-      wasCutOff = false;
       requests.use(session);
     }
     hooks.updated(result.head, result.changed, isFirst);
@@ -127,11 +141,8 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     ask: requests.ask,
     doorMessage: search.message,
     dialled: search.dialled,
-    start() {
-      search.start(0, null);
-      awaitMember(0);
-    },
-    member: () => (isSynced ? (session?.member ?? null) : null),
+    start: () => actor.send({ type: 'start' }),
+    member: () => (isAttached() ? (session?.member ?? null) : null),
     relay: (peer, frame) => session?.send({ type: 'relayed', peer, frame }),
     readinessChanged: () => session?.readinessChanged(),
     frame(from, frame) {

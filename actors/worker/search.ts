@@ -1,5 +1,5 @@
 // Finds a member that will serve this worker. It dials them in a random order, so that workers spread evenly, and
-// dials the next without giving up on one that is slow. The first to accept wins.
+// dials the next without giving up on one that is slow. The first to accept wins. link-machine.ts has the timing.
 
 import type { PeerId } from '../../cluster/ids.ts';
 import { workerLimits } from '../../cluster/limits/workers.ts';
@@ -10,8 +10,10 @@ import { releaseOf } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
 
 export interface Search {
-  /** `spreadMs`: how long to wait at most before the first dial. `last` is tried after the others. */
-  start(spreadMs: number, last: PeerId | null): void;
+  /** The addresses for one round. Those of `avoided` come last. */
+  addresses(avoided: PeerId | null): readonly string[];
+  dial(address: string): void;
+  /** Gives up on the members that haven't answered. */
   stop(): void;
   dialled(address: string, peer: PeerId | null, error: string | null): void;
   message(from: PeerId, message: DoorMessage): void;
@@ -20,6 +22,7 @@ export interface Search {
 
 export interface SearchHooks {
   members(): readonly LogMember[];
+  isSearching(): boolean;
   /** Lower is tried first. */
   rank(member: LogMember): number;
   position(): { readonly cursor: Cursor; readonly resumes: boolean };
@@ -34,15 +37,9 @@ export function createSearch(core: Core, hooks: SearchHooks): Search {
   const dialling = new Set<string>();
   /** By member: the session that it was asked for, and when. */
   const asked = new Map<PeerId, { readonly session: string; readonly atMs: number }>();
-  let left: string[] = [],
-    avoided: PeerId | null = null;
-  let isSearching = false,
-    isPausing = false,
-    rounds = 0,
-    sessions = 0,
-    spreadMs = 0;
+  let sessions = 0;
 
-  function addressesInOrder(): string[] {
+  function addresses(avoided: PeerId | null): readonly string[] {
     const drawn = hooks
       .members()
       .map((member) => ({
@@ -56,49 +53,21 @@ export function createSearch(core: Core, hooks: SearchHooks): Search {
     return [...new Set([...lists.flatMap((list) => list.slice(0, 1)), ...(core.config.peers ?? []), ...lists.flat()])];
   }
 
-  function dialNext(): void {
-    const address = left.shift();
-    if (address === undefined) {
-      const pauseMs = Math.min(workerLimits.retryMsMax, workerLimits.retryMs * 2 ** Math.min(rounds, 10));
-      rounds += 1;
-      return beginRound(pauseMs / 2 + core.random.below(pauseMs / 2 + spreadMs));
-    }
-    core.arm('search', workerLimits.dialPatienceMs + spreadMs / 4, dialNext);
-    if (dialling.has(address)) return;
-    dialling.add(address);
-    network.dial(address);
-  }
-
-  function beginRound(afterMs: number): void {
-    left = [];
-    isPausing = true;
-    core.arm('search', afterMs, () => {
-      isPausing = false;
-      left = addressesInOrder();
-      dialNext();
-    });
-  }
-
-  function failed(reason: string): void {
-    hooks.failed(reason);
-    if (!isPausing) dialNext();
-  }
-
-  function stop(): void {
-    isSearching = false;
-    core.disarm('search');
-    for (const member of asked.keys()) network.workers?.close(member);
-    asked.clear();
-  }
+  const { failed } = hooks;
 
   return {
-    stop,
-    start(spread, last) {
-      [isSearching, rounds, spreadMs, avoided] = [true, 0, Math.ceil(spread), last];
-      beginRound(core.random.below(spreadMs + 1));
+    addresses,
+    dial(address) {
+      if (dialling.has(address)) return;
+      dialling.add(address);
+      network.dial(address);
+    },
+    stop() {
+      for (const member of asked.keys()) network.workers?.close(member);
+      asked.clear();
     },
     dialled(address, peer, error) {
-      if (!dialling.delete(address) || !isSearching) return;
+      if (!dialling.delete(address) || !hooks.isSearching()) return;
       if (peer === null) return failed(error ?? `${address}: no answer`);
       if (!hooks.members().some(({ id }) => id === peer))
         return failed(`the peer at ${address} is not a member that this worker knows`);
@@ -125,7 +94,6 @@ export function createSearch(core: Core, hooks: SearchHooks): Search {
         network.workers?.close(from);
         return failed(message.reason);
       }
-      stop();
       if (message.type === 'attached') hooks.attached(from, message.session);
       else hooks.removed(message.epoch);
     },

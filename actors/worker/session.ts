@@ -4,7 +4,10 @@ import type { PeerId } from '../../cluster/ids.ts';
 import { workerLimits } from '../../cluster/limits/workers.ts';
 import type { FromWorker, Readiness, ToWorker, UpdateFrame } from '../../cluster/protocol/workers.ts';
 import { encodeWorkerMessage } from '../../cluster/wire/workers.ts';
+import { backoffMs } from '../core/backoff.ts';
 import type { Core } from '../core/core.ts';
+import { startRoot } from '../core/root.ts';
+import { heartbeatMachine } from './heartbeat-machine.ts';
 
 export interface Session {
   readonly member: PeerId;
@@ -33,31 +36,31 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
     applied = 0;
   let crowd: number | null = null,
     told: Readiness | null = null;
-  /** How long the member has left heartbeats unanswered, in the waits between them. Null if none is outstanding. */
-  let waitedMs: number | null = null;
 
   function readiness(): Readiness {
     const { ready, reason } = hooks.readiness();
     return { ready, reason: reason.slice(0, workerLimits.reasonLengthMax) };
   }
 
-  function beat(): void {
-    const ownMs = Math.min(workerLimits.patienceMsMax, workerLimits.patienceMs * 2 ** (applied === 0 ? failures : 0));
-    const patienceMs = ownMs + (crowd ?? 0) * workerLimits.patienceMsPerWorker;
-    if (waitedMs !== null && waitedMs >= patienceMs) return hooks.silent();
-    const pauseMs = Math.min(workerLimits.heartbeatMs, (patienceMs * workerLimits.resendMs) / workerLimits.patienceMs);
-    told = readiness();
-    waitedMs ??= 0;
-    send({ type: 'heartbeat', session: id, ...told });
-    core.arm('session', pauseMs, () => {
-      waitedMs = (waitedMs ?? 0) + pauseMs;
-      beat();
-    });
-  }
+  const heartbeat = startRoot(heartbeatMachine, {
+    id: 'link/heartbeat',
+    clock: core.actorClock,
+    input: {
+      patienceMs() {
+        const ownMs = backoffMs(applied === 0 ? failures + 1 : 1, workerLimits.patienceMs, workerLimits.patienceMsMax);
+        return ownMs + (crowd ?? 0) * workerLimits.patienceMsPerWorker;
+      },
+      send() {
+        told = readiness();
+        send({ type: 'heartbeat', session: id, ...told });
+      },
+      silent: hooks.silent,
+    },
+  });
 
   function frame(incoming: UpdateFrame): void {
     const { sequence, index } = incoming;
-    if (waitedMs !== null) waitedMs = 0;
+    if (heartbeat.snapshot().context.waitedMs > 0) heartbeat.send({ type: 'progress' });
     if (sequence <= applied) return send({ type: 'ack', session: id, sequence, frames: Number.MAX_SAFE_INTEGER });
     if (sequence !== applied + 1 || index > received + workerLimits.windowFrames) return;
     frames[index] = incoming;
@@ -71,7 +74,6 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
     send({ type: 'ack', session: id, sequence, frames: count });
   }
 
-  core.arm('session', 0, beat);
   return {
     member,
     id,
@@ -81,16 +83,14 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
       if (message.session !== id) return;
       if (message.type === 'update') return frame(message);
       crowd = message.workers;
-      if (waitedMs === null || message.ready !== told?.ready || message.reason !== told.reason) return;
-      waitedMs = null;
-      core.arm('session', workerLimits.heartbeatMs, beat);
+      if (message.ready === told?.ready && message.reason === told.reason) heartbeat.send({ type: 'answered' });
     },
     readinessChanged() {
       const { ready, reason } = readiness();
-      if (told !== null && (ready !== told.ready || reason !== told.reason)) core.arm('session', 0, beat);
+      if (told !== null && (ready !== told.ready || reason !== told.reason)) heartbeat.send({ type: 'changed' });
     },
     end() {
-      core.disarm('session');
+      heartbeat.stop();
       core.ports.network.workers?.close(member);
     },
   };

@@ -1,0 +1,54 @@
+// A worker's heartbeats to its member. One that goes unanswered is repeated until the worker's patience is used up.
+
+import { assign, setup } from 'xstate';
+import { workerLimits } from '../../cluster/limits/workers.ts';
+
+export interface HeartbeatDependencies {
+  patienceMs(): number;
+  send(): void;
+  silent(): void;
+}
+
+interface HeartbeatContext {
+  readonly deps: HeartbeatDependencies;
+  /** How long the member has left heartbeats unanswered, in the waits between them. */
+  readonly waitedMs: number;
+}
+
+const resendMs = ({ deps }: HeartbeatContext): number =>
+  Math.min(workerLimits.heartbeatMs, (deps.patienceMs() * workerLimits.resendMs) / workerLimits.patienceMs);
+
+export const heartbeatMachine = setup({
+  types: {
+    context: {} as HeartbeatContext,
+    input: {} as HeartbeatDependencies,
+    events: {} as { readonly type: 'answered' | 'progress' | 'changed' },
+  },
+  guards: { isOutOfPatience: ({ context }) => context.waitedMs + resendMs(context) >= context.deps.patienceMs() },
+  delays: { resend: ({ context }) => resendMs(context) },
+  actions: {
+    send: ({ context }) => context.deps.send(),
+    countWait: assign({ waitedMs: ({ context }) => context.waitedMs + resendMs(context) }),
+    resetWait: assign({ waitedMs: 0 }),
+    giveUp: ({ context }) => context.deps.silent(),
+  },
+}).createMachine({
+  id: 'heartbeat',
+  context: ({ input }) => ({ deps: input, waitedMs: 0 }),
+  initial: 'due',
+  states: {
+    due: { after: { 0: 'asking' } },
+    asking: {
+      entry: 'send',
+      after: {
+        resend: [
+          { guard: 'isOutOfPatience', target: 'silent' },
+          { target: 'asking', reenter: true, actions: 'countWait' },
+        ],
+      },
+      on: { answered: { target: 'resting', actions: 'resetWait' }, progress: { actions: 'resetWait' }, changed: 'due' },
+    },
+    resting: { after: { [workerLimits.heartbeatMs]: 'asking' }, on: { changed: 'due' } },
+    silent: { entry: 'giveUp' },
+  },
+});
