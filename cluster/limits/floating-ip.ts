@@ -10,6 +10,8 @@ export const floatingIpLimits = {
   renewMs: 2_000,
   /** How long a load balancer's address outlives a peer that stops with no successor: enough for an upgrade. */
   restartLifetimeSeconds: 60,
+  /** How long addresses outlive an agent that ends without handing them over. One that has failed is back by then. */
+  failureLifetimeSeconds: 2,
   /** When announcements follow a change. The last comes after the address has expired on a dead holder. */
   announceAfterMs: [0, 500, 1_500, 3_500, 7_000],
   /** How often a ready holder announces again. A cut-off node may have drawn clients away, and then died unseen. */
@@ -20,7 +22,7 @@ export const floatingIpLimits = {
   handOverMs: 1_000,
   /** How often a node checks that it can still hold addresses. */
   inspectMs: 5_000,
-  /** A failure to add an address keeps the node from holding any for this long. */
+  /** A failure to add an address keeps the node from holding any for this long, and internal errors from holding that one. */
   failureMemoryMs: 30_000,
   /** ARP requests, a second apart, that must go unanswered for an address to count as free. */
   probeCount: 2,

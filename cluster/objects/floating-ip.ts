@@ -30,6 +30,8 @@ export interface FloatingIpSupport {
   readonly problem?: string;
   /** Why it can't hold the virtual IP. */
   readonly apiProblem?: string;
+  /** Addresses whose actors keep failing on the node. */
+  readonly failing?: readonly string[];
 }
 
 /** On a Node, as JSON, while the cluster has floating addresses. */
@@ -38,11 +40,15 @@ export const supportAnnotation = 'shoal.dev/floating-ip-support';
 /** Null until the node has reported. */
 export function supportOf({ metadata }: Node): FloatingIpSupport | null {
   try {
-    const { problem, apiProblem } = JSON.parse(metadata.annotations?.[supportAnnotation] ?? '') as Record<
+    const { problem, apiProblem, failing } = JSON.parse(metadata.annotations?.[supportAnnotation] ?? '') as Record<
       string,
       unknown
     >;
-    return { ...(typeof problem === 'string' && { problem }), ...(typeof apiProblem === 'string' && { apiProblem }) };
+    return {
+      ...(typeof problem === 'string' && { problem }),
+      ...(typeof apiProblem === 'string' && { apiProblem }),
+      ...(Array.isArray(failing) && { failing: failing.map(String) }),
+    };
   } catch {
     return null;
   }

@@ -58,6 +58,7 @@ export function holdingObstacle(node: Node, ip: string, use: AddressUse): string
   const { support, lans } = factsOf(node),
     lan = lans?.find(({ range }) => contains(range, ip));
   if (support?.problem !== undefined) return support.problem;
+  if (support?.failing?.includes(ip)) return "holding it keeps failing there; see that peer's log";
   if (!lan?.address || !contains(lan.range, lan.address)) return 'it is not on that LAN';
   if (!isHostAddress(lan.range, ip)) return 'that is the network or broadcast address of its LAN';
   if (use === 'api') return support?.apiProblem ?? null;

@@ -83,7 +83,7 @@ export const guaranteeMutants: readonly Mutant[] = [
     'lease-counts-twice',
     'runs-under-lease',
     'a node lets a fenced pod run for twice its lease',
-    [`${agents}/fencing/holder.ts`, 'extend(sentMs + seconds * 1000,', 'extend(sentMs + seconds * 2000,'],
+    [`${agents}/fencing/holder.ts`, 'sentMs + seconds * 1000,', 'sentMs + seconds * 2000,'],
     { classes: ['outage'], users: ['singleton'] },
   ),
   mutant(

@@ -10,8 +10,14 @@ import type { LeaseTerms } from '../../../cluster/objects/fencing.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { GuardOrder } from '../../../cluster/ports/watchdog.ts';
 import type { Recorder } from '../../core/recorder.ts';
+import { startRoot } from '../../core/root.ts';
 import type { PeerServices, RuntimeResult } from '../../core/services.ts';
+import type { ContainerStart } from '../agent.ts';
+import { leaseMachine } from './machine.ts';
+import type { Grant } from './machine.ts';
 import { isGranted, renewalOp } from './renewal.ts';
+
+export type { ContainerStart };
 
 export interface LeaseHolder {
   /** Renews now, and at intervals from then on. */
@@ -24,10 +30,12 @@ export interface LeaseHolder {
   release(): void;
 }
 
-export interface ContainerStart {
-  readonly id: string;
-  readonly sandbox: string;
-  done(result: RuntimeResult): void;
+/** What this run of the peer has told the watchdog. It outlasts a holder that fails. */
+export interface Guarding {
+  /** A successor then renews at once, even if the engine doesn't answer. */
+  isAdopted: boolean;
+  /** Set once the lease has been lengthened for a restart. A successor must not shorten it. */
+  restartSeconds: number | null;
 }
 
 export function createLeaseHolder(
@@ -35,32 +43,41 @@ export function createLeaseHolder(
   recorder: Recorder,
   pod: Pod,
   terms: LeaseTerms = { seconds: leaseSecondsOf(pod) ?? 0, volumes: [] },
+  guarding: Guarding = { isAdopted: false, restartSeconds: null },
 ): LeaseHolder {
-  const { clock, host } = services,
-    podUid = pod.metadata.uid;
+  const { clock, host } = services;
+  const { namespace, name, uid: podUid } = pod.metadata;
   const leaseMs = terms.seconds * 1000;
-  const intervalMs = Math.min(leaseMs / fencingLimits.renewalsPerLease, fencingLimits.renewalIntervalMsMax);
-  /** At most one per container, because the kubelet waits for each start. */
-  const waiting: ContainerStart[] = [];
-  let phase: 'unguarded' | 'adopting' | 'guarded' | 'released' = 'unguarded';
-  let deadlineMs = -Infinity;
-  let timer: unknown = null;
+  /** The starts that haven't reached the engine, by container. */
+  const starts = new Map<string, ContainerStart>();
+  const prolonged: (() => void)[] = [];
   let renewalsInFlight = 0;
-  let restart: { readonly seconds: number; done: (() => void) | null } | null = null;
+  let isReleased = false;
 
-  const isValid = (): boolean => services.nowMs() < deadlineMs;
-
-  function renew(): void {
-    if (timer !== null) clock.clearTimeout(timer);
-    timer = clock.setTimeout(renew, intervalMs);
-    if (services.isStale?.() === true) return;
-    if (phase === 'unguarded') adopt();
-    else if (phase === 'guarded') sendRenewal();
-  }
+  const actor = startRoot(leaseMachine, {
+    id: `lease/${namespace}/${name}/${podUid}`,
+    clock,
+    input: {
+      intervalMs: Math.min(leaseMs / fencingLimits.renewalsPerLease, fencingLimits.renewalIntervalMsMax),
+      nowMs: () => services.nowMs(),
+      isStale: () => services.isStale?.() === true,
+      isAdopted: () => guarding.isAdopted,
+      adopt,
+      sendRenewal,
+      extend,
+      reportFenced: () =>
+        recorder.event(
+          pod,
+          'Warning',
+          'Fenced',
+          'The pod was killed because its node could not renew its lease in time',
+        ),
+    },
+  });
+  const currentDeadlineMs = (): number => actor.snapshot().context.deadlineMs ?? -Infinity;
 
   /** Containers may exist already, and a release without fencing may have started them. */
   function adopt(): void {
-    phase = 'adopting';
     services.runtime({ call: 'list' }, (result) => {
       if (!result.ok) return adopted(result.failure.message);
       const { sandboxes = [], containers = [] } = result.list ?? {};
@@ -77,48 +94,55 @@ export function createLeaseHolder(
   }
 
   function adopted(problem: string | null): void {
-    if (phase === 'released') return;
-    phase = problem === null ? 'guarded' : 'unguarded';
-    if (problem === null) renew();
-    else fail(problem);
+    if (isReleased) return;
+    guarding.isAdopted = problem === null;
+    actor.send({ type: problem === null ? 'adopted' : 'adoption.failed' });
+    if (problem !== null) fail(problem);
   }
 
   function sendRenewal(): void {
-    const sentMs = services.nowMs(),
-      seconds = restart?.seconds ?? terms.seconds;
+    const sentMs = services.nowMs();
+    const seconds = guarding.restartSeconds ?? terms.seconds;
     renewalsInFlight += 1;
     services.submit([renewalOp(services, pod, { ...terms, seconds })], null, (outcome) => {
       renewalsInFlight -= 1;
-      if (phase === 'released') return;
+      if (isReleased) return;
       const reason = outcome.ok ? null : outcome.refusal.reason;
-      if (isGranted(services.state(), pod, outcome)) extend(sentMs + seconds * 1000, seconds === restart?.seconds);
-      else if (!outcome.ok && reason === 'Forbidden') fail(outcome.refusal.message);
+      if (isGranted(services.state(), pod, outcome)) {
+        actor.send({ type: 'granted', deadlineMs: sentMs + seconds * 1000, seconds });
+      } else if (!outcome.ok && reason === 'Forbidden') fail(outcome.refusal.message);
       // After an election, only the oldest of the waiting renewals commits, and it has little time left.
       else if (reason === 'Conflict' && renewalsInFlight === 0) sendRenewal();
     });
   }
 
-  function extend(untilMs: number, coversRestart: boolean): void {
-    if (untilMs <= Math.max(deadlineMs, services.nowMs())) return;
-    if (deadlineMs > -Infinity && !isValid()) {
-      recorder.event(pod, 'Warning', 'Fenced', 'The pod was killed because its node could not renew its lease in time');
-    }
-    deadlineMs = untilMs;
+  function extend({ deadlineMs, seconds }: Grant): void {
     guard({ deadlineMs, renewed: true, sandboxes: [], containers: [] }, (problem) => {
       if (problem !== null) fail(problem);
-      if (coversRestart) finishProlonging();
+      if (seconds === guarding.restartSeconds) finishProlonging();
     });
-    for (const request of waiting.splice(0)) start(request);
+    for (const request of starts.values()) guardAndStart(request, deadlineMs);
   }
 
   function start(request: ContainerStart): void {
+    if (isReleased) return request.done(refusal('the pod has ended'));
+    // A kubelet that was restarted asks again.
+    const earlier = starts.get(request.id);
+    starts.set(request.id, request);
+    earlier?.done(refusal('the start was requested again'));
+    guardAndStart(request, currentDeadlineMs());
+  }
+
+  /** Without a valid lease, the start waits for the next renewal. */
+  function guardAndStart(request: ContainerStart, deadlineMs: number): void {
     const { id, sandbox, done } = request;
-    if (phase === 'released') return done(refusal('the pod has ended'));
-    if (!isValid()) return void waiting.push(request);
+    if (services.nowMs() >= deadlineMs) return;
     guard({ deadlineMs, renewed: true, sandboxes: [sandbox], containers: [id] }, (problem) => {
-      if (problem !== null) done(refusal(problem));
-      else if (isValid()) services.runtime({ call: 'start-container', id }, done);
-      else start(request);
+      if (starts.get(id) !== request) return;
+      if (problem === null && services.nowMs() >= currentDeadlineMs()) return;
+      starts.delete(id);
+      if (problem === null) services.runtime({ call: 'start-container', id }, done);
+      else done(refusal(problem));
     });
   }
 
@@ -132,28 +156,32 @@ export function createLeaseHolder(
 
   function fail(problem: string): void {
     recorder.event(pod, 'Warning', 'FencingFailed', problem);
-    for (const { done } of waiting.splice(0)) done(refusal(problem));
+    refuseStarts(problem);
+  }
+
+  function refuseStarts(problem: string): void {
+    const refused = [...starts.values()];
+    starts.clear();
+    for (const { done } of refused) done(refusal(problem));
   }
 
   function finishProlonging(): void {
-    const done = restart?.done;
-    if (restart !== null) restart.done = null;
-    done?.();
+    for (const done of prolonged.splice(0)) done();
   }
 
   return {
-    renew,
+    renew: () => actor.send({ type: 'renew' }),
     start,
     prolong(seconds, done) {
-      if (seconds <= terms.seconds || terms.volumes.length === 0 || restart !== null) return done();
-      restart = { seconds, done };
-      renew();
+      if (seconds <= terms.seconds || terms.volumes.length === 0 || prolonged.length > 0) return done();
+      guarding.restartSeconds ??= seconds;
+      prolonged.push(done);
+      actor.send({ type: 'renew' });
     },
     release() {
-      phase = 'released';
-      deadlineMs = -Infinity;
-      if (timer !== null) clock.clearTimeout(timer);
-      for (const request of waiting.splice(0)) start(request);
+      isReleased = true;
+      actor.stop();
+      refuseStarts('the node has stopped renewing its lease');
       finishProlonging();
     },
   };

@@ -2,16 +2,21 @@
 
 import type { PeerId } from '../../../cluster/ids.ts';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
+import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
 import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
 import type { FloatingIp } from '../../../cluster/objects/floating-ip.ts';
 import { floatingIpsOf, peerNodes, usesFloatingIps } from '../../../cluster/state/floating-ips.ts';
 import type { Recorder } from '../../core/recorder.ts';
+import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { contain } from '../../core/supervisor.ts';
 import type { Agent } from '../agent.ts';
-import { createDuplicateCheck } from './duplicates.ts';
-import { electedHolder, fitness, fitnessOf, peerOfNode } from './election.ts';
+import type { Duty } from './address-machine.ts';
+import { addressUnit, createAddresses } from './addresses.ts';
+import type { Addresses } from './addresses.ts';
+import { electedHolder, fitness, fitnessOf, lastResort, peerOfNode } from './election.ts';
 import type { Fitness } from './election.ts';
-import { createAddressHolder } from './holding.ts';
+import { floatingIpMachine } from './machine.ts';
 import { createSupportReport } from './support.ts';
 
 export interface FloatingIpAgent extends Agent {
@@ -35,71 +40,86 @@ export function createFloatingIpAgent(
   recorder: Recorder,
   beatNow: () => void,
 ): FloatingIpAgent {
-  const { host, self, clock } = services,
-    port = host?.ports.floatingIp;
+  const { host, self, clock } = services;
+  const port = host?.ports.floatingIp;
   if (host === undefined || port === undefined) return withoutPort;
-  const holder = createAddressHolder(services, port),
-    support = createSupportReport(services);
-  const check = createDuplicateCheck(services, host, port, recorder, review);
+  const support = createSupportReport(services);
   const known = new Map<PeerId, Fitness>();
-  let phase: 'new' | 'unused' | 'running' | 'stopping' | 'stopped' = 'new';
-  let incarnation: number | undefined,
-    timer: unknown = null,
-    refreshAtMs = 0;
-  /** Addresses that no other node could take when this peer began to stop. */
-  let orphans: readonly string[] = [];
+  /** Made when the cluster first has floating addresses. */
+  let addresses: Addresses | null = null;
+  let incarnation: number | undefined;
+  /** Set by `handOver`. `orphans` are the addresses that no other node could take. */
+  let leaving: { readonly orphans: readonly string[]; done(): void } | null = null;
+
+  const machine = floatingIpMachine.provide({
+    actions: {
+      review,
+      inspect() {
+        const op = host.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => {
+          if (reply?.type === 'inspected' && phase() === 'running') support.set(reply.support);
+        });
+        port.inspect(op);
+      },
+      finishHandOver() {
+        addresses?.update(new Map(leaving?.orphans.map((ip) => [ip, 'hold'])));
+        leaving?.done();
+      },
+    },
+  });
+  const actor = startRoot(machine, { id: 'floating-ips', clock });
+  const phase = (): string => actor.snapshot().value;
+  const isStopping = (): boolean => phase() === 'handingOver' || phase() === 'handedOver';
 
   function review(): void {
-    if (phase === 'unused' && usesFloatingIps(services.state())) {
-      phase = 'running';
-      for (const { metadata } of peerNodes(services.state())) {
-        const peer = peerOfNode(services.state(), metadata.name);
+    const state = services.state();
+    if (phase() === 'unused' && port !== undefined && usesFloatingIps(state)) {
+      addresses ??= createAddresses(services, port, recorder, support.giveUp);
+      for (const { metadata } of peerNodes(state)) {
+        const peer = peerOfNode(state, metadata.name);
         if (peer !== null) known.set(peer, fitnessOf(services, peer));
       }
-      inspect();
+      actor.send({ type: 'configured' });
     }
-    if (phase !== 'running') return;
-    const records = floatingIpsOf(services.state()),
-      own = records.filter((record) => electedHolder(services, record) === self.name);
-    const active = records.filter((record) => record.phase === 'active');
-    holder.update(own.filter((record) => record.phase === 'active').map(addressOf), new Set(active.map(addressOf)));
-    check(own.filter((record) => record.phase === 'checking'));
-    if (records.length > 0 || usesFloatingIps(services.state())) return;
-    phase = 'unused';
+    if (phase() !== 'running') return;
+    const records = floatingIpsOf(state);
+    const duties = new Map<string, Duty>();
+    let checks = 0;
+    for (const record of records) {
+      const duty = dutyFor(record);
+      if (duty === 'check') checks += 1;
+      if (duty === undefined || (duty === 'check' && checks > floatingIpLimits.probesInFlightMax)) continue;
+      duties.set(addressOf(record), duty);
+    }
+    addresses?.update(duties);
+    if (records.length > 0 || usesFloatingIps(state)) return;
     known.clear();
-    disarm();
+    actor.send({ type: 'unconfigured' });
   }
 
-  function inspect(): void {
-    timer = clock.setTimeout(() => {
-      inspect();
-      review();
-      refresh();
-    }, floatingIpLimits.inspectMs);
-    port?.inspect(
-      host?.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => {
-        if (reply?.type === 'inspected' && phase === 'running') support.set(reply.support);
-      }) ?? '',
-    );
-  }
-
-  function refresh(): void {
-    if (services.nowMs() < refreshAtMs || phase !== 'running' || fitnessOf(services, self.id) !== fitness.ready) return;
-    refreshAtMs = services.nowMs() + floatingIpLimits.refreshMs;
-    holder.announceAgain();
+  /** If the record makes it throw, the address stays where it is. */
+  function dutyFor(record: FloatingIp): Duty | undefined {
+    const ip = addressOf(record);
+    try {
+      const isElected = (electedHolder(services, record) ?? lastResort(services, record)) === self.name;
+      if (record.phase === 'active') return isElected ? 'hold' : 'yield';
+      return isElected && record.phase === 'checking' ? 'check' : undefined;
+    } catch (error) {
+      if (contain(services, addressUnit(services, ip), error) >= supervisionLimits.giveUpCount) support.giveUp(ip);
+      return addresses?.dutyFor(ip);
+    }
   }
 
   function observe(peer: PeerId): void {
-    if (phase !== 'running') return;
-    const fit = fitnessOf(services, peer),
-      before = known.get(peer);
+    if (phase() !== 'running') return;
+    const fit = fitnessOf(services, peer);
+    const before = known.get(peer);
     if (services.liveness(peer).stranger === true) known.delete(peer);
     else known.set(peer, fit);
     const hasRefuted = peer === self.id && hasNewIncarnation();
     if (fit === before && !hasRefuted) return;
     review();
     // A node that comes back from isolation is less fit than the others, and must not draw traffic before it has caught up.
-    if (fit !== fitness.absent && fitnessOf(services, self.id) <= fit) holder.announceAgain();
+    if (fit !== fitness.absent && fitnessOf(services, self.id) <= fit) addresses?.announceAgain();
   }
 
   /** This peer was suspected, so another may have taken over for a moment. */
@@ -110,53 +130,47 @@ export function createFloatingIpAgent(
   }
 
   function handOver(done: () => void): void {
-    if (phase !== 'running') return done();
-    phase = 'stopping';
-    disarm();
+    if (phase() !== 'running') return done();
+    actor.send({ type: 'hand-over' });
     beatNow();
-    const held = new Set(holder.addresses()),
-      records = floatingIpsOf(services.state()).filter((record) => held.has(addressOf(record)));
+    const held = new Set(addresses?.held());
+    const records = floatingIpsOf(services.state()).filter((record) => held.has(addressOf(record)));
     const successors = new Set(records.flatMap((record) => electedHolder(services, record) ?? []));
     // Services work without the peer, but the API doesn't.
-    orphans = records
+    const orphans = records
       .filter((record) => !isVirtualIp(record) && electedHolder(services, record) === null)
       .map(addressOf);
-    if (successors.size === 0) return done();
-    holder.update(orphans, held);
+    leaving = { orphans, done };
+    if (successors.size === 0) {
+      actor.send({ type: 'no-successor' });
+      return done();
+    }
+    addresses?.update(new Map([...held].map((ip) => [ip, orphans.includes(ip) ? 'hold' : 'yield'])));
     for (const name of successors) {
       const peer = peerOfNode(services.state(), name);
       if (peer !== null) services.ping?.(peer);
     }
-    timer = clock.setTimeout(() => {
-      holder.update(orphans, new Set());
-      done();
-    }, floatingIpLimits.handOverMs);
-  }
-
-  function disarm(): void {
-    if (timer !== null) clock.clearTimeout(timer);
-    timer = null;
   }
 
   return {
     handOver,
+    isStopping,
     heartbeat: observe,
     liveness: observe,
-    isStopping: () => phase === 'stopping',
     start() {
-      phase = 'unused';
+      actor.send({ type: 'start' });
       review();
     },
     caughtUp: review,
     reset: review,
     changes({ floatingIps, nodes, references }) {
-      if (floatingIps === true || references.has('kube-system') || (nodes.size > 0 && phase === 'unused')) review();
-      if (phase === 'running' && nodes.has(self.name)) support.sync();
+      if (floatingIps === true || references.has('kube-system') || (nodes.size > 0 && phase() === 'unused')) review();
+      if (nodes.has(self.name) && phase() === 'running') support.sync();
     },
     stop() {
-      phase = 'stopped';
-      disarm();
-      holder.stop(orphans);
+      actor.stop();
+      if (leaving === null) addresses?.stop(addresses.held(), floatingIpLimits.failureLifetimeSeconds);
+      else addresses?.stop(leaving.orphans, floatingIpLimits.restartLifetimeSeconds);
     },
   };
 }

@@ -44,6 +44,15 @@ export function electedHolder(observer: Observer, { holders }: FloatingIp): stri
   return best.name;
 }
 
+/** For when every holder is stopping or keeps failing: the first that still runs is better than none. */
+export function lastResort(observer: Observer, { holders }: FloatingIp): string | undefined {
+  return holders.find((name) => {
+    const peer = peerOfNode(observer.state(), name);
+    const { status, stranger } = peer === null ? { status: 'dead', stranger: true } : observer.liveness(peer);
+    return status === 'alive' && stranger !== true;
+  });
+}
+
 export function peerOfNode(state: State, name: string): PeerId | null {
   const node = get<Node>(state, objectKey(resources.nodes, '', name)),
     peer = node && owningPeer(node);

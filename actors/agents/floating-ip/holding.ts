@@ -1,100 +1,74 @@
-// Keeps the addresses that this node answers for in the kernel, and announces them on the LAN.
+// Keeps the addresses that this node answers for in the kernel. The port takes all of them in each call, so changes
+// and announcements that come together are passed on together.
 
+import { setup } from 'xstate';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
 import type { FloatingIpPort } from '../../../cluster/ports/floating-ip.ts';
+import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
 
 export interface AddressHolder {
-  /**
-   * `elected` are the addresses that this node should have. Of the others, it keeps those in `yielded` for a moment,
-   * so that there is no gap before their next holder has noticed.
-   */
-  update(elected: readonly string[], yielded: ReadonlySet<string>): void;
-  /** Another node may have claimed this node's addresses in the meantime. */
-  announceAgain(): void;
-  addresses(): readonly string[];
-  /** Drops all addresses but `kept`, which stay for long enough to restart the peer. */
-  stop(kept: readonly string[]): void;
+  /** Call when the addresses may have changed. */
+  sync(): void;
+  announce(ip: string): void;
+  /** Drops all addresses but `kept`, which expire after so many seconds. */
+  stop(kept: readonly string[], lifetimeSeconds: number): void;
 }
 
-interface Held {
-  /** When the address is to be announced, in ascending order. */
-  announceAtMs: readonly number[];
-  /** Set once it has been yielded. */
-  dropAtMs: number | null;
-}
+const holdingMachine = setup({
+  types: { events: {} as { readonly type: 'changed' } },
+  guards: { holdsAny: () => false },
+  actions: { apply: () => undefined },
+}).createMachine({
+  id: 'address-renewal',
+  initial: 'empty',
+  states: {
+    empty: { on: { changed: 'batching' } },
+    batching: { after: { 0: 'applying' } },
+    applying: { entry: 'apply', always: [{ guard: 'holdsAny', target: 'held' }, { target: 'empty' }] },
+    held: { after: { [floatingIpLimits.renewMs]: 'applying' }, on: { changed: 'batching' } },
+  },
+});
 
-export function createAddressHolder(services: PeerServices, port: FloatingIpPort): AddressHolder {
-  const { announceAfterMs, lifetimeSeconds, overlapMs, renewMs, restartLifetimeSeconds } = floatingIpLimits;
-  const held = new Map<string, Held>();
-  const addresses = (): readonly string[] => [...held.keys()].sort();
-  const announcements = (): readonly number[] => announceAfterMs.map((ms) => services.nowMs() + ms);
+/** `wanted` returns the addresses in order. */
+export function createAddressHolder(
+  services: PeerServices,
+  port: FloatingIpPort,
+  wanted: () => readonly string[],
+): AddressHolder {
+  const { lifetimeSeconds } = floatingIpLimits;
+  const due = new Set<string>();
   /** Null before the first call of the port, which also removes what an earlier run has left. */
-  let applied: string | null = null;
-  let renewedAtMs = -Infinity,
-    timer: unknown = null;
+  let applied: readonly string[] | null = null;
 
-  function sync(): void {
-    const nowMs = services.nowMs(),
-      announce: string[] = [];
-    for (const [ip, entry] of held) {
-      if (entry.dropAtMs !== null && entry.dropAtMs <= nowMs) drop(ip);
-      else if (entry.announceAtMs.some((atMs) => atMs <= nowMs)) announce.push(ip);
-      entry.announceAtMs = entry.announceAtMs.filter((atMs) => atMs > nowMs);
-    }
-    const isDue = held.size > 0 && nowMs >= renewedAtMs + renewMs;
-    // What the last run has left stays until this one holds something or has caught up.
-    const isUndecided = applied === null && held.size === 0 && services.isStale?.() === true;
-    if (!isUndecided && (isDue || announce.length > 0 || addresses().join() !== applied)) {
-      port.hold({ addresses: addresses(), lifetimeSeconds, announce });
-      applied = addresses().join();
-      renewedAtMs = nowMs;
-    }
-    const deadlines = [...held.values()].map(({ announceAtMs, dropAtMs }) => dropAtMs ?? announceAtMs[0] ?? Infinity);
-    disarm();
-    if (held.size > 0) timer = services.clock.setTimeout(sync, Math.min(renewedAtMs + renewMs, ...deadlines) - nowMs);
+  function apply(): void {
+    const addresses = wanted();
+    const announce = addresses.filter((ip) => due.has(ip));
+    due.clear();
+    port.hold({ addresses, lifetimeSeconds, announce });
+    const [before, after] = [new Set(applied), new Set(addresses)];
+    for (const ip of before) if (!after.has(ip)) services.trace('floating-ip', 'released', { ip });
+    for (const ip of after) if (!before.has(ip)) services.trace('floating-ip', 'acquired', { ip });
+    applied = addresses;
   }
 
-  function drop(ip: string): void {
-    held.delete(ip);
-    services.trace('floating-ip', 'released', { ip });
-  }
-
-  function disarm(): void {
-    if (timer !== null) services.clock.clearTimeout(timer);
-    timer = null;
-  }
+  const machine = holdingMachine.provide({ actions: { apply }, guards: { holdsAny: () => wanted().length > 0 } });
+  const actor = startRoot(machine, { id: 'floating-ips/renewal', clock: services.clock });
 
   return {
-    addresses,
-    update(elected, yielded) {
-      const wanted = new Set(elected);
-      for (const [ip, entry] of held) {
-        if (wanted.has(ip)) continue;
-        if (yielded.has(ip))
-          held.set(ip, { announceAtMs: [], dropAtMs: entry.dropAtMs ?? services.nowMs() + overlapMs });
-        else drop(ip);
-      }
-      for (const ip of elected) {
-        if (!held.has(ip)) services.trace('floating-ip', 'acquired', { ip });
-        if (held.get(ip)?.dropAtMs !== null) held.set(ip, { announceAtMs: announcements(), dropAtMs: null });
-      }
-      sync();
+    sync() {
+      const addresses = wanted();
+      // What the last run has left stays until this one holds something or has caught up.
+      if (applied === null && addresses.length === 0 && services.isStale?.() === true) return;
+      if (addresses.join() !== applied?.join()) actor.send({ type: 'changed' });
     },
-    announceAgain() {
-      for (const entry of held.values()) {
-        // Changes come in bursts. One that follows another closely waits for the announcement that is due next.
-        const [nextMs = Infinity] = entry.announceAtMs,
-          isSoon = nextMs - services.nowMs() <= announceAfterMs[1];
-        if (entry.dropAtMs === null)
-          entry.announceAtMs = isSoon ? [nextMs, ...announcements().slice(1)] : announcements();
-      }
-      sync();
+    announce(ip) {
+      due.add(ip);
+      actor.send({ type: 'changed' });
     },
-    stop(kept) {
-      disarm();
-      if (held.size > 0) port.hold({ addresses: kept, lifetimeSeconds: restartLifetimeSeconds, announce: [] });
-      held.clear();
+    stop(addresses, seconds) {
+      actor.stop();
+      if (applied?.length) port.hold({ addresses, lifetimeSeconds: seconds, announce: [] });
     },
   };
 }

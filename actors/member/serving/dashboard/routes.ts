@@ -42,9 +42,20 @@ type Respond = (response: ApiResponse) => void;
 
 export const dashboardPrefix = '/shoal/v1/dashboard/';
 /** The ids of a pod's actors start with KIND/NAMESPACE/NAME/. */
-const podActorKinds = ['pod', 'container', 'volumes', 'resize'];
+const podActorKinds = ['pod', 'container', 'volumes', 'resize', 'lease'];
 /** The actors of a node whose ids name no object. */
-const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'eviction/', 'replicated-volumes/'];
+const nodeAgents = [
+  'peer',
+  'kubelet',
+  'service-routes',
+  'pod-network',
+  'eviction/',
+  'floating-ips',
+  'floating-ips/',
+  'link',
+  'link/',
+  'replicated-volumes/',
+];
 
 /** Returns a handler that says whether the request was for the dashboard. */
 export function createDashboardRoutes(

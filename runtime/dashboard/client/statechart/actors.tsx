@@ -96,6 +96,7 @@ function labelOf({ id, child, machine }: ActorView): string {
     case 'pod':
     case 'volumes':
     case 'resize':
+    case 'lease':
     case 'nodes':
       return machine;
     case 'container':
