@@ -45,6 +45,8 @@ export interface SupervisionOptions {
   readonly inject?: (unit: Unit) => boolean;
   /** Contains injected failures only, so that any other throw fails the run. */
   readonly strict?: boolean;
+  /** Hears of each failure that was contained. */
+  readonly contained?: (unit: Unit) => void;
 }
 
 export interface FailureSinks {
@@ -58,7 +60,8 @@ export class InjectedFailure extends Error {
   override name = 'InjectedFailure';
 }
 
-export function createFailureLog(sinks: FailureSinks, { inject, strict }: SupervisionOptions = {}): FailureLog {
+export function createFailureLog(sinks: FailureSinks, options: SupervisionOptions = {}): FailureLog {
+  const { inject, strict, contained } = options;
   const failures = new Map<string, Failure>();
   const totals = new Map<string, number>();
 
@@ -89,6 +92,7 @@ export function createFailureLog(sinks: FailureSinks, { inject, strict }: Superv
     if (known === undefined) {
       sinks.trace('supervisor', 'failed', { unit: name, object: unit.key ?? '', stack: stackOf(error) });
     }
+    contained?.(unit);
     sinks.failed(failure, objectOf(unit));
     return failure.count;
   }

@@ -128,6 +128,8 @@ function simNode({ plan, heap, paths, lan, throws }: World, machine: Machine): S
     get run() {
       return machine.runs + throws.inKubelet(number);
     },
+    runOf: (pod) =>
+      machine.runs + throws.inKubelet(number) + throws.inKubelet(number, `pod ${pod.namespace}/${pod.name}`),
     get lost() {
       return machine.lost;
     },

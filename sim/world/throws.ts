@@ -9,15 +9,15 @@ export interface Throws {
   begin(fault: ThrowFault): () => void;
   /** Adds the faults in force to what a scenario injects by itself. */
   supervisionOf(peer: number, given: SupervisionOptions | undefined): SupervisionOptions;
-  /** How often the peer's kubelet and its pods' actors have thrown. */
-  inKubelet(peer: number): number;
+  /** How often the peer's kubelet has failed, or with a key, that pod's actor. */
+  inKubelet(peer: number, key?: string): number;
 }
 
 export function createThrows(seed: number): Throws {
   const random = createRandom(hash32(seed, 0x7468726f));
   const inForce = new Set<ThrowFault>();
-  const kubeletThrows = new Map<number, number>();
-  const inKubelet = (peer: number): number => kubeletThrows.get(peer) ?? 0;
+  const kubeletFailures = new Map<string, number>();
+  const inKubelet = (peer: number, key = ''): number => kubeletFailures.get(`${peer} ${key}`) ?? 0;
 
   function strikes(peer: number, { name, key = '' }: Unit): boolean {
     return [...inForce].some(
@@ -34,10 +34,9 @@ export function createThrows(seed: number): Throws {
     },
     supervisionOf: (peer, given) => ({
       strict: true,
-      inject(unit) {
-        const throws = (inForce.size > 0 && strikes(peer, unit)) || given?.inject?.(unit) === true;
-        if (throws && unit.name === 'agents/kubelet') kubeletThrows.set(peer, inKubelet(peer) + 1);
-        return throws;
+      inject: (unit) => (inForce.size > 0 && strikes(peer, unit)) || given?.inject?.(unit) === true,
+      contained({ name, key = '' }) {
+        if (name === 'agents/kubelet') kubeletFailures.set(`${peer} ${key}`, inKubelet(peer, key) + 1);
       },
     }),
   };

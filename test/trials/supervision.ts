@@ -5,7 +5,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { agentList } from '../../actors/agents/list.ts';
 import { leaderUnits } from '../../actors/leader/leader.ts';
 import { assert } from '../../cluster/assert.ts';
@@ -20,6 +19,8 @@ const units = [...Object.keys(agentList).map((name) => `agents/${name}`), 'agent
 const dir = mkdtempSync(join(tmpdir(), 'shoal-throws-'));
 const throwFile = join(dir, 'unit');
 process.env.SHOAL_THROW_FILE = throwFile;
+// The hook patches a source file.
+process.env.SHOAL_BUNDLE = '0';
 const [node, ...program] = shoalCommand;
 const shoal = [node, '--import', join(import.meta.dirname, 'supervision/inject.ts'), ...program];
 
@@ -35,17 +36,16 @@ try {
   const { term, members } = await status(cluster.peer(1));
   const leader = cluster.peers.find(({ name }) => name === members.find((member) => member.leader).name);
   const follower = cluster.peers.find((peer) => peer !== leader);
-  const unused = [];
   let slowestMs = 0;
   for (const [turn, unit] of units.entries()) {
     const replicas = 2 - (turn % 2);
     const namedMs = await throwIn(unit, leader, follower, () => leader.apply(deployment(replicas)));
-    if (namedMs === null) unused.push(unit);
-    slowestMs = Math.max(slowestMs, namedMs ?? 0);
+    assert(namedMs !== null, `status didn't name ${unit} within 15 s`);
+    slowestMs = Math.max(slowestMs, namedMs);
     await cluster.readyPods('app=web', replicas);
     await load.more(patienceMs);
     assert((await database.sql('select pg_postmaster_start_time()')) === startedAt, `${unit}: the database restarted`);
-    console.log(`${unit}: ${namedMs === null ? 'never ran' : `named after ${Math.round(namedMs)} ms`}`);
+    console.log(`${unit}: named after ${Math.round(namedMs)} ms`);
   }
   await load.stop();
   const stored = new Set((await database.sql('select id from rows')).split('\n').map(Number));
@@ -53,7 +53,6 @@ try {
     load.acknowledged.every((id) => stored.has(id)),
     'rows were lost',
   );
-  assert(unused.length === 0, `status never named ${unused.join(', ')}`);
   assert((await status(leader)).term === term, 'there was an election');
   console.log(
     `${units.length} units, each named within ${Math.round(slowestMs)} ms; all ${load.acknowledged.length} rows kept`,
@@ -66,17 +65,16 @@ try {
   rmSync(dir, { recursive: true });
 }
 
-/** Throws for a second. Returns how long the follower's status took to name the unit, or null. */
+/** Returns how long the follower's status took to name the unit, or null. */
 async function throwIn(unit, leader, follower, work) {
   const startMs = performance.now();
   const [name, key = ''] = unit.split(' ');
   const namesIt = ({ message }) => message.startsWith(`${name} `) && message.includes(` ${key}`);
   writeFileSync(throwFile, `${unit} `);
-  const ended = sleep(1_200).then(() => writeFileSync(throwFile, ''));
-  await sleep(200);
-  // The metrics ask every controller for its figures, also those that have nothing to do.
-  await Promise.all([leader.kubectl('get', '--raw', '/metrics'), work(), ended]);
+  await work();
   while (performance.now() - startMs < 15_000) {
+    // The metrics ask every controller for its figures, also those that have nothing to do.
+    await leader.kubectl('get', '--raw', '/metrics');
     if ((await status(follower)).problems.some(namesIt)) return performance.now() - startMs;
   }
   return null;

@@ -59,8 +59,10 @@ export interface AuditContext {
 /** What is really on a machine. */
 export interface SimNode {
   readonly name: string;
-  /** Changes whenever its peer starts, or its kubelet or a pod's actor fails. */
+  /** Changes whenever its peer starts or its kubelet fails. */
   readonly run: number;
+  /** Like `run`, but it also changes when this pod's actor fails. */
+  runOf(pod: { readonly namespace: string; readonly name: string }): number;
   /** It is down or cut off for good. */
   readonly lost: boolean;
   readonly host: SimHost;

@@ -64,7 +64,10 @@ export function auditContainerLives(context: AuditContext): Audit {
       return `${Math.round(ageMs)} ms after its start; expected a delay of ${initialDelaySeconds} s`;
     }
     const isEager = kind === 'readinessProbe' && streak.failures > 0 && !streak.hasPassed;
-    if (sinceLastMs < ((isEager ? 1 : periodSeconds) * 1_000) / (1 + drift) - 50 && node.run === life.run) {
+    if (
+      sinceLastMs < ((isEager ? 1 : periodSeconds) * 1_000) / (1 + drift) - 50 &&
+      node.runOf(life.fact.pod) === life.run
+    ) {
       return `${Math.round(sinceLastMs)} ms after the last one; expected a period of ${periodSeconds} s`;
     }
     const { timeoutSeconds = 1 } = handlerOf(container, kind) ?? {};
@@ -170,13 +173,15 @@ export function auditContainerLives(context: AuditContext): Audit {
       if (what === 'ended' && last?.fact.id === fact.id) last.endedMs = nowMs();
       if (what !== 'started') return;
       const follows =
-        last?.run === node.run && last.fact.sandbox === fact.sandbox && last.fact.attempt + 1 === fact.attempt;
+        last?.run === node.runOf(fact.pod) &&
+        last.fact.sandbox === fact.sandbox &&
+        last.fact.attempt + 1 === fact.attempt;
       const restarts =
         follows && last.endedMs !== null && last.endedMs - last.startedMs < 500_000 ? last.restarts + 1 : 0;
       const life = {
         fact,
         node: node.name,
-        run: node.run,
+        run: node.runOf(fact.pod),
         startedMs: nowMs(),
         streaks: new Map(),
         restarts,
@@ -215,8 +220,8 @@ export function auditContainerLives(context: AuditContext): Audit {
         failedMs: null,
         hasPassed: false,
       };
-      if (streak.run !== node.run) {
-        Object.assign(streak, { run: node.run, failures: 0, successes: 0, lastMs: -Infinity });
+      if (streak.run !== node.runOf(life.fact.pod)) {
+        Object.assign(streak, { run: node.runOf(life.fact.pod), failures: 0, successes: 0, lastMs: -Infinity });
       }
       life.streaks.set(kind, streak);
       if (result !== null) return record(streak, kind, probe, result, nowMs());
@@ -240,7 +245,7 @@ export function auditContainerLives(context: AuditContext): Audit {
         20_000,
         firstFinding('probes-as-told', latest.values(), ({ fact, node: home, streaks, endedMs }) => {
           const streak = home === node.name && endedMs === null ? streaks.get('readinessProbe') : undefined;
-          const pod = streak?.run === node.run ? podOf(view, fact.pod) : null;
+          const pod = streak?.run === node.runOf(fact.pod) ? podOf(view, fact.pod) : null;
           const { failureThreshold = Infinity } =
             pod?.spec.containers.find(({ name }) => name === fact.name)?.readinessProbe ?? {};
           const isReady = pod?.status?.containerStatuses?.some(({ name, ready }) => name === fact.name && ready);
