@@ -64,7 +64,10 @@ export function createEndingsOracle(
     const { deletionGracePeriodSeconds: seconds = own ?? Infinity } = stored?.metadata ?? {};
     // It was shortened just now; or this machine has not heard of it, and ends the container for a reason of
     // its own.
-    if (graceMs + preStopMs(stored, name) >= seconds * 1_000 * keptPart) return;
+    const hookMs = preStopMs(stored, name);
+    // A stop for a failed probe keeps the pod's own grace period, also if the deletion comes during its hook.
+    const dueSeconds = hookMs > 0 ? Math.min(seconds, own ?? Infinity) : seconds;
+    if (graceMs + hookMs >= dueSeconds * 1_000 * keptPart) return;
     report('grace-is-given', `${machine} gave container ${name} (${id}) of ${pod.namespace}/${pod.name} only `
       + `${Math.round(graceMs)} ms to stop, although ${Math.round(untilMs - nowMs())} ms of its grace period were `
       + 'left');
