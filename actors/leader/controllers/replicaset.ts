@@ -64,7 +64,7 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
       steps.push(...creations(state, creationOf(state, set, context), count, context));
     } else if (surplus > 0) {
       const count = Math.min(surplus, limits.replicaSetBurstMax);
-      steps.push(...deletions(set, deletionOrder(pods).slice(0, count), context));
+      steps.push(...deletions(set, firstToGo(pods, count, pods.length - surplus), context));
     }
   }
   // While pods come and go without trouble the count waits for them: it would be out of date at once.
@@ -80,6 +80,15 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
 }
 
 // ── making and deleting pods ─────────────────────────────────────────────────────────────────────────────
+
+/**
+ * Sorting 100,000 pods for each burst would hold the thread. Pods without a node go first anyway, and the first `count`
+ * of any `count + kept` of them can't be among those that are kept.
+ */
+function firstToGo(pods: readonly Pod[], count: number, kept: number): readonly Pod[] {
+  const unassigned = pods.values().filter(({ spec }) => !spec.nodeName).take(count + kept).toArray();
+  return deletionOrder(unassigned.length === count + kept ? unassigned : pods).slice(0, count);
+}
 
 const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
   owner: set, template: set.spec.template,
