@@ -25,7 +25,7 @@ export type Schedule =
 /** Of a text that `scheduleError` has nothing against. */
 export function parseSchedule(text: string): Schedule {
   if (text.startsWith('@every ')) {
-    const parts = [...text.slice(7).matchAll(/([0-9.]+)(ns|us|µs|ms|s|m|h)/g)];
+    const parts = [...text.slice(7).matchAll(/([0-9.]+)(ns|us|\u00b5s|ms|s|m|h)/g)];
     const ms = parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitsMs[unit] ?? 0), 0);
     // Whole seconds, and one at least.
     return { everyMs: Math.max(1_000, Math.floor(ms / 1_000) * 1_000) };
@@ -62,7 +62,7 @@ const bounds: readonly Bound[] = [
 /** What is wrong with the schedule, or null. */
 export function scheduleError(schedule: string): string | null {
   if (schedule.startsWith('@')) {
-    if (schedule in names || /^@every ([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$/.test(schedule)) {
+    if (schedule in names || /^@every ([0-9]+(\.[0-9]+)?(ns|us|\u00b5s|ms|s|m|h))+$/.test(schedule)) {
       return null;
     }
     return schedule.startsWith('@every ')

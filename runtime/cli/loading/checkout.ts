@@ -1,6 +1,6 @@
 // Keeps a checkout's bundle current: the first command after a change to the sources builds it again.
 
-import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 export const checkoutBundleFile = 'node_modules/.cache/shoal/program.js';
@@ -28,6 +28,8 @@ export async function checkoutBundle(root: string, entry: string): Promise<Buffe
   try {
     // Under sudo, this would leave a folder that the checkout's owner can't remove.
     if (statSync(join(root, installedLibraries)).uid !== process.getuid?.()) return null;
+    // The libraries, and the bundle among them, belong to another checkout.
+    if (lstatSync(join(root, 'node_modules')).isSymbolicLink()) return null;
     mkdirSync(dirname(file), { recursive: true });
     accessSync(dirname(file), constants.W_OK);
     const { bundleProgram } = await import('./bundle.ts');

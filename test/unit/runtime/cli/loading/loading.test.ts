@@ -37,9 +37,9 @@ async function exportsOf(entry) {
 }
 
 // A command that can't be bundled still runs, slowly, so no other test would notice.
-test('the command line can be bundled, in characters that take one byte each', async () => {
+test('the command line can be bundled, into ASCII, which takes half the memory', async () => {
   const { script } = await bundleProgram(process.cwd(), 'runtime/cli/program.ts');
-  assert.equal(script.match(/^.*[\u0100-\uffff].*/gm), null, 'write these characters as \\u escapes');
+  assert.equal(script.match(/^.*[\u0080-\uffff].*/gm), null, 'write these characters as \\u escapes');
 });
 
 test('a bundle is kept until a source or a library changes', async () => {
