@@ -11,7 +11,6 @@ import {
   address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, nodeLabels, number, peerAddresses,
   peers, port, socketPath, tlsSans, WrongCall,
 } from './arguments.ts';
-import { renewCertificate, rotateCertificates, showCertificates } from './certs.ts';
 import { addCompletion } from './completion.ts';
 import type { DashboardFlags } from './dashboard.ts';
 import type { DevFlags } from './dev.ts';
@@ -19,14 +18,10 @@ import { addHostCommands } from './host-commands.ts';
 import { addImageCommands } from './image.ts';
 import { addIngress } from './ingress.ts';
 import type { LeaveFlags } from './leave.ts';
-import { promote } from './promote.ts';
-import { recover } from './recover.ts';
 import { addRehearse } from './rehearse.ts';
 import { addNetworkFlags } from './network-flags.ts';
 import type { ResetFlags } from './reset.ts';
 import type { StartFlags } from './start.ts';
-import { status } from './status.ts';
-import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
 import { addTokenFlags } from './token-flags.ts';
 import type { TokenFlags } from './token-flags.ts';
 import { evictionHard, systemReserved } from './resource-flags.ts';
@@ -52,6 +47,11 @@ for (const out of [process.stdout, process.stderr]) out.on('error', () => undefi
 function oneLine(text: string): string {
   const line = text.replace(/^error: /, 'shoal: ').trim().replaceAll('\n', ' ');
   return line.startsWith('shoal: unknown') ? `${line} (shoal --help lists the commands)` : line;
+}
+
+/** Loads a command's code only when it is called. */
+function lazy<Args extends unknown[]>(load: () => Promise<(...args: Args) => unknown>) {
+  return async (...args: Args): Promise<void> => void await (await load())(...args);
 }
 
 /** Flags of a peer, for `start` and `join`. Without one, what the directory keeps holds, else the default. */
@@ -132,29 +132,29 @@ clientFlags(token.command('create').description('create a join token and print i
   .option('--worker', 'admit workers, which run pods but never vote and hold no key of the cluster')
   .addOption(new Option('--ttl <duration>', 'token lifetime, such as 30m or 7d').argParser(duration)
     .default(duration('24h'), '24h')))
-  .action(createToken);
-clientFlags(token.command('list').description('list join tokens')).action(listTokens);
+  .action(lazy(async () => (await import('./token.ts')).createToken));
+clientFlags(token.command('list').description('list join tokens')).action(lazy(async () => (await import('./token.ts')).listTokens));
 clientFlags(token.command('delete').description('revoke a join token')
   .argument('<token>', 'the token, or its ID (the part before the dot)'))
-  .action(deleteToken);
+  .action(lazy(async () => (await import('./token.ts')).deleteToken));
 clientFlags(token.command('rotate-keys').description('rotate the key that signs ServiceAccount tokens'))
-  .action(rotateKeys);
+  .action(lazy(async () => (await import('./token.ts')).rotateKeys));
 
 const certs = program.command('certs').description('inspect, renew and rotate certificates and keys');
 clientFlags(certs.command('status').description('show when the CA and this kubeconfig expire'))
-  .action(showCertificates);
+  .action(lazy(async () => (await import('./certs.ts')).showCertificates));
 clientFlags(certs.command('renew').description('give a copied kubeconfig a new certificate, valid for a year'))
-  .action(renewCertificate);
+  .action(lazy(async () => (await import('./certs.ts')).renewCertificate));
 clientFlags(certs.command('rotate').description('replace the CA and the signing keys, and revoke what they signed')
   .addOption(new Option('--grace <duration>', 'how long old credentials keep working').argParser(duration)
     .default(duration('2m'), '2m'))
   .option('--no-wait', 'return without waiting for the end of the grace period'))
-  .action(rotateCertificates);
+  .action(lazy(async () => (await import('./certs.ts')).rotateCertificates));
 
 clientFlags(program.command('status').description(
   'show the members, the leader, and how many failures the cluster can survive')
   .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text')))
-  .action(status);
+  .action(lazy(async () => (await import('./status.ts')).status));
 
 clientFlags(program.command('dashboard').description('open the dashboard in a browser, signed in with your kubeconfig')
   .option('--port <port>', 'the port to use on 127.0.0.1 (default: 6480, or a free one)', port)
@@ -170,13 +170,13 @@ clientFlags(program.command('leave').description('permanently remove a peer from
 clientFlags(program.command('promote').description('make a worker a member; its pods keep running')
   .argument('<name>', 'the worker')
   .option('-y, --yes', 'do not ask for confirmation'))
-  .action(promote);
+  .action(lazy(async () => (await import('./promote.ts')).promote));
 
 clientFlags(program.command('recover').description(
   'rebuild the cluster from the surviving peers after a permanent loss of quorum')
   .option('--through <name>', 'the peer whose log to continue from (default: the one with the longest log)')
   .option('-y, --yes', 'do not ask for confirmation'))
-  .action(recover);
+  .action(lazy(async () => (await import('./recover.ts')).recover));
 
 program.command('reset').description('remove a stopped peer, its pods and its network rules from this machine')
   .option('--dir <dir>', 'the peer\'s data directory', defaultDir())
