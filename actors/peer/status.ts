@@ -4,6 +4,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { FloatingIp } from '../../cluster/objects/floating-ip.ts';
 import type { UpgradeMode } from '../../cluster/state/level.ts';
 import type { NetworkStats } from '../../cluster/ports.ts';
+import type { BackupStatus } from '../../cluster/protocol/backups.ts';
 import type { Liveness } from '../../cluster/protocol/gossip.ts';
 
 export interface MemberStatus {
@@ -58,6 +59,8 @@ export interface PeerStatus {
   readonly probesPaths?: boolean;
   /** Absent if the cluster has none. */
   readonly floatingIPs?: readonly FloatingIpStatus[];
+  /** Absent if none are scheduled. */
+  readonly backups?: readonly BackupStatus[];
   /** Absent in answers of release 0.1.0. */
   readonly upgrade?: UpgradeStatus | undefined;
   /** Null where nobody counts. */
@@ -70,6 +73,8 @@ export interface Problem {
     | 'VolumeBlocked'
     | 'VolumeUnavailable'
     | 'VolumeRestoring'
+    | 'BackupFailed'
+    | 'BackupOverdue'
     | 'InternalError'
     | 'NoPodSubnet'
     | 'PodNetwork'

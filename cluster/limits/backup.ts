@@ -6,6 +6,21 @@ export const backupLimits = {
   keepDefault: 28,
   /** How often the schedule is checked, and so how soon a failed backup is retried. */
   checkMs: 30_000,
+  /** The default of the cluster's schedule, as often as that of the flags. */
+  timesDefault: '0 */6 * * *',
+  /** A schedule must name a time within this. */
+  gapMsMax: 366 * 24 * 3_600_000,
+  /** How often a member looks whether the cluster's backup is due, or has been taken from it. */
+  pollMs: 2_000,
+  /** Pauses before the cluster's backup is tried again. They are long, because each try pauses local claims' pods. */
+  retryMsMin: 15 * 60_000,
+  retryMsMax: 6 * 3_600_000,
+  /** The member on which a backup has failed leaves the others this long to begin the next. */
+  handOverMs: 6_000,
+  /** A backup that is this late is a problem. */
+  overdueMs: 3_600_000,
+  /** Characters of a result's message that are kept. */
+  messageCharsMax: 1_500,
   /** Anything shorter could be guessed by whoever gets hold of a backup. */
   keyBytesMin: 16,
   /** Anything longer is some other file, named by mistake. */

@@ -1,31 +1,37 @@
-// Work on the contents of a claim, which a node does with the host's programs. No API path leads to a task, because it
+// Work on the contents of a claim or on a repository, which a node does with the host's programs. No API path leads to a task, because it
 // may hold the credentials of a repository. They are dropped when it ends.
 
 import { objectKey, resourceName } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
+import { newborn } from './objects.ts';
+import type { Birth } from './objects.ts';
 import { rfc3339 } from './time.ts';
 import type { KubeObject } from './types.ts';
+import type { VolumeSettings } from './volume-settings.ts';
 
 export const volumeTasks = resourceName('_shoal/volumetasks');
 export const taskKey = (name: string): ObjectKey => objectKey(volumeTasks, '', name);
 
-/** A claim has one restore and one move at most, so those are named after it. */
+/** A claim has one restore and one move at most, so those are named after it. A replace counts as a move. */
 export const taskNameFor = (action: 'restore' | 'move', claimUid: string): string => `${action}-${claimUid}`;
 
 /** On the pod and the claim that exist only for a task. */
 export const taskLabel = 'shoal.dev/volume-task';
 
+/** On a claim whose restore has ended. Changing it wakes the pods that wait for the claim. */
+export const restoredAnnotation = 'shoal.dev/restored-at';
+
 /**
- *     backup:   running → uploading → done
- *     restore:  running → done
- *     move:     preparing → stopping → running → copied → done
+ *     backup:                  running → uploading → done
+ *     restore, check, images:  running → done
+ *     move:                    preparing → stopping → running → copied → done
+ *     replace:                 preparing → stopping → done
  *
  * The node takes a task out of `running` and `uploading`, and the leader out of the others. A restore never fails.
  */
 export type TaskPhase = 'preparing' | 'stopping' | 'running' | 'uploading' | 'copied' | 'done' | 'failed';
 
 interface TaskBase extends KubeObject {
-  readonly claim: ClaimReference;
   readonly phase: TaskPhase;
   /** Where it runs. A restore follows its claim, and has no node until it first starts. */
   readonly node: string | null;
@@ -36,32 +42,90 @@ interface TaskBase extends KubeObject {
   readonly finishedAt?: string;
 }
 
-export interface BackupTask extends TaskBase {
+interface ClaimTask extends TaskBase {
+  readonly claim: ClaimReference;
+}
+
+export interface BackupTask extends ClaimTask {
   readonly action: 'backup';
   /** Null once it has ended. */
   readonly repository: Repository | null;
   /** How long the pods of a local claim may be paused. With 0, their files are read while they run. */
   readonly pauseMsMax: number;
+  /** For the snapshot, besides the claim's name. */
+  readonly tags?: readonly string[];
   readonly saved?: Saved;
 }
 
-export interface RestoreTask extends TaskBase {
-  readonly action: 'restore';
+export interface RestoreSource {
   readonly repository: Repository | null;
-  readonly snapshot: Snapshot;
+  /** Null if the claim was empty. */
+  readonly snapshot: Snapshot | null;
+  /** Removed once the leader has given them to the new volume. */
+  readonly volume?: VolumeSettings;
 }
 
-export interface MoveTask extends TaskBase {
-  readonly action: 'move';
+export interface RestoreTask extends ClaimTask, RestoreSource {
+  readonly action: 'restore';
+}
+
+/** A task that gives its claim another volume. */
+interface Swap extends ClaimTask {
   readonly className: string;
   readonly size: string;
-  /** The name of the local PersistentVolume. */
+  /** The name of the old PersistentVolume. */
   readonly source: string;
+}
+
+export interface MoveTask extends Swap {
+  readonly action: 'move';
   /** The uids of the pods that may have had the old volume open when the claim was closed to new ones. */
   readonly stopping: readonly string[];
 }
 
-export type VolumeTask = BackupTask | RestoreTask | MoveTask;
+/** A restore in place. It is the leader's work: a restore task of its own fills the new volume. */
+export interface ReplaceTask extends Swap {
+  readonly action: 'replace';
+  /** Null until the claim has been closed. */
+  readonly stopping: readonly string[] | null;
+}
+
+/** `check` proves that the node can write to the repository. `images` sends it files of the node's image store. */
+export interface RepositoryTask extends TaskBase {
+  readonly action: 'check' | 'images';
+  readonly repository: Repository | null;
+  readonly blobs: readonly string[];
+  readonly tags: readonly string[];
+  readonly saved?: Saved;
+}
+
+export type SwapTask = MoveTask | ReplaceTask;
+export type VolumeTask = BackupTask | RestoreTask | SwapTask;
+export type Task = VolumeTask | RepositoryTask;
+
+export const isOfClaim = (task: Task): task is VolumeTask => 'claim' in task;
+export const isSwap = (task: Task): task is SwapTask => task.action === 'move' || task.action === 'replace';
+
+export const newTaskFields = (name: string, birth: Birth): TaskBase => ({
+  ...newborn({ apiVersion: 'v1', kind: 'VolumeTask', metadata: { name } }, birth),
+  phase: 'running',
+  node: null,
+  attempts: 0,
+  message: '',
+});
+
+export function newRestoreTask(
+  { metadata: { namespace = '', name, uid } }: KubeObject,
+  source: RestoreSource,
+  birth: Birth,
+): RestoreTask {
+  return {
+    ...newTaskFields(taskNameFor('restore', uid), birth),
+    action: 'restore',
+    claim: { namespace, name, uid },
+    ...source,
+  };
+}
 
 export interface ClaimReference {
   readonly namespace: string;
@@ -111,10 +175,10 @@ export const claimText = ({ namespace, name }: ClaimReference): string => `${nam
 
 export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
 
-export function finished<Task extends VolumeTask>(task: Task, problem: string | null, nowWallMs: number): Task {
+export function finished<T extends Task>(task: T, problem: string | null, nowWallMs: number): T {
   return {
     ...task,
-    ...(task.action !== 'move' && { repository: null }),
+    ...(!isSwap(task) && { repository: null }),
     phase: problem === null ? 'done' : 'failed',
     message: problem ?? '',
     finishedAt: rfc3339(nowWallMs),

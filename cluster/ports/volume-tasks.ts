@@ -5,11 +5,11 @@ import type { Repository, Saved, Snapshot } from '../objects/volume-task.ts';
 /** Calls belong to one session, and are made one at a time. Nothing of a session outlives the peer. */
 export interface VolumeTasksPort {
   call(op: string, call: TaskCall): void;
-  /** Ends the session: stops its programs, resumes what it paused and deletes its snapshot. No reply comes after this. */
+  /** Ends the session: stops its programs, resumes what it paused and deletes its snapshot. Once that is done, a pending call fails and the next session can begin. */
   end(): void;
 }
 
-export type TaskCall = CaptureCall | UploadCall | RestoreCall | CopyCall;
+export type TaskCall = CaptureCall | UploadCall | RestoreCall | CopyCall | RepositoryCall;
 
 /** Takes a snapshot on this node, after checking that the repository can be used. */
 export interface CaptureCall {
@@ -31,6 +31,15 @@ export interface CaptureCall {
 export interface UploadCall {
   readonly call: 'upload';
   readonly claim: string;
+  readonly tags?: readonly string[];
+}
+
+/** `check` writes to the repository, and `images` sends it these files of the image store. Both reply with `saved`. */
+export interface RepositoryCall {
+  readonly call: 'check' | 'images';
+  readonly repository: Repository;
+  readonly blobs: readonly string[];
+  readonly tags: readonly string[];
 }
 
 /** Replaces all that the target holds. It is verified and durable before the reply. */

@@ -1,5 +1,7 @@
 // What peers send to the dashboard, under /shoal/v1/dashboard/.
 
+import type { BackupStatus } from './backups.ts';
+
 export interface Overview {
   readonly user: string;
   /** The peer that answered, and its clock. */
@@ -22,6 +24,8 @@ export interface ClusterView {
   readonly survives: number;
   readonly nodes: readonly NodeView[];
   readonly problems: readonly string[];
+  /** Absent before release 0.4.0. */
+  readonly backups?: readonly BackupStatus[];
   /** Oldest first. */
   readonly timeline: readonly TimelineEntry[];
 }

@@ -1,6 +1,14 @@
 // What `shoal volume` and `shoal backup` exchange with a peer, under /shoal/v1/volumes.
 
-import type { BackupTask, MoveTask, Repository, RestoreTask } from '../objects/volume-task.ts';
+import type { VolumeSettings } from '../objects/volume-settings.ts';
+import type {
+  BackupTask,
+  Repository,
+  RepositoryTask,
+  RestoreTask,
+  Snapshot,
+  SwapTask,
+} from '../objects/volume-task.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 
 export const volumesPath = '/shoal/v1/volumes';
@@ -18,11 +26,21 @@ export interface VolumeSummary extends VolumeHealth {
   readonly temporary: boolean;
 }
 
-export type TaskSummary = Omit<BackupTask, 'repository'> | Omit<RestoreTask, 'repository'> | MoveTask;
+export type TaskSummary = Omit<BackupTask, 'repository'> | Omit<RestoreTask, 'repository'> | SwapTask;
+/** These are not listed, only fetched by name. */
+export type RepositoryTaskSummary = Omit<RepositoryTask, 'repository'>;
 
 /** `claim` is `namespace/name`. */
 export type TaskRequest =
-  | { readonly action: 'backup'; readonly claim: string; readonly repository: Repository; readonly pauseMsMax: number }
+  | {
+      readonly action: 'backup';
+      readonly claim: string;
+      readonly repository: Repository;
+      readonly pauseMsMax: number;
+      readonly tags?: readonly string[];
+    }
+  | RepositoryRequest
+  | RestoreRequest
   | {
       readonly action: 'move';
       readonly claim: string;
@@ -30,3 +48,30 @@ export type TaskRequest =
       readonly size?: string;
       readonly dryRun?: boolean;
     };
+
+export interface RepositoryRequest {
+  readonly action: RepositoryTask['action'];
+  readonly node: string;
+  readonly repository: Repository;
+  readonly blobs?: readonly string[];
+  readonly tags?: readonly string[];
+}
+
+export interface RestoreRequest {
+  readonly action: 'restore';
+  readonly claim: string;
+  /** Replaces the volume of a claim that exists. Otherwise the claim is created. */
+  readonly inPlace: boolean;
+  readonly repository: Repository;
+  readonly snapshot: Snapshot | null;
+  /** The claim and its volume as the backup has them. In place, only the size matters. */
+  readonly template: {
+    readonly className: string;
+    readonly size: string;
+    readonly accessModes: readonly string[];
+    readonly labels: Readonly<Record<string, string>>;
+    readonly annotations: Readonly<Record<string, string>>;
+  };
+  readonly volume?: VolumeSettings;
+  readonly dryRun?: boolean;
+}

@@ -5,12 +5,13 @@ import { isEnded } from '../objects/pod-state.ts';
 import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
 import type { Pod } from '../objects/types.ts';
-import { claimText, isFinished, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
-import type { ClaimReference, MoveTask, VolumeTask } from '../objects/volume-task.ts';
+import { claimText, isFinished, isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
+import type { ClaimReference, SwapTask, Task, VolumeTask } from '../objects/volume-task.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 
-export const allTasks = (state: State): readonly VolumeTask[] => list<VolumeTask>(state, volumeTasks);
+/** Those that concern a claim. */
+export const allTasks = (state: State): readonly VolumeTask[] => list<Task>(state, volumeTasks).filter(isOfClaim);
 
 /** Null if the claim is gone, even if another has its name. */
 export function claimOfTask(
@@ -27,13 +28,13 @@ export const boundVolumeOf = (state: State, claim: PersistentVolumeClaim | null)
 export const podsUsing = (state: State, { namespace, name }: ClaimReference): readonly Pod[] =>
   list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod) && claimNamesOf(pod).includes(name));
 
-/** Where a move keeps its new volume until the data has been verified. Its helper pod has the same name. */
-export const moveTargetOf = ({ metadata }: MoveTask): Omit<ClaimReference, 'uid'> => ({
+/** Where a move or a replace keeps its new volume until the data has been verified. Its helper pod has the same name. */
+export const moveTargetOf = ({ metadata }: SwapTask): Omit<ClaimReference, 'uid'> => ({
   namespace: 'kube-system',
   name: `shoal-move-${metadata.uid}`,
 });
 
-export function moveTargetClaim(state: State, task: MoveTask): PersistentVolumeClaim | null {
+export function moveTargetClaim(state: State, task: SwapTask): PersistentVolumeClaim | null {
   const { namespace, name } = moveTargetOf(task);
   return get<PersistentVolumeClaim>(state, claimKey(namespace, name));
 }
@@ -43,7 +44,7 @@ export function unfinishedTask(state: State, action: 'restore' | 'move', claimUi
   return task === null || isFinished(task) ? null : task;
 }
 
-/** No pod may mount the claim, because its data is being copied. */
+/** No pod may mount the claim, because it is about to get another volume. */
 export const isClosedForMove = (state: State, claim: PersistentVolumeClaim): boolean =>
   (unfinishedTask(state, 'move', claim.metadata.uid)?.phase ?? 'preparing') !== 'preparing';
 

@@ -35,8 +35,8 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage
 import { imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
 import type { ImageTag } from '../objects/stored-images.ts';
 import type { KubeObject, Lease, Pod } from '../objects/types.ts';
-import { taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
-import type { VolumeTask } from '../objects/volume-task.ts';
+import { isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
+import type { Task } from '../objects/volume-task.ts';
 import { workerKey, workerRecords } from '../objects/workers.ts';
 import { boundVolumesOf, nodeSecretsOf } from '../state/csi.ts';
 import { get, podsOnNode } from '../state/query.ts';
@@ -94,7 +94,7 @@ const rules = new Map([
     refers: ({ metadata }) => [volumeKey(metadata.name)],
     view: recordView,
   }),
-  rule<VolumeTask>(volumeTasks, { nodes: ({ node }) => [node ?? ''], refers: taskReferences, view: taskView }),
+  rule<Task>(volumeTasks, { nodes: ({ node }) => [node ?? ''], refers: taskReferences, view: taskView }),
 ]);
 
 const startingKeys = (node: string): readonly ObjectKey[] => [
@@ -226,20 +226,21 @@ function recordView(record: VolumeRecord, node: string): VolumeRecord {
     : { ...record, key: '' };
 }
 
-function taskReferences(task: VolumeTask): readonly ObjectKey[] {
+function taskReferences(task: Task): readonly ObjectKey[] {
+  if (!isOfClaim(task)) return [];
   const claims = [task.claim, ...(task.action === 'move' ? [moveTargetOf(task)] : [])];
   return claims.map(({ namespace, name }) => claimKey(namespace, name));
 }
 
 /** A restore runs wherever its claim is mounted. */
-export function runsTask(task: VolumeTask, node: string, state: State): boolean {
+export function runsTask(task: Task, node: string, state: State): boolean {
   if (task.action !== 'restore') return task.node === node;
   const volume = boundVolumeOf(state, claimOfTask(state, task));
   return volume !== null && (localVolumeOf(volume) ?? recordOf(state, volume.metadata.name)?.attachment)?.node === node;
 }
 
-function taskView(task: VolumeTask, node: string, state: State): VolumeTask {
-  return task.action === 'move' || runsTask(task, node, state) ? task : { ...task, repository: null };
+function taskView(task: Task, node: string, state: State): Task {
+  return !('repository' in task) || runsTask(task, node, state) ? task : { ...task, repository: null };
 }
 
 /** The stored object as this node sees it. */

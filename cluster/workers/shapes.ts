@@ -1,34 +1,7 @@
 // Checks the types of what workers write into Shoal's own resources, which have no schema.
 
-import { isObject } from '../objects/json.ts';
-import type { Json } from '../objects/json.ts';
-
-export type Shape = (value: unknown) => boolean;
-
-const text: Shape = (value) => typeof value === 'string';
-const count: Shape = (value) => typeof value === 'number' && value >= 0;
-const flag: Shape = (value) => typeof value === 'boolean';
-const oneOf =
-  (...words: readonly unknown[]): Shape =>
-  (value) =>
-    words.includes(value);
-const orNull =
-  (shape: Shape): Shape =>
-  (value) =>
-    value === null || shape(value);
-const optional =
-  (shape: Shape): Shape =>
-  (value) =>
-    value === undefined || shape(value);
-const listOf =
-  (shape: Shape): Shape =>
-  (value) =>
-    Array.isArray(value) && value.every(shape);
-const having =
-  (fields: Readonly<Record<string, Shape>>): Shape =>
-  (value) =>
-    isObject(value as Json) &&
-    Object.entries(fields).every(([name, shape]) => shape((value as Record<string, unknown>)[name]));
+import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../objects/shape.ts';
+import type { Shape } from '../objects/shape.ts';
 
 const transfer: Shape = (value) =>
   having({ node: text, export: text })(value) &&

@@ -121,4 +121,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has missed two scheduled backups.'
-          description: Check its log and the space in its backup folder.
+          description: '`shoal status` says why.'
+
+      - alert: ShoalBackupFailed
+        expr: shoal_backup_failing{job="shoal"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The last scheduled backup failed or is incomplete.
+          description: '`shoal status` says why.'

@@ -1,11 +1,13 @@
 // The commands `shoal backup` and `shoal restore`, and a peer's flags for scheduled backups.
 
 import { resolve } from 'node:path';
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import { backupLimits } from '../../cluster/limits/backup.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { BackupSettings } from '../peer/settings.ts';
 import { duration, number, WrongCall } from './arguments.ts';
+import type { ScheduleFlags } from './backup-schedule.ts';
 import type { SaveFlags, VerifyFlags } from './backup.ts';
 import type { RestoreFlags } from './restore.ts';
 
@@ -20,20 +22,13 @@ export interface BackupFlags {
 type AddFlags = (command: Command) => Command;
 
 export function addBackupCommands(program: Command, clientFlags: AddFlags, peerFlags: AddFlags): void {
-  const withFile: AddFlags = (command) =>
-    command
-      .argument('<file>', 'the backup file')
-      .requiredOption('--key-file <file>', 'the backup key, from `shoal backup keygen`');
-  const withPassword: AddFlags = (command) =>
-    command.option(
-      '--repository-password-file <file>',
-      "the repository's password (default: $RESTIC_PASSWORD_FILE, $RESTIC_PASSWORD, or the backup key)",
-    );
-  const withRepository: AddFlags = (command) =>
-    withPassword(
-      command
-        .option('--repository <url>', 'where the restic repository is now (default: where it was)')
-        .option('--no-volumes', 'leave out the contents of claims'),
+  const withKey: AddFlags = (command) =>
+    command.requiredOption('--key-file <file>', 'the backup key, from `shoal backup keygen`');
+  const withFile: AddFlags = (command) => withKey(command.argument('<file>', 'the backup file'));
+  const withSource: AddFlags = (command) =>
+    addSourceFlags(withKey(command.argument('[file]', 'the backup file (default: a backup in --repository)'))).option(
+      '--no-volumes',
+      'leave out the contents of claims, and pushed images',
     );
   const backup = program
     .command('backup')
@@ -52,17 +47,32 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
           'include only this claim; repeatable',
           (claim: string, others: string[] = []) => [...others, claim],
         )
-        .option(
-          '--max-pause <duration>',
-          "how long a local claim's pods may be paused; 0s reads its files while they run " +
-            `(default: ${volumeTaskLimits.pauseMsDefault / 1000}s)`,
-          duration,
-        ),
+        .addOption(maxPause()),
     ),
   ).action(async (file: string, flags: SaveFlags) => (await import('./backup.ts')).save(file, flags));
-  withRepository(withFile(backup.command('verify')))
+  withSource(backup.command('verify'))
     .description('check that a backup can be restored, and show what it holds')
-    .action(async (file: string, flags: VerifyFlags) => (await import('./backup.ts')).verify(file, flags));
+    .action(async (file: string | undefined, flags: VerifyFlags) => (await import('./backup.ts')).verify(file, flags));
+  clientFlags(withPassword(backup.command('schedule')))
+    .description("set the cluster's schedule, or show it; settings that you leave out stay as they are")
+    .option('--repository <url>', 'the restic repository for the state, claims and pushed images')
+    .option('--directory <path>', 'a directory for backup files, on whichever member takes the backup')
+    .option('--key-file <file>', 'the backup key; the cluster keeps it')
+    .option(
+      '--at <time>',
+      `a time of day such as 03:30, or a cron expression (default: "${backupLimits.timesDefault}")`,
+      cronTimes,
+    )
+    .option('--time-zone <name>', 'the time zone of --at (default: UTC)')
+    .option('--keep <n>', `number of complete backups to keep (default: ${backupLimits.keepDefault})`, number)
+    .addOption(maxPause())
+    .option('--now', 'take a backup now, and wait for it')
+    .option('--off', 'end the schedule')
+    .action(async (flags: ScheduleFlags) => (await import('./backup-schedule.ts')).schedule(flags));
+  withPassword(withKey(backup.command('list')))
+    .description('list the scheduled backups in a repository')
+    .option('--repository <url>', 'the restic repository (default: $RESTIC_REPOSITORY)')
+    .action(async (flags: VerifyFlags) => (await import('./backup.ts')).listStored(flags));
   backup
     .command('keygen')
     .description('create a backup key')
@@ -70,14 +80,45 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     .action(async (file: string) => (await import('./backup.ts')).keygen(file));
 
   peerFlags(
-    withRepository(withFile(program.command('restore')))
+    withSource(program.command('restore'))
       .description('start a new cluster from a backup')
       .option('--no-start', 'only prepare --dir, for `shoal start` or `shoal install`')
       .option(
         '--allow-empty-volumes',
         "start empty where the data of this node's local volumes, or of a replicated one, is missing",
       ),
-  ).action(async (file: string, flags: RestoreFlags) => (await import('./restore.ts')).restore(file, flags));
+  ).action(async (file: string | undefined, flags: RestoreFlags) =>
+    (await import('./restore.ts')).restore(file, flags),
+  );
+}
+
+/** The flags that choose a backup in a repository. */
+export const addSourceFlags: AddFlags = (command) =>
+  withPassword(
+    command
+      .option('--repository <url>', "the restic repository (default: the file's, or $RESTIC_REPOSITORY)")
+      .option('--backup <name>', 'which backup in the repository, from `shoal backup list` (default: the newest)'),
+  );
+
+const withPassword: AddFlags = (command) =>
+  command.option(
+    '--repository-password-file <file>',
+    "the repository's password (default: $RESTIC_PASSWORD_FILE, $RESTIC_PASSWORD, or the backup key)",
+  );
+
+const maxPause = (): Option =>
+  new Option(
+    '--max-pause <duration>',
+    "how long a local claim's pods may be paused; 0s reads its files while they run " +
+      `(default: ${volumeTaskLimits.pauseMsDefault / 1000}s)`,
+  ).argParser(duration);
+
+/** The peer checks the result. */
+function cronTimes(text: string): string {
+  const [, hour, minute] = /^(\d?\d):(\d\d)$/.exec(text.trim()) ?? [];
+  if (hour === undefined) return text.trim();
+  if (Number(hour) > 23 || Number(minute) > 59) throw new WrongCall('Expected a time from 00:00 to 23:59.');
+  return `${Number(minute)} ${Number(hour)} * * *`;
 }
 
 export function addBackupFlags(command: Command): Command {

@@ -1,6 +1,5 @@
-// `shoal backup`, by hand and on a peer's schedule.
+// `shoal backup`: writes, verifies and lists backups.
 
-import { backupLimits } from '../../cluster/limits/backup.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { localVolumeOf, storage } from '../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
@@ -13,20 +12,19 @@ import type { TaskSummary } from '../../cluster/state/volume-listing.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { volumeSummaries } from '../../cluster/state/volume-summaries.ts';
-import { checkContents, saveContents } from '../admin/backup/contents.ts';
+import { saveContents } from '../admin/backup/contents.ts';
 import type { Contents } from '../admin/backup/contents.ts';
-import { checkDestination, readBackup, writeBackup } from '../admin/backup/file.ts';
+import { checkDestination, writeBackup } from '../admin/backup/file.ts';
 import type { Backup, Summary } from '../admin/backup/file.ts';
 import { createKeyFile, readKeyFile } from '../admin/backup/key.ts';
 import { obstacles } from '../admin/backup/obstacles.ts';
+import { openBackup } from '../admin/backup/open.ts';
+import type { SourceFlags } from '../admin/backup/open.ts';
 import { repositoryAt } from '../admin/backup/repository.ts';
 import type { RepositoryFlags } from '../admin/backup/repository.ts';
-import type { ClaimSources } from '../admin/backup/restored-claims.ts';
 import { isHeldByPod } from '../admin/backup/restored-state.ts';
 import { savedNodes } from '../admin/backup/saved-nodes.ts';
-import { createSchedule } from '../admin/backup/schedule.ts';
-import type { Schedule } from '../admin/backup/schedule.ts';
-import type { BackupSettings } from '../peer/settings.ts';
+import { listBackups } from '../admin/backup/stored-backups.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { taskPath } from '../client/volume-tasks.ts';
@@ -43,10 +41,7 @@ export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
   readonly maxPause?: number;
 }
 
-/** `volumes` is false with `--no-volumes`. */
-export interface VerifyFlags extends KeyFlags, RepositoryFlags {
-  readonly volumes?: boolean;
-}
+export type VerifyFlags = SourceFlags;
 
 const volumesNote = 'The contents of volumes are not included. See "Volumes" in docs/backup.md.';
 
@@ -60,6 +55,7 @@ export async function save(file: string, flags: SaveFlags): Promise<void> {
       ? volumesNote
       : `The contents of ${contents.claims.length} claim${contents.claims.length === 1 ? '' : 's'} are in ` +
         `${withoutCredentials(contents.location)}. A restore needs both.`;
+  for (const name of imageNames(contents)) console.log(`Saved image ${name}.`);
   console.log(`Saved ${objects} objects at revision ${revision} to ${file}.\n${note}`);
 }
 
@@ -70,7 +66,7 @@ async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
   await checkDestination(file);
   const client = openClient(flags),
     repository = repositoryAt(location, null, flags, await readKeyFile(flags.keyFile));
-  let running: TaskSummary | null = null;
+  let running: Pick<TaskSummary, 'metadata'> | null = null;
   for (const signal of ['SIGINT', 'SIGTERM']) {
     process.once(
       signal,
@@ -79,7 +75,7 @@ async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
   }
   return saveContents(client, {
     repository,
-    claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)) ?? [],
+    claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)),
     pauseMsMax: flags.maxPause ?? volumeTaskLimits.pauseMsDefault,
     running: (task) => {
       running = task;
@@ -96,31 +92,42 @@ async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
   });
 }
 
-export async function verify(file: string, flags: VerifyFlags): Promise<void> {
-  const { backup, contents } = await openBackup(file, flags);
-  console.log(describeBackup(file, backup));
+export async function verify(file: string | undefined, flags: VerifyFlags): Promise<void> {
+  const { title, backup, contents, lost } = await openBackup(file, withSource(file, flags));
+  console.log(describeBackup(title, backup));
+  if (lost.length > 0)
+    throw new Error(`the repository no longer has ${lost.join(', ')}; a restore brings back the rest`);
+  if (contents?.missing !== undefined) throw new Error('the backup is incomplete; a restore brings back what it has');
   if (contents !== null)
     console.log('The repository has every snapshot. To read their data too, run `restic check --read-data`.');
 }
 
-/** Checks the file, and the repository unless the contents of claims are not wanted. */
-export async function openBackup(
-  file: string,
-  flags: VerifyFlags,
-): Promise<{ backup: Backup; contents: ClaimSources['contents'] }> {
-  const key = await readKeyFile(flags.keyFile),
-    { contents, ...backup } = await readBackup(file, key);
-  if (contents === undefined || flags.volumes === false) return { backup, contents: null };
-  const repository = repositoryAt(flags.repository ?? contents.location, contents.repositoryId, flags, key);
-  await checkContents(contents, repository).catch((error: Error) => {
-    throw new Error(
-      `${error.message}. If the repository has moved, pass --repository; --no-volumes leaves the contents of claims out`,
-    );
-  });
-  return {
-    backup: { ...backup, contents: { ...contents, location: repository.location } },
-    contents: { ...contents, repository },
-  };
+/** A command takes a file, or else a repository that the schedule writes to. */
+export function withSource<Flags extends VerifyFlags>(file: string | undefined, flags: Flags): Flags {
+  if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
+  if (file !== undefined) return flags;
+  const repository = flags.repository ?? process.env['RESTIC_REPOSITORY'];
+  if (!repository) throw new WrongCall('name a backup file, or a repository with --repository');
+  return { ...flags, repository };
+}
+
+export async function listStored(flags: KeyFlags & RepositoryFlags): Promise<void> {
+  const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
+  if (!location) throw new WrongCall('name a repository with --repository or $RESTIC_REPOSITORY');
+  const backups = await listBackups(repositoryAt(location, null, flags, await readKeyFile(flags.keyFile)));
+  const rows = backups
+    .filter(({ state }) => state !== null)
+    .map(({ name, schedule, isComplete, isPruned, claims }) => [
+      name,
+      isComplete ? 'complete' : isPruned ? 'partly removed' : 'incomplete',
+      String(claims.size),
+      schedule,
+    ]);
+  console.log(
+    rows.length === 0
+      ? 'The repository holds no scheduled backup.'
+      : table(['BACKUP', 'STATE', 'CLAIMS', 'SCHEDULE'], rows),
+  );
 }
 
 export async function keygen(file: string): Promise<void> {
@@ -145,6 +152,7 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
   return [
     `${file} is intact: ${state.objects.size} objects at revision ${state.revision}, saved ${rfc3339(createdAt.getTime())}.`,
     contents === undefined ? volumesNote : `The contents of claims are in ${withoutCredentials(contents.location)}.`,
+    ...(contents?.missing?.map((why) => `It is incomplete: ${why}.`) ?? []),
     ...section(
       'These claims get new volumes on the nodes that run their pods:',
       ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY'],
@@ -154,6 +162,11 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
         mebibytes(claim.snapshot?.bytes ?? 0),
         claim.consistency,
       ]) ?? [],
+    ),
+    ...section(
+      'These pushed images come back:',
+      ['IMAGE'],
+      imageNames(contents).map((name) => [name]),
     ),
     ...section(
       'These replicated claims come back without data. Their pods wait, unless you restore with --allow-empty-volumes:',
@@ -191,6 +204,9 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
   ].join('\n');
 }
 
+const imageNames = (contents: Contents | undefined): string[] =>
+  contents?.images?.flatMap(({ images }) => images.map(({ name }) => name)) ?? [];
+
 const section = (title: string, head: string[], rows: string[][]): string[] =>
   rows.length === 0 ? [] : [title, table(head, rows)];
 
@@ -211,44 +227,4 @@ export function localVolumes(state: State): { claim: string; node: string; direc
     const claim = claimRef === undefined ? '-' : `${claimRef.namespace}/${claimRef.name}`;
     return local === null ? [] : [{ claim, node: local.node, directory: `volumes/${local.handle}` }];
   });
-}
-
-/** A claim that fails must not keep the state and the other claims from being saved. The backup still counts as failed. */
-async function saveOnSchedule(
-  path: string,
-  dir: string,
-  { keyFile, repository: location }: BackupSettings,
-): Promise<void> {
-  const failures: string[] = [];
-  const contents =
-    location === undefined
-      ? undefined
-      : await saveContents(openClient({ dir }), {
-          repository: repositoryAt(location, null, {}, await readKeyFile(keyFile)),
-          claims: [],
-          pauseMsMax: volumeTaskLimits.pauseMsDefault,
-          failed: (message) => void failures.push(message),
-        });
-  await download(path, { dir, keyFile }, contents);
-  if (failures.length > 0) throw new Error(`${path} is incomplete: ${failures.join('; ')}`);
-}
-
-/** Runs until the process ends. The peer is a client of its own API, so its backups are audited like any other. */
-export function startBackups(
-  settings: BackupSettings,
-  peer: { dir: string; name: string; id: string },
-  log: (line: string) => void,
-): Schedule {
-  const schedule = createSchedule({
-    ...settings,
-    log,
-    // With the ID in it, a new and empty cluster on this machine never prunes the backups of the old one.
-    prefix: `shoal-${peer.name}-${peer.id.slice(-8)}-`,
-    hasContents: settings.repository !== undefined,
-    save: (path) => saveOnSchedule(path, peer.dir, settings),
-  });
-  const check = (): void => void schedule.check(Date.now());
-  setInterval(check, Math.min(settings.intervalMs / 4, backupLimits.checkMs)).unref();
-  check();
-  return schedule;
 }

@@ -14,7 +14,9 @@ import type { State } from '../../cluster/state/state.ts';
 import { authorityObject, keepAuthority, tokenKeysObject } from '../peer/authority.ts';
 import { createEmptyVolume } from '../admin/empty-volume.ts';
 import { withSavedAddresses } from '../admin/floating-ip-settings.ts';
+import { openBackup } from '../admin/backup/open.ts';
 import { restoredClaims } from '../admin/backup/restored-claims.ts';
+import { downloadImages, restoredImages } from '../admin/backup/restored-images.ts';
 import { restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import { initialNetworkConfig } from '../peer/network-settings.ts';
@@ -23,7 +25,7 @@ import { openDisk } from '../replication/disk.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
-import { describeBackup, localVolumes, openBackup } from './backup.ts';
+import { describeBackup, localVolumes, withSource } from './backup.ts';
 import type { VerifyFlags } from './backup.ts';
 import { merged, start } from './start.ts';
 import type { StartFlags } from './start.ts';
@@ -33,22 +35,23 @@ export interface RestoreFlags extends StartFlags, VerifyFlags {
   readonly allowEmptyVolumes?: boolean;
 }
 
-export async function restore(file: string, given: RestoreFlags): Promise<void> {
+export async function restore(file: string | undefined, given: RestoreFlags): Promise<void> {
   const flags = { ...given, dir: resolve(given.dir) };
   await prepare(file, flags);
   console.log(
     `Restored into ${flags.dir} as a new cluster. Old kubeconfigs and tokens don't work with it.\n` +
       `${flags.start ? 'Add' : 'Run it with `shoal start` or `shoal install`, then add'} machines with ` +
-      '`shoal token create` and `shoal join`.',
+      '`shoal token create` and `shoal join`, and set `shoal backup schedule` again.',
   );
   if (flags.start) await start(flags);
 }
 
-async function prepare(file: string, flags: RestoreFlags): Promise<void> {
+async function prepare(file: string | undefined, flags: RestoreFlags): Promise<void> {
   const { dir } = flags;
   // First, so that nobody is told to erase a peer for the sake of a backup that turns out to be useless.
-  const { backup, contents } = await openBackup(file, flags);
-  console.log(describeBackup(file, backup));
+  const { title, backup, contents, lost } = await openBackup(file, withSource(file, flags));
+  console.log(describeBackup(title, backup));
+  if (lost.length > 0) console.log(`warning: the repository no longer has ${lost.join(', ')}. The rest is restored.`);
   if (holdsPeer(dir)) {
     throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
   }
@@ -86,10 +89,18 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
     key: keyOf(resource, object),
     object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }),
   }));
-  const state = restoredState(backup.state, fresh, settings.name, claims);
+  const state = restoredState(
+    backup.state,
+    fresh,
+    settings.name,
+    new Map([...claims, ...restoredImages(backup.state, contents)]),
+  );
   // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
   writeSettings(dir, { ...settings, membership: 'member' });
   for (const { directory } of missing) await createEmptyVolume(join(dir, directory));
+  await downloadImages(dir, contents).catch(({ message }: Error) =>
+    console.log(`warning: pushed images could not be restored, so push them again: ${message}`),
+  );
   await writeLog(dir, settings, state);
   keepAuthority(dir, authority);
 }

@@ -33,7 +33,7 @@ import { runningPeer } from '../admin/pid.ts';
 import { removePods } from '../admin/remove-pods.ts';
 import { backupSettings } from './backup-flags.ts';
 import type { BackupFlags } from './backup-flags.ts';
-import type { Schedule } from '../admin/backup/schedule.ts';
+import type { BackupDuty } from '../admin/backup/duty.ts';
 import type { ElectionFlags } from './election-flags.ts';
 import { mergeKubeletFlags } from './kubelet-flags.ts';
 import type { KubeletFlags } from './kubelet-flags.ts';
@@ -220,7 +220,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   }
   const { startPeer } = await import('../peer/main.ts');
   const address = watchAddress(settings);
-  let backups: Schedule | undefined;
+  let backups: BackupDuty | undefined;
   const running = await startPeer(flags.dir, settings, log, address.problem, () => backups?.metrics() ?? []);
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     void reportLeftovers(running.id, atLevel(log, 'warn'));
@@ -231,9 +231,10 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
     announceStarted();
     if (process.connected) process.send?.({ type: 'serving' });
     if (settings.backup !== undefined && isWorker) log('warning: a worker takes no backups; schedule them on a member');
-    else if (settings.backup !== undefined) {
-      const { startBackups } = await import('./backup.ts');
-      backups = startBackups(settings.backup, { dir: flags.dir, name: settings.name, id: running.id }, log);
+    else if (!isWorker) {
+      const { startBackupDuty } = await import('../admin/backup/duty.ts');
+      const member = { dir: flags.dir, name: settings.name, id: running.id, state: () => running.peer.state(), log };
+      backups = await startBackupDuty(member, settings.backup);
     }
     return forever;
   }, (error: unknown) => `the API can't be served: ${

@@ -2,6 +2,7 @@
 
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
+import { describeBackups } from './backup-status.ts';
 import { certificateWarnings } from './certs.ts';
 import { localWorker } from '../client/kubeconfig-files.ts';
 import { openClient } from '../client/requests.ts';
@@ -34,6 +35,7 @@ function page(found: PeerStatus): string {
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
     ...found.upgrade === undefined ? [] : [versions(members), describeUpgrade(found.upgrade)],
     ...workers.length > 0 ? [describeWorkers(workers)] : [],
+    ...found.backups?.map(describeBackups) ?? [],
     verdict(found),
     // A peer of an older release reports no problems.
     ...(found.problems ?? []).map(({ message }) => pc.yellow(`- ${message}`)),

@@ -2,6 +2,8 @@
 
 import { Option } from 'commander';
 import type { Command } from 'commander';
+import { addSourceFlags } from './backup-flags.ts';
+import type { VolumeRestoreFlags } from './volume-restore.ts';
 import type { CompareFlags, ListFlags, MoveFlags } from './volume.ts';
 
 type AddFlags = (command: Command) => Command;
@@ -22,6 +24,16 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
     .description('check that the copies of a replicated volume are equal')
     .addOption(output())
     .action(async (claim: string, flags: CompareFlags) => (await import('./volume.ts')).compare(claim, flags));
+  addSourceFlags(withClaim(volume.command('restore'), '<claim>'))
+    .description("bring a claim back from a backup, by default from the schedule's repository")
+    .option('--key-file <file>', 'the backup key')
+    .option('--from <file>', 'a backup file that was written with --repository')
+    .option('--as <name>', 'create a claim of this name, and leave the present one alone')
+    .option('--cancel', 'stop a restore in place, and keep the present volume')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (claim: string, flags: VolumeRestoreFlags) =>
+      (await import('./volume-restore.ts')).restore(claim, flags),
+    );
   withClaim(volume.command('move'), '<claim>')
     .description('move a local claim to a replicated volume; its pods stop meanwhile')
     .option('--class <name>', 'the StorageClass to move it to (default: replicated)')

@@ -4,10 +4,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { isFinished } from '../../cluster/objects/volume-task.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
-import type { TaskSummary, VolumeList } from '../../cluster/state/volume-listing.ts';
+import type {
+  RepositoryTaskSummary,
+  TaskRequest,
+  TaskSummary,
+  VolumeList,
+} from '../../cluster/state/volume-listing.ts';
 import type { Client } from './requests.ts';
 
-export const taskPath = ({ metadata }: TaskSummary): string => `${volumesPath}/tasks/${metadata.name}`;
+export const taskPath = ({ metadata }: Pick<TaskSummary, 'metadata'>): string =>
+  `${volumesPath}/tasks/${metadata.name}`;
 
 export async function listVolumes(client: Client): Promise<VolumeList> {
   return client.json<VolumeList>('GET', volumesPath).catch((error: Error) => {
@@ -18,28 +24,68 @@ export async function listVolumes(client: Client): Promise<VolumeList> {
 }
 
 /** Polls until `pick` returns something. */
-export async function watchVolumes<T>(client: Client, pick: (found: VolumeList) => T | undefined): Promise<T> {
+export const watchVolumes = <T>(client: Client, pick: (found: VolumeList) => T | undefined): Promise<T> =>
+  poll(() => listVolumes(client), pick);
+
+/** Bears with failures of `fetch` for a while, but not with those of `pick`. */
+export async function poll<Found, T>(fetch: () => Promise<Found>, pick: (found: Found) => T | undefined): Promise<T> {
   for (let answeredMs = performance.now(); ; await sleep(volumeTaskLimits.pollMs)) {
-    const found = await listVolumes(client).catch((error: Error) => {
-      if (performance.now() - answeredMs > volumeTaskLimits.outageMsMax) throw error;
-      return null;
-    });
-    if (found === null) continue;
+    const answer = await fetch().then(
+      (found) => ({ found }),
+      (error: Error) => {
+        if (performance.now() - answeredMs > volumeTaskLimits.outageMsMax) throw error;
+        return null;
+      },
+    );
+    if (answer === null) continue;
     answeredMs = performance.now();
-    const picked = pick(found);
+    const picked = pick(answer.found);
     if (picked !== undefined) return picked;
   }
 }
 
+export interface TaskWatch {
+  /** The task that is under way, for a caller that may have to cancel it. */
+  running?(task: Pick<TaskSummary, 'metadata'> | null): void;
+  /** Cancels the task. */
+  readonly signal?: AbortSignal;
+}
+
+type SummaryOf<Request> = Request extends { action: 'backup' }
+  ? TaskSummary & { action: 'backup' }
+  : RepositoryTaskSummary;
+
+/** Starts a task, follows it to its end, and removes it. */
+export async function runTask<Request extends TaskRequest>(
+  client: Client,
+  request: Request,
+  { running, signal }: TaskWatch = {},
+): Promise<SummaryOf<Request>> {
+  signal?.throwIfAborted();
+  const task = await client.json<SummaryOf<Request>>('POST', `${volumesPath}/tasks`, request);
+  running?.(task);
+  try {
+    return await followTask(client, task, () => signal?.throwIfAborted());
+  } finally {
+    running?.(null);
+    // The leader removes it later if this fails.
+    await client.send('DELETE', taskPath(task)).catch(() => null);
+  }
+}
+
 /** Resolves with the task once it is done, and rejects with its message if it fails. */
-export function followTask<Task extends TaskSummary>(
+export function followTask<Task extends TaskSummary | RepositoryTaskSummary>(
   client: Client,
   task: Task,
   seen: (task: Task) => void = () => {},
 ): Promise<Task> {
-  return watchVolumes(client, ({ tasks }) => {
-    const current = tasks.find(({ metadata }) => metadata.uid === task.metadata.uid) as Task | undefined;
-    if (current === undefined) throw new Error('it was cancelled');
+  const fetch = (): Promise<Task | null> =>
+    client.json<Task>('GET', taskPath(task)).catch((error: Error) => {
+      if (error.message.startsWith('no such path')) return null;
+      throw error;
+    });
+  return poll(fetch, (current) => {
+    if (current?.metadata.uid !== task.metadata.uid) throw new Error('it was cancelled');
     if (current.phase === 'failed') throw new Error(current.message);
     seen(current);
     return isFinished(current) ? current : undefined;

@@ -90,7 +90,7 @@ export const parts = {
     folder('log(.new|.replaced)?', ...logLayout),
     files('disk.key'),
   ],
-  images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`))],
+  images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`), trees('backup'))],
   process: [files('pid', `lock(.${uid})?`)],
   pods: [
     folder('runtime', ...runtimeLayout),

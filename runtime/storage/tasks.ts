@@ -88,10 +88,7 @@ function startSession(dir: string): Session {
       if (failure === null) child.stdin.write(`${JSON.stringify(request)}\n`);
       else setImmediate(reply, { ok: false, message: failure });
     },
-    end() {
-      pending = null;
-      child.stdin.end();
-    },
+    end: () => void child.stdin.end(),
   };
 }
 

@@ -161,6 +161,7 @@ export interface MachineWorld {
   readonly paths?: SimPaths;
   readonly lan?: SimLan;
   readonly csi?: SimCsi | undefined;
+  readonly volumeTasks?: ((...args: Parameters<SimCsi['open']>) => NonNullable<Ports['volumeTasks']>) | undefined;
   readonly replication: SimReplication;
   readonly throws: Throws;
   readonly trace: SimTrace;
@@ -293,6 +294,9 @@ export function boot(world: MachineWorld, machine: Machine): void {
     ...paths && { paths },
     ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
     ...world.csi && { csi: world.csi.open(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver) },
+    ...world.volumeTasks && {
+      volumeTasks: world.volumeTasks(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver),
+    },
     dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),

@@ -107,6 +107,8 @@ export interface WorldOptions {
   readonly nodes?: readonly NodeSetup[];
   /** Without it, the nodes have no CSI port. */
   readonly csi?: SimCsi;
+  /** Without it, the nodes have no programs for backups, restores and moves. */
+  readonly volumeTasks?: MachineWorld['volumeTasks'];
   /** Replaces the checker that runs the oracles. */
   readonly createChecker?: typeof createChecker;
 }
@@ -145,7 +147,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const throws = createThrows(plan.seed);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const inner: MachineWorld = {
-    report, levels, paths, lan, csi: options.csi, replication, throws, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, csi: options.csi, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)

@@ -1,54 +1,97 @@
-// Runs this node's volume tasks, one at a time.
+// Keeps a supervised actor for each of this node's volume tasks, and lets them work one at a time.
 
-import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { updateOp } from '../../../cluster/objects/objects.ts';
-import { finished, volumeTasks } from '../../../cluster/objects/volume-task.ts';
-import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { keyOf } from '../../../cluster/objects/objects.ts';
+import { claimText, isFinished, isOfClaim, volumeTasks } from '../../../cluster/objects/volume-task.ts';
+import type { Task } from '../../../cluster/objects/volume-task.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { claimOfTask } from '../../../cluster/state/volume-tasks.ts';
+import type { Unit } from '../../core/failures.ts';
+import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { attempt, supervise } from '../../core/supervisor.ts';
+import type { Supervised } from '../../core/supervisor.ts';
 import type { Agent } from '../agent.ts';
-import { startAttempt } from './attempt.ts';
-import type { Attempt } from './attempt.ts';
-import { hasLostCopy, jobOf } from './jobs.ts';
+import { jobOf } from './jobs.ts';
+import { taskMachine } from './machine.ts';
+import type { Turn } from './machine.ts';
+
+interface TaskActor {
+  review(): void;
+  stop(): void;
+}
 
 export function createVolumeTaskAgent(services: PeerServices): Agent | null {
-  const { host, clock, self } = services;
-  if (host?.ports.volumeTasks === undefined) return null;
-  /** By the uid of a task that is not to be tried again yet. */
-  const resting = new Map<string, unknown>();
-  let current: Attempt | null = null;
+  const port = services.host?.ports.volumeTasks;
+  if (port === undefined) return null;
+  const node = services.self.name;
+  /** By the task's uid. */
+  const actors = new Map<string, Supervised<TaskActor>>();
+  /** The uid of the task that has the port's session. */
+  let holder: string | null = null;
   let started = false;
 
-  function rest(uid: string, ms: number): void {
-    resting.set(
-      uid,
-      clock.setTimeout(() => {
-        resting.delete(uid);
-        review();
-      }, ms),
-    );
+  function release(uid: string): void {
+    if (holder !== uid) return;
+    holder = null;
+    port?.end();
+  }
+
+  function startActor(own: PeerServices, task: Task): TaskActor {
+    const { uid } = task.metadata;
+    const key = keyOf(volumeTasks, task);
+    const turn: Turn = {
+      isFree: () => holder === null,
+      take: () => void (holder = uid),
+      release() {
+        release(uid);
+        wake();
+      },
+    };
+    // Anyone who may see the node sees this id, so it doesn't name the claim.
+    const id = `volume-tasks/${task.action}-${uid.slice(0, 8)}`;
+    const actor = startRoot(taskMachine, { id, clock: own.clock, input: { services: own, key, uid, turn } });
+    return {
+      review: () => actor.send({ type: 'review' }),
+      stop() {
+        actor.stop();
+        release(uid);
+      },
+    };
+  }
+
+  function unitOf(task: Task): Unit {
+    const name = 'agents/volume-tasks';
+    if (!isOfClaim(task)) return { name, key: task.metadata.name };
+    return { name, key: claimText(task.claim), object: () => claimOfTask(services.state(), task) };
+  }
+
+  /** A restore follows its claim, and names a node only once that has begun it. */
+  function isLocal(task: Task): boolean {
+    if (isFinished(task)) return false;
+    if (task.node === node || task.action !== 'restore') return task.node === node;
+    return attempt(services, unitOf(task), () => jobOf(services.state(), task, node) !== null) === true;
   }
 
   function review(): void {
     if (!started || services.isStale?.() === true) return;
-    if (current !== null) return current.review();
-    const state = services.state();
-    for (const task of allTasks(state)) {
-      const { uid } = task.metadata;
-      if (resting.has(uid)) continue;
-      if (hasLostCopy(state, task, self.name)) {
-        const failed = finished(task, `the copy on node ${self.name} is no longer in sync`, services.wallMs());
-        services.submit([updateOp(volumeTasks, task, failed)], null, () => {});
-        rest(uid, volumeTaskLimits.retryMs);
-      }
-      const job = jobOf(state, task, self.name);
-      if (job === null) continue;
-      current = startAttempt(services, task, job, (restMs) => {
-        current = null;
-        rest(uid, restMs);
-        review();
-      });
-      return;
+    const tasks = list<Task>(services.state(), volumeTasks).filter(isLocal);
+    for (const [uid, actor] of actors) {
+      if (tasks.some(({ metadata }) => metadata.uid === uid)) continue;
+      actors.delete(uid);
+      actor.stop();
     }
+    for (const task of tasks.filter(({ metadata }) => !actors.has(metadata.uid))) {
+      const create = (own: PeerServices): TaskActor => startActor(own, task);
+      actors.set(
+        task.metadata.uid,
+        supervise(services, unitOf(task), { create, restarted: (each) => each.review(), failed: wake }),
+      );
+    }
+    wake();
+  }
+
+  function wake(): void {
+    for (const actor of actors.values()) actor.call((each) => each.review());
   }
 
   return {
@@ -61,8 +104,8 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
     reset: review,
     stop() {
       started = false;
-      current?.stop();
-      for (const timer of resting.values()) clock.clearTimeout(timer);
+      for (const actor of actors.values()) actor.stop();
+      actors.clear();
     },
   };
 }

@@ -4,23 +4,25 @@ import { dataAnnotation } from '../../../cluster/objects/local-data.ts';
 import { copyOn, isServing } from '../../../cluster/objects/replicated-volume.ts';
 import { localVolumeOf } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
-import type { VolumeTask } from '../../../cluster/objects/volume-task.ts';
+import { isOfClaim } from '../../../cluster/objects/volume-task.ts';
+import type { Task } from '../../../cluster/objects/volume-task.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../cluster/state/volume-tasks.ts';
 
 /** The volume that a backup reads, or that a restore or a move writes. */
 export interface Job {
-  readonly kind: 'local' | 'replicated';
+  readonly kind: 'local' | 'replicated' | 'none';
   readonly handle: string;
   /** The work is void if this changes: the copy has been fenced, or the volume mounted anew. */
   readonly tenure: string;
 }
 
 /** Null if the task is another node's, or has to wait. */
-export function jobOf(state: State, task: VolumeTask, node: string): Job | null {
+export function jobOf(state: State, task: Task, node: string): Job | null {
   if (task.phase !== 'running' && task.phase !== 'uploading') return null;
   if (task.action !== 'restore' && task.node !== node) return null;
+  if (!isOfClaim(task)) return { kind: 'none', handle: '', tenure: '' };
   const volume = boundVolumeOf(state, task.action === 'move' ? moveTargetClaim(state, task) : claimOfTask(state, task));
   if (volume === null) return null;
   const local = localVolumeOf(volume);
@@ -30,7 +32,7 @@ export function jobOf(state: State, task: VolumeTask, node: string): Job | null 
 }
 
 /** Whether a backup that has no job will never get one. */
-export function hasLostCopy(state: State, task: VolumeTask, node: string): boolean {
+export function hasLostCopy(state: State, task: Task, node: string): boolean {
   if (task.action !== 'backup' || task.node !== node || task.phase !== 'running') return false;
   const record = recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '');
   return record !== null && copyOn(record, node)?.inSync !== true;

@@ -9,6 +9,7 @@ import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../../core/services.ts';
+import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
 import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
@@ -17,11 +18,14 @@ import { lastImageCopyOn } from '../status/image-problems.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { setUpgradeMode } from './upgrade.ts';
 import { backupResponse } from './backup.ts';
+import { decideBackupRequest } from './backup-schedule.ts';
+import { serveDecision } from './decisions.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
 import { serveVolumes } from './volumes.ts';
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
 import { workerRecords } from '../../../cluster/objects/workers.ts';
 import { workerNamed, workersIn } from '../../../cluster/state/workers.ts';
 
@@ -145,6 +149,9 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       setUpgradeMode(core, hooks, objectIn(request.body)?.['mode'], respond);
     } else if (request.path === '/shoal/v1/backup' && request.method === 'GET') {
       hooks.fresh((fresh) => respond(backupResponse(core.state, fresh)));
+    } else if (request.path.startsWith('/shoal/v1/backup/')) {
+      const birth = (): Birth => ({ uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() });
+      serveDecision(hooks, () => decideBackupRequest(core.state, request, objectIn(request.body), birth()), respond);
     } else if (request.path.startsWith(volumesPath)) {
       serveVolumes(core, hooks, request, objectIn(request.body), respond);
     } else respond(failure(404, 'NotFound', `no such path: ${request.method} ${request.path}`));

@@ -4,6 +4,7 @@
 import { authorityKey } from '../../../cluster/api/access/authority.ts';
 import { tokenKeysKey } from '../../../cluster/api/access/keys.ts';
 import { trustSecretKey } from '../../../cluster/api/aggregation/trust.ts';
+import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import { encodeChunks } from '../../../cluster/state/snapshot.ts';
@@ -11,7 +12,7 @@ import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
 /** No client ever sees these, and a restored cluster makes its own. */
-const privateKeys = [authorityKey, tokenKeysKey, trustSecretKey];
+const privateKeys = [authorityKey, tokenKeysKey, trustSecretKey, backupRecordKey(null)];
 
 export function backupResponse(state: State, isFresh: boolean): ApiResponse {
   if (!isFresh) {

@@ -1,14 +1,9 @@
 // Checks a request to back up or move a claim, and turns it into a task.
 
-import { objectKey } from '../../../cluster/ids.ts';
-import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
-import { isObject } from '../../../cluster/objects/json.ts';
-import type { Json } from '../../../cluster/objects/json.ts';
 import { dataAnnotation, usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
-import { controllerOf, newborn, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
 import {
@@ -18,16 +13,9 @@ import {
 } from '../../../cluster/objects/replicated-class.ts';
 import { claimKey, classKey, localVolumeOf, volumeSize } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
 import { mebibytes } from '../../../cluster/objects/volume-files.ts';
-import { claimText, finished, isRepositoryVariable, taskNameFor } from '../../../cluster/objects/volume-task.ts';
-import type {
-  BackupTask,
-  ClaimReference,
-  MoveTask,
-  Repository,
-  VolumeTask,
-} from '../../../cluster/objects/volume-task.ts';
+import { claimText, finished, newTaskFields, taskNameFor } from '../../../cluster/objects/volume-task.ts';
+import type { BackupTask, ClaimReference, MoveTask, VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import { badRequest, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels } from '../../../cluster/release.ts';
@@ -35,7 +23,8 @@ import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { allTasks, boundVolumeOf, podsUsing, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
+import { boundVolumeOf, podsUsing, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
+import { areTags, parseRepository, unreadyNode } from './task-requests.ts';
 
 interface Subject {
   readonly claim: PersistentVolumeClaim;
@@ -50,14 +39,13 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
   const action = textAt(request, 'action'),
     text = textAt(request, 'claim'),
     [namespace = '', name = ''] = text.split('/');
-  if (action !== 'backup' && action !== 'move') return badRequest('"action" must be "backup" or "move"');
+  if (action !== 'backup' && action !== 'move')
+    return badRequest('"action" must be backup, move, restore, check or images');
   if (levelOf(state) < featureLevels.nodeHealth) {
     return conflict(
       `this needs feature level ${featureLevels.nodeHealth}; upgrade every member, and see \`shoal status\``,
     );
   }
-  if (allTasks(state).length >= volumeTaskLimits.tasksMax)
-    return conflict('too many volume tasks are under way; try again later');
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name)),
     volume = boundVolumeOf(state, claim);
   if (claim === null) return problem(404, 'NotFound', `there is no claim ${text}`);
@@ -68,25 +56,20 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
   return action === 'backup' ? newBackup(state, subject, request, birth) : newMove(state, subject, request, birth);
 }
 
-const newMetadata = (name: string, birth: Birth): Pick<VolumeTask, 'apiVersion' | 'kind' | 'metadata'> =>
-  newborn({ apiVersion: 'v1', kind: 'VolumeTask', metadata: { name } }, birth);
-
 function newBackup(state: State, { volume, reference }: Subject, request: unknown, birth: Birth): BackupTask | Problem {
   const repository = parseRepository(at(request, 'repository')),
-    pauseMsMax = at(request, 'pauseMsMax');
-  if (repository === null || typeof pauseMsMax !== 'number' || !(pauseMsMax >= 0)) {
+    pauseMsMax = at(request, 'pauseMsMax'),
+    tags = at(request, 'tags');
+  if (repository === null || typeof pauseMsMax !== 'number' || !(pauseMsMax >= 0) || !areTags(tags)) {
     return badRequest('a backup needs a "repository" with a location and a password, and "pauseMsMax"');
   }
   const task: BackupTask = {
-    ...newMetadata(`backup-${birth.uid}`, birth),
+    ...newTaskFields(`backup-${birth.uid}`, birth),
     action: 'backup',
     claim: reference,
-    phase: 'running',
-    node: null,
-    attempts: 0,
-    message: '',
     repository,
     pauseMsMax,
+    ...(Array.isArray(tags) && { tags: tags as string[] }),
   };
   const local = localVolumeOf(volume),
     record = recordOf(state, volume.metadata.name);
@@ -107,17 +90,6 @@ function newBackup(state: State, { volume, reference }: Subject, request: unknow
   return node === undefined
     ? conflict('it has no good copy on a node that is ready; see `shoal volume`')
     : { ...task, node };
-}
-
-function parseRepository(value: unknown): Repository | null {
-  const location = textAt(value, 'location'),
-    password = textAt(value, 'password'),
-    given = at(value, 'environment') as Json | undefined;
-  const variables = Object.entries(isObject(given) ? given : {}).filter(
-    (entry): entry is [string, string] => isRepositoryVariable(entry[0]) && typeof entry[1] === 'string',
-  );
-  if (location === '' || password === '') return null;
-  return { location, password, environment: Object.fromEntries(variables), id: textAt(value, 'id') || null };
 }
 
 function newMove(
@@ -152,22 +124,15 @@ function newMove(
   }
   return (
     unreadyNode(state, local.node) ?? {
-      ...newMetadata(taskNameFor('move', reference.uid), birth),
+      ...newTaskFields(taskNameFor('move', reference.uid), birth),
       action: 'move',
       claim: reference,
       phase: 'preparing',
       node: local.node,
-      attempts: 0,
-      message: '',
       className,
       size,
       source: volume.metadata.name,
       stopping: [],
     }
   );
-}
-
-function unreadyNode(state: State, name: string): Problem | null {
-  const node = get<Node>(state, objectKey(resources.nodes, '', name));
-  return node !== null && isReadyNode(node) ? null : conflict(`its data is on node ${name}, which is not ready`);
 }

@@ -1,55 +1,63 @@
-// The contents of claims in a backup: has each node save its own, and records the snapshots.
+// The contents of claims and the pushed images in a backup: has the nodes save them, and records the snapshots.
 
-import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
-import type { ClaimReference, Repository, Saved } from '../../../cluster/objects/volume-task.ts';
-import { volumesPath } from '../../../cluster/state/volume-listing.ts';
-import type { TaskRequest, TaskSummary } from '../../../cluster/state/volume-listing.ts';
+import { claimText, isFinished, isPathRepository } from '../../../cluster/objects/volume-task.ts';
+import type { ClaimReference, Repository, Saved, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { backupPath } from '../../../cluster/protocol/backups.ts';
+import type { BackupPlan, PlannedImage } from '../../../cluster/protocol/backups.ts';
 import type { Client } from '../../client/requests.ts';
-import { followTask, listVolumes, taskPath } from '../../client/volume-tasks.ts';
+import { listVolumes, runTask } from '../../client/volume-tasks.ts';
+import type { TaskWatch } from '../../client/volume-tasks.ts';
 import { findRepository, listSnapshots } from '../../storage/tasks/restic.ts';
+import { requireShared } from './repository-checks.ts';
 
 export interface Contents {
   readonly location: string;
   /** Null if no claim has been used yet, so that nothing was sent. */
   readonly repositoryId: string | null;
   readonly claims: readonly SavedClaim[];
+  readonly images?: readonly SavedImages[];
+  /** Why the backup is incomplete. */
+  readonly missing?: readonly string[];
 }
 
 export interface SavedClaim extends ClaimReference, Omit<Saved, 'repositoryId'> {}
 
-export interface SaveOptions {
+export interface SavedImages {
+  readonly images: readonly Pick<PlannedImage, 'digest' | 'name'>[];
+  readonly snapshot: Snapshot;
+}
+
+export interface SaveOptions extends TaskWatch {
   readonly repository: Repository;
-  /** As `namespace/name`. Empty for all. */
-  readonly claims: readonly string[];
+  /** As `namespace/name`. Default: all. */
+  readonly claims?: readonly string[] | undefined;
   readonly pauseMsMax: number;
-  /** The task that is under way, for a caller that may have to cancel it. */
-  running?(task: TaskSummary | null): void;
+  readonly tags?: readonly string[];
   saved?(claim: SavedClaim): void;
-  /** May throw, to save no more. */
-  failed(message: string): void;
+  /** May throw, to save no more. Otherwise one failure doesn't keep the rest from being saved. */
+  failed?(message: string): void;
 }
 
 /** One claim at a time, so that the cluster never pauses or slows two applications at once. */
 export async function saveContents(client: Client, options: SaveOptions): Promise<Contents> {
-  const { volumes, tasks } = await listVolumes(client),
-    claims: SavedClaim[] = [];
-  // The state holds what a claim that awaits its restore needs, and a restore carries that on.
-  const restoring = tasks
-    .filter(({ action, phase }) => action === 'restore' && phase !== 'done')
-    .map(({ claim }) => `${claim.namespace}/${claim.name}`);
-  const known = volumes.flatMap(({ claim, temporary }) => (claim === null || temporary ? [] : [claim])).sort();
-  const unknown = options.claims.find((claim) => !known.includes(claim));
-  if (unknown !== undefined)
-    throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);
+  const { pauseMsMax, tags, signal } = options;
+  const claims: SavedClaim[] = [];
+  const images: SavedImages[] = [];
+  const missing: string[] = [];
   let { repository } = options;
-  for (const claim of known) {
-    if (restoring.includes(claim) || (options.claims.length > 0 && !options.claims.includes(claim))) continue;
-    const task = await saveClaim(
+
+  function fail(message: string): void {
+    signal?.throwIfAborted();
+    options.failed?.(message);
+    missing.push(message);
+  }
+
+  async function saveClaim(claim: string): Promise<void> {
+    const task = await runTask(
       client,
-      { action: 'backup', claim, repository, pauseMsMax: options.pauseMsMax },
+      { action: 'backup', claim, repository, pauseMsMax, ...(tags && { tags }) },
       options,
-    ).catch((error: Error) => options.failed(`can't back up claim ${claim}: ${error.message}`));
-    if (task === undefined) continue;
+    );
     const {
       repositoryId = repository.id,
       snapshot = null,
@@ -61,32 +69,93 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
     claims.push(saved);
     options.saved?.(saved);
   }
-  return { location: repository.location, repositoryId: repository.id, claims };
-}
 
-type BackupSummary = TaskSummary & { action: 'backup' };
-
-async function saveClaim(client: Client, request: TaskRequest, { running }: SaveOptions): Promise<BackupSummary> {
-  const task = await client.json<BackupSummary>('POST', `${volumesPath}/tasks`, request);
-  running?.(task);
-  try {
-    return await followTask(client, task);
-  } finally {
-    running?.(null);
-    // The leader removes it later if this fails.
-    await client.send('DELETE', taskPath(task)).catch(() => null);
+  /** Each node in turn sends those that it has and that are still left. */
+  async function saveImages(planned: readonly PlannedImage[]): Promise<void> {
+    const left = new Map(planned.map((image) => [image, 'no ready node has a copy']));
+    for (const node of new Set(planned.flatMap(({ nodes }) => nodes))) {
+      const held = [...left.keys()].filter(({ nodes }) => nodes.includes(node));
+      if (held.length === 0) continue;
+      const blobs = [...new Set(held.flatMap((image) => image.blobs))];
+      try {
+        const { saved } = await runTask(
+          client,
+          { action: 'images', node, repository, blobs, tags: tags ?? [] },
+          options,
+        );
+        if (!saved?.snapshot) throw new Error(`${node} reported no snapshot`);
+        repository = { ...repository, id: saved.repositoryId };
+        images.push({ images: held.map(({ digest, name }) => ({ digest, name })), snapshot: saved.snapshot });
+        for (const image of held) left.delete(image);
+      } catch (error) {
+        for (const image of held) left.set(image, (error as Error).message);
+      }
+    }
+    for (const [{ name }, why] of left) fail(`can't back up image ${name}: ${why}`);
   }
-}
 
-/** Checks from this machine that the repository opens and has every snapshot. It doesn't read their data. */
-export async function checkContents({ claims, repositoryId }: Contents, repository: Repository): Promise<void> {
-  if (repositoryId === null) return;
-  await findRepository(repository);
-  const listed = await listSnapshots(repository);
-  for (const { namespace, name, snapshot } of claims) {
-    if (snapshot === null || listed.some(({ id }) => id.startsWith(snapshot.id))) continue;
-    throw new Error(
-      `${withoutCredentials(repository.location)} no longer has snapshot ${snapshot.id.slice(0, 8)} of claim ${namespace}/${name}`,
+  const wanted = await claimsToSave(client, options.claims);
+  const plan = await fetchPlan(client);
+  if (isPathRepository(repository) && wanted.length + plan.images.length > 0) {
+    const ready = plan.nodes.filter(({ isReady }) => isReady).map(({ name }) => name);
+    await requireShared(client, repository, ready, options).then(
+      (found) => void (repository = found),
+      (error: Error) => fail(`can't use the repository: ${error.message}`),
     );
   }
+  for (const claim of wanted) {
+    await saveClaim(claim).catch(async (error: Error) => {
+      const isDeleted = options.claims === undefined && !(await claimsToSave(client)).includes(claim);
+      if (!isDeleted) fail(`can't back up claim ${claim}: ${error.message}`);
+    });
+  }
+  // Last, and from a new plan, because the state that follows must not name a newer image.
+  await saveImages((await fetchPlan(client)).images);
+  return {
+    location: repository.location,
+    repositoryId: repository.id,
+    claims,
+    ...(images.length > 0 && { images }),
+    ...(missing.length > 0 && { missing }),
+  };
+}
+
+async function claimsToSave(client: Client, named?: readonly string[]): Promise<string[]> {
+  const { volumes, tasks } = await listVolumes(client);
+  const known = volumes.flatMap(({ claim, temporary }) => (claim === null || temporary ? [] : [claim])).sort();
+  const unknown = named?.find((claim) => !known.includes(claim));
+  if (unknown !== undefined)
+    throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);
+  // The state holds what a claim that awaits its restore needs, and a restore carries that on.
+  const restoring = tasks
+    .filter((task) => task.action === 'restore' && !isFinished(task))
+    .map(({ claim }) => claimText(claim));
+  return known.filter((claim) => !restoring.includes(claim) && (named?.includes(claim) ?? true));
+}
+
+/** Empty until the cluster has been upgraded, when its nodes can neither check a repository nor send images. */
+async function fetchPlan(client: Client): Promise<BackupPlan> {
+  const { status, body } = await client.send('GET', `${backupPath}/plan`);
+  if (status === 404 || status === 409) return { nodes: [], images: [] };
+  return status === 200 ? (JSON.parse(body) as BackupPlan) : client.json('GET', `${backupPath}/plan`);
+}
+
+/** What the repository still has of the contents, and the names of the rest. It doesn't read their data. */
+export async function availableContents(
+  contents: Contents,
+  repository: Repository,
+): Promise<{ available: Contents; lost: string[] }> {
+  if (contents.repositoryId === null) return { available: contents, lost: [] };
+  await findRepository(repository);
+  const listed = await listSnapshots(repository);
+  const isThere = ({ snapshot }: SavedClaim | SavedImages): boolean =>
+    snapshot === null || listed.some(({ id }) => id.startsWith(snapshot.id));
+  const { claims, images = [] } = contents;
+  return {
+    available: { ...contents, claims: claims.filter(isThere), images: images.filter(isThere) },
+    lost: [
+      ...claims.filter((claim) => !isThere(claim)).map((claim) => `claim ${claimText(claim)}`),
+      ...images.filter((group) => !isThere(group)).flatMap((group) => group.images.map(({ name }) => `image ${name}`)),
+    ],
+  };
 }

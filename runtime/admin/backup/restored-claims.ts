@@ -3,13 +3,21 @@
 
 import { randomUUID } from 'node:crypto';
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import { keyOf, newborn, resources } from '../../../cluster/objects/objects.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isReplicatedVolume } from '../../../cluster/objects/replicated-class.ts';
-import { classKey, classNameOf, storage, volumeKey } from '../../../cluster/objects/storage.ts';
+import { classKey, classNameOf, selectedNodeAnnotation, storage, volumeKey } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { claimText, isFinished, taskLabel, taskNameFor, volumeTasks } from '../../../cluster/objects/volume-task.ts';
-import type { Repository, RestoreTask, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
+import {
+  claimText,
+  isFinished,
+  newRestoreTask,
+  restoredAnnotation,
+  taskLabel,
+  volumeTasks,
+} from '../../../cluster/objects/volume-task.ts';
+import type { Repository, RestoreSource, RestoreTask } from '../../../cluster/objects/volume-task.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { allTasks, boundVolumeOf } from '../../../cluster/state/volume-tasks.ts';
@@ -26,16 +34,11 @@ export interface ClaimSources {
   readonly allowsEmpty: boolean;
 }
 
-interface Source {
-  readonly repository: Repository | null;
-  readonly snapshot: Snapshot | null;
-}
-
 export function restoredClaims(saved: State, { contents, allowsEmpty }: ClaimSources): Replacements {
-  const sources = new Map<string, Source>(),
+  const sources = new Map<string, RestoreSource>(),
     replacements = new Map<ObjectKey, KubeObject | null>();
   for (const task of allTasks(saved))
-    if (task.action === 'restore' && !isFinished(task)) sources.set(task.claim.uid, task);
+    if (task.action === 'restore' && !isFinished(task)) sources.set(task.claim.uid, sourceOf(task));
   for (const { uid, snapshot } of contents?.claims ?? [])
     sources.set(uid, { snapshot, repository: contents?.repository ?? null });
   for (const pod of list(saved, resources.pods).filter(isForTask)) replacements.set(keyOf(resources.pods, pod), null);
@@ -53,17 +56,25 @@ export function restoredClaims(saved: State, { contents, allowsEmpty }: ClaimSou
     const renewed = isWanted ? renewedClaim(saved, claim) : null;
     if (volume !== null) replacements.set(volumeKey(volume.metadata.name), null);
     replacements.set(keyOf(storage.claims, claim), renewed);
-    if (renewed === null || !source?.snapshot) continue;
-    const task = restoreTask(renewed, source.repository, source.snapshot);
+    if (renewed === null || source === null) continue;
+    // An empty claim needs a task too, for its volume's settings.
+    const whole = { ...(volume && { volume: settingsOf(volume) }), ...source };
+    const task = newRestoreTask(renewed, whole, { uid: randomUUID(), nowWallMs: Date.now() });
     replacements.set(keyOf(volumeTasks, task), task);
   }
   return replacements;
 }
 
+const sourceOf = ({ repository, snapshot, volume }: RestoreTask): RestoreSource => ({
+  repository,
+  snapshot,
+  ...(volume && { volume }),
+});
+
 const isForTask = ({ metadata }: KubeObject): boolean => metadata.labels?.[taskLabel] !== undefined;
 
 function renewedClaim(saved: State, claim: PersistentVolumeClaim): PersistentVolumeClaim {
-  const { deletionTimestamp: _, deletionGracePeriodSeconds: _grace, annotations = {}, ...metadata } = claim.metadata;
+  const { deletionTimestamp: _, deletionGracePeriodSeconds: _grace, ...metadata } = claim.metadata;
   const { volumeName: _volume, ...spec } = claim.spec,
     { namespace = '', name, uid } = metadata;
   if (get(saved, classKey(classNameOf(claim))) === null && !['local', 'replicated'].includes(classNameOf(claim))) {
@@ -72,34 +83,17 @@ function renewedClaim(saved: State, claim: PersistentVolumeClaim): PersistentVol
         `"${classNameOf(claim)}"; restore with --no-volumes`,
     );
   }
-  const kept = Object.entries(annotations).filter(
-    ([key]) => !/^pv\.kubernetes\.io\/|^volume\.kubernetes\.io\/selected-node$/.test(key),
-  );
   return {
     ...claim,
-    metadata: { ...metadata, uid: randomUUID(), annotations: Object.fromEntries(kept) },
+    metadata: { ...metadata, uid: randomUUID(), annotations: ownAnnotations(claim) },
     spec,
     status: { phase: 'Pending' },
   };
 }
 
-function restoreTask(
-  { metadata: { namespace = '', name, uid } }: KubeObject,
-  repository: Repository | null,
-  snapshot: Snapshot,
-): RestoreTask {
-  return {
-    ...newborn(
-      { apiVersion: 'v1', kind: 'VolumeTask', metadata: { name: taskNameFor('restore', uid) } },
-      { uid: randomUUID(), nowWallMs: Date.now() },
-    ),
-    action: 'restore',
-    claim: { namespace, name, uid },
-    phase: 'running',
-    node: null,
-    attempts: 0,
-    message: '',
-    repository,
-    snapshot,
-  };
+/** Without those that tie the claim to its volume. */
+export function ownAnnotations({ metadata: { annotations = {} } }: PersistentVolumeClaim): Record<string, string> {
+  const isOfVolume = (key: string): boolean =>
+    key.startsWith('pv.kubernetes.io/') || key === selectedNodeAnnotation || key === restoredAnnotation;
+  return Object.fromEntries(Object.entries(annotations).filter(([key]) => !isOfVolume(key)));
 }

@@ -1,10 +1,9 @@
-// Scheduled backups and their retention. The files' names are the only record, so a restart keeps the schedule.
+// The schedule that one peer has from its flags. It follows the names of its files, so a restart keeps it.
 
-import { mkdir, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { single } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
-import { partialSuffix } from './file.ts';
+import type { BackupOutcome } from '../../../cluster/objects/backup-record.ts';
+import { backupDirectory } from './directory.ts';
+import { backupMetrics } from './metrics.ts';
 
 export interface ScheduleOptions {
   readonly dir: string;
@@ -14,7 +13,9 @@ export interface ScheduleOptions {
   readonly prefix: string;
   /** Whether `save` includes the contents of claims. */
   readonly hasContents?: boolean;
+  /** If something can't be included, it writes to `incompletePath(path)` and throws `IncompleteBackup`. */
   save(path: string): Promise<unknown>;
+  report?(startedAtMs: number, outcome: BackupOutcome): void;
   log(line: string): void;
 }
 
@@ -24,30 +25,37 @@ export interface Schedule {
   metrics(): readonly Family[];
 }
 
-export function createSchedule({ dir, intervalMs, keep, prefix, hasContents, save, log }: ScheduleOptions): Schedule {
-  let lastSuccessMs = 0,
-    failures = 0,
-    lastError = '',
-    busy = false;
-  const pathAt = (ms: number): string =>
-    join(dir, `${prefix}${new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')}.backup`);
-  /** A backup from the future was made under a wrong clock, and must not postpone the next one. */
-  const isDue = (nowMs: number): boolean => nowMs < lastSuccessMs || nowMs - lastSuccessMs >= intervalMs;
+export class IncompleteBackup extends Error {}
 
-  async function run(nowMs: number): Promise<void> {
-    await mkdir(dir, { recursive: true, mode: 0o700 });
-    const names = (await readdir(dir)).filter((name) => name.startsWith(prefix));
-    const newestFirst = names
-      .map((name) => timeIn(name.slice(prefix.length)))
-      .filter((ms) => ms <= nowMs)
-      .sort((a, b) => b - a);
-    lastSuccessMs = newestFirst[0] ?? 0;
-    if (!isDue(nowMs)) return;
-    for (const name of names) if (name.endsWith(partialSuffix)) await rm(join(dir, name), { force: true });
-    await save(pathAt(nowMs));
-    lastSuccessMs = nowMs;
-    log(`saved the backup ${pathAt(nowMs)} (${hasContents === true ? 'with' : 'without'} the contents of volumes)`);
-    for (const ms of newestFirst.slice(keep - 1)) await rm(pathAt(ms), { force: true });
+export function createSchedule(options: ScheduleOptions): Schedule {
+  const { intervalMs, keep, hasContents, save, report, log } = options;
+  const directory = backupDirectory(options.dir, options.prefix);
+  let writtenAtMs = 0;
+  let completeAtMs = 0;
+  let failures = 0;
+  let lastError = '';
+  let busy = false;
+  /** A backup from the future was made under a wrong clock, and must not postpone the next one. */
+  const isDue = (nowMs: number): boolean => nowMs < writtenAtMs || nowMs - writtenAtMs >= intervalMs;
+
+  /** Returns whether a backup was due. */
+  async function run(nowMs: number): Promise<boolean> {
+    const files = await directory.list(nowMs);
+    writtenAtMs = files[0]?.atMs ?? 0;
+    completeAtMs = files.find(({ isComplete }) => isComplete)?.atMs ?? 0;
+    if (!isDue(nowMs)) return false;
+    await directory.prepare();
+    const path = directory.pathOf({ atMs: nowMs, isComplete: true });
+    await save(path).catch(async (error: unknown) => {
+      if (!(error instanceof IncompleteBackup)) throw error;
+      writtenAtMs = nowMs;
+      await directory.prune(nowMs, keep);
+      throw error;
+    });
+    writtenAtMs = completeAtMs = nowMs;
+    log(`saved the backup ${path} (${hasContents === true ? 'with' : 'without'} the contents of volumes)`);
+    await directory.prune(nowMs, keep);
+    return true;
   }
 
   return {
@@ -55,31 +63,20 @@ export function createSchedule({ dir, intervalMs, keep, prefix, hasContents, sav
       if (busy || !isDue(nowMs)) return;
       busy = true;
       try {
-        await run(nowMs);
+        if (await run(nowMs)) report?.(nowMs, { outcome: 'complete', message: '' });
         lastError = '';
       } catch (error) {
         const message = error instanceof Error ? error.message : String(error);
-        if (message !== lastError) log(`warning: the scheduled backup failed and will be retried: ${message}`);
+        const outcome = error instanceof IncompleteBackup ? 'incomplete' : 'failed';
+        const what = outcome === 'failed' ? 'failed and will be retried' : 'is incomplete';
+        if (message !== lastError || outcome === 'incomplete') log(`warning: the scheduled backup ${what}: ${message}`);
+        report?.(nowMs, { outcome, message });
         lastError = message;
         failures += 1;
       }
       busy = false;
     },
-    metrics: () => [
-      single(
-        'shoal_backup_last_success_timestamp_seconds',
-        'gauge',
-        'When the last scheduled backup began; 0 if never.',
-        Math.floor(lastSuccessMs / 1000),
-      ),
-      single('shoal_backup_interval_seconds', 'gauge', 'Time between scheduled backups.', intervalMs / 1000),
-      single('shoal_backup_failures_total', 'counter', 'Failed attempts at a scheduled backup.', failures),
-    ],
+    metrics: () =>
+      backupMetrics({ completeAtMs, intervalMs, failures, isFailing: lastError !== '' || completeAtMs < writtenAtMs }),
   };
 }
-
-const stampedName = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup$/;
-
-/** NaN for any other name. */
-const timeIn = (name: string): number =>
-  stampedName.test(name) ? Date.parse(name.replace(stampedName, '$1-$2-$3T$4:$5:$6Z')) : NaN;

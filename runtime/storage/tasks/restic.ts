@@ -40,6 +40,14 @@ export async function findRepository(repository: Repository, signal?: AbortSigna
   return id;
 }
 
+/** Taking a lock is a write. */
+export async function checkWritable(repository: Repository, signal: AbortSignal): Promise<void> {
+  const options = { signal, timeoutMs: volumeTaskLimits.openTimeoutMs };
+  await run(repository, restic('list', 'keys'), options).catch((error: Error) => {
+    throw new Error(`can't write to the repository ${withoutCredentials(repository.location)}: ${error.message}`);
+  });
+}
+
 export interface ListedSnapshot {
   readonly id: string;
   readonly tags?: readonly string[];
@@ -47,11 +55,39 @@ export interface ListedSnapshot {
 
 /** Enough for 100,000 snapshots. */
 const listingCharsMax = 64 << 20;
+/** As many ids as fit on a command line. The next backup forgets the rest. */
+const forgottenMax = 10_000;
 
 export async function listSnapshots(repository: Repository, signal?: AbortSignal): Promise<readonly ListedSnapshot[]> {
   const options = { signal, outputCharsMax: listingCharsMax };
   const listing = await run(repository, restic('--no-lock', 'snapshots', '--json'), options);
   return (JSON.parse(listing) as ListedSnapshot[] | null) ?? [];
+}
+
+/** Removes the snapshots and the data that only they have. Locks that dead processes have left are removed first. */
+export async function forgetSnapshots(
+  repository: Repository,
+  ids: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (ids.length === 0) return;
+  await run(repository, restic('unlock'), { signal });
+  await run(repository, restic('forget', '--quiet', '--prune', ...ids.slice(-forgottenMax)), { signal });
+}
+
+export async function saveFile(
+  repository: Repository,
+  path: string,
+  name: string,
+  tags: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const text = 'exec restic --no-cache backup --quiet --host shoal --stdin --stdin-filename "$2" --tag "$3" <"$1"';
+  await run(repository, script(text, path, name, tags), { signal });
+}
+
+export async function fetchFile(repository: Repository, snapshot: string, name: string, path: string): Promise<void> {
+  await run(repository, script('exec restic --no-cache --no-lock dump "$1" "/$2" >"$3"', snapshot, name, path), {});
 }
 
 /**
@@ -75,18 +111,18 @@ export interface Source {
   readonly isLive?: boolean;
 }
 
-/** Null if the directory is empty, which restic can't record. */
+/** Null if the directory is empty, which restic can't record. `tags` are separated by commas. */
 export async function saveSnapshot(
   repository: Repository,
   source: Source,
-  claim: string,
+  tags: string,
   signal: AbortSignal,
 ): Promise<Snapshot | null> {
   const { directory, image } = source;
   const command =
     image === undefined
-      ? script(saveScript, directory, claim)
-      : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, claim, image)];
+      ? script(saveScript, directory, tags)
+      : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, tags, image)];
   const [first = '', ...lines] = (
     await run(repository, command, { signal, tolerated: source.isLive === true ? [3] : [] })
   )

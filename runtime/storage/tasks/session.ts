@@ -5,13 +5,20 @@ import { existsSync, mkdirSync, realpathSync, statfsSync, statSync } from 'node:
 import { join } from 'node:path';
 import { mebibytes } from '../../../cluster/objects/volume-files.ts';
 import type { Repository, Saved } from '../../../cluster/objects/volume-task.ts';
-import type { CaptureCall, RestoreCall, TaskReply } from '../../../cluster/ports/volume-tasks.ts';
+import type {
+  CaptureCall,
+  RepositoryCall,
+  RestoreCall,
+  TaskReply,
+  UploadCall,
+} from '../../../cluster/ports/volume-tasks.ts';
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
 import type { SessionRequest } from '../tasks.ts';
+import { saveBlobs } from './image-blobs.ts';
 import { whilePaused } from './pause.ts';
 import { runProgram, script } from './programs.ts';
-import { findRepository, openRepository, restoreSnapshot, saveSnapshot } from './restic.ts';
+import { checkWritable, findRepository, openRepository, restoreSnapshot, saveSnapshot } from './restic.ts';
 import type { Source } from './restic.ts';
 import { snapshotStore } from './store-snapshot.ts';
 
@@ -107,10 +114,10 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     return pids.length === 0 ? 0 : Math.round(performance.now() - startMs);
   }
 
-  async function upload(claim: string): Promise<Saved> {
+  async function upload({ claim, tags = [] }: UploadCall): Promise<Saved> {
     if (captured === null) throw new Error('there is no snapshot to upload');
     const { repository, source, ...saved } = captured;
-    return { ...saved, snapshot: await saveSnapshot(repository, source, claim, signal) };
+    return { ...saved, snapshot: await saveSnapshot(repository, source, [claim, ...tags].join(), signal) };
   }
 
   async function restore({ repository, snapshot, target }: RestoreCall): Promise<void> {
@@ -129,11 +136,20 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     }
   }
 
+  async function useRepository(call: RepositoryCall): Promise<Saved> {
+    const { repository } = call;
+    const repositoryId = await openRepository(repository, signal);
+    if (call.call === 'check') await checkWritable(repository, signal);
+    const snapshot = call.call === 'images' ? await saveBlobs(repository, dir, call, signal) : null;
+    return { repositoryId, snapshot, consistency: 'point-in-time', pausedMs: 0 };
+  }
+
   async function run({ call, pids }: SessionRequest): Promise<TaskReply> {
-    if (call.call === 'upload') return { ok: true, saved: await upload(call.claim) };
     if (call.call === 'capture') captured = await capture(call, pids);
     else if (call.call === 'restore') await restore(call);
-    else await runProgram(script(copyScript, localPath(call.handle), call.path, 'auto'), { signal });
+    else if (call.call === 'copy')
+      await runProgram(script(copyScript, localPath(call.handle), call.path, 'auto'), { signal });
+    else return { ok: true, saved: await (call.call === 'upload' ? upload(call) : useRepository(call)) };
     return { ok: true };
   }
 

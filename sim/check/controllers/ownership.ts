@@ -9,6 +9,8 @@ import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import { isFinished, volumeTasks } from '../../../cluster/objects/volume-task.ts';
+import type { Task } from '../../../cluster/objects/volume-task.ts';
 import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
@@ -70,6 +72,7 @@ export function createOwnershipOracle(
     }
     if (before.metadata.labels?.['kube-aggregator.kubernetes.io/automanaged'] !== undefined) return 'the leader registered it';
     if (before.metadata.labels?.['shoal.dev/volume-task'] !== undefined) return 'the leader made it for a volume task';
+    if (resource === volumeTasks) return isFinished(before as Task) ? 'it has ended' : null;
     if (resource === storage.volumes) {
       const { spec, status } = before as PersistentVolume;
       return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;

@@ -9,19 +9,29 @@ import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
+import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/storage.ts';
 import { parseTime } from '../../../../cluster/objects/time.ts';
-import type { Node } from '../../../../cluster/objects/types.ts';
-import { finished, isFinished, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
-import type { RestoreTask, VolumeTask } from '../../../../cluster/objects/volume-task.ts';
+import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
+import { withSettings } from '../../../../cluster/objects/volume-settings.ts';
+import {
+  finished,
+  isFinished,
+  isOfClaim,
+  isSwap,
+  taskLabel,
+  volumeTasks,
+} from '../../../../cluster/objects/volume-task.ts';
+import type { RestoreTask, Task } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { claimOfTask, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
+import { boundVolumeOf, claimOfTask, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { keysOfAll, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
-import { advanceMove, clearMove } from './move.ts';
+import { advanceMove } from './move.ts';
+import { advanceReplace } from './replace.ts';
+import { clearTarget } from './swap.ts';
 
 export const volumeTaskController: ControllerDefinition = {
   name: 'volume-tasks',
@@ -33,29 +43,47 @@ export const volumeTaskController: ControllerDefinition = {
 
 const awaited: ReadonlySet<string> = new Set([resources.pods, resources.nodes, storage.claims, volumeRecords]);
 
-function affectedTasks(state: State, { key }: Change): readonly string[] {
+function affectedTasks(state: State, { key, type }: Change): readonly string[] {
   const { resource } = splitKey(key);
-  if (resource === volumeTasks) return [key];
+  // A restore in place waits for the task that fills its new volume to go.
+  if (resource === volumeTasks) return type === 'DELETED' ? keysOfAll(state, volumeTasks) : [key];
   return awaited.has(resource) ? keysOfAll(state, volumeTasks) : [];
 }
 
 function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
-  const task = get<VolumeTask>(state, key as ObjectKey);
+  const task = get<Task>(state, key as ObjectKey);
   if (task === null) return nothing;
+  const configuring = task.action === 'restore' ? configureVolume(state, task) : null;
+  if (configuring !== null) return configuring;
   if (isFinished(task)) return clearAway(state, task, context);
   const obstacle = obstacleOf(state, task);
   if (obstacle !== null) return writeOne(updateOp(volumeTasks, task, finished(task, obstacle, context.nowWallMs)));
   if (task.action === 'move') return advanceMove(state, task, context);
+  if (task.action === 'replace') return advanceReplace(state, task, context);
   return task.action === 'restore' ? keepMounted(state, task, context) : nothing;
 }
 
-function obstacleOf(state: State, task: VolumeTask): string | null {
-  const claim = claimOfTask(state, task);
-  // A claim that is being deleted can still be read, and a pod that holds it must not start on half of its data.
-  if (claim === null || (task.action === 'move' && isDeleting(claim))) return 'its claim was deleted';
-  if (task.action === 'restore' || task.phase === 'copied') return null;
+function obstacleOf(state: State, task: Task): string | null {
+  if (isOfClaim(task)) {
+    const claim = claimOfTask(state, task);
+    // A claim that is being deleted can still be read, and a pod that holds it must not start on half of its data.
+    if (claim === null || (isSwap(task) && isDeleting(claim))) return 'its claim was deleted';
+  }
+  if (task.action === 'restore' || task.action === 'replace' || task.phase === 'copied') return null;
   const node = get<Node>(state, objectKey(resources.nodes, '', task.node ?? ''));
   return node !== null && isReadyNode(node) ? null : `node ${task.node} is not ready`;
+}
+
+/** Gives the new volume what had been set on the old one. Null if there is nothing to give, or no volume yet. */
+function configureVolume(state: State, task: RestoreTask): Reconciliation | null {
+  const { volume: settings, ...configured } = task;
+  const volume = boundVolumeOf(state, claimOfTask(state, task));
+  if (settings === undefined || volume === null) return null;
+  const ops = [
+    updateOp(storage.volumes, volume, withSettings(volume, settings)),
+    updateOp(volumeTasks, task, configured),
+  ];
+  return { steps: [{ ops }] };
 }
 
 /** A claim is restored where its pod is. One that no pod uses gets a helper, so that it doesn't depend on the repository for ever. */
@@ -63,14 +91,18 @@ function keepMounted(state: State, task: RestoreTask, context: ReconcileContext)
   const helper = helperPodOf(state, task),
     claim = claimOfTask(state, task);
   const isNeeded = claim !== null && !isDeleting(claim) && podsUsing(state, task.claim).every((pod) => pod === helper);
-  if (helper === null) return isNeeded ? createHelperPod(task, context) : nothing;
+  if (helper === null) return isNeeded ? createHelperPod(task, context, pinnedNode(claim)) : nothing;
   return isNeeded && !isEnded(helper) ? nothing : removeHelperPod(helper, context);
 }
 
-function clearAway(state: State, task: VolumeTask, context: ReconcileContext): Reconciliation {
-  const helper = helperPodOf(state, task);
+/** The new local volume of a restore in place goes on the node of the old one, whatever its taints. */
+const pinnedNode = ({ metadata }: KubeObject): string | null =>
+  metadata.labels?.[taskLabel] === undefined ? null : (metadata.annotations?.[selectedNodeAnnotation] ?? null);
+
+function clearAway(state: State, task: Task, context: ReconcileContext): Reconciliation {
+  const helper = isOfClaim(task) ? helperPodOf(state, task) : null;
   if (helper !== null) return removeHelperPod(helper, context);
-  const clearing = task.action === 'move' ? clearMove(state, task, context) : null;
+  const clearing = isSwap(task) ? clearTarget(state, task, context) : null;
   if (clearing !== null) return clearing;
   const keptMs = task.action === 'restore' ? 0 : volumeTaskLimits.retentionMs;
   const leftMs = Math.min(keptMs, (parseTime(task.finishedAt) ?? 0) + keptMs - context.nowWallMs);

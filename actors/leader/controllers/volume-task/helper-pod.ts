@@ -26,11 +26,16 @@ export function helperPodOf(state: State, task: VolumeTask): Pod | null {
   return get<Pod>(state, objectKey(resources.pods, namespace, name));
 }
 
-export function createHelperPod(task: VolumeTask, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+/** Without `nodeName`, it is scheduled like any pod. */
+export function createHelperPod(
+  task: VolumeTask,
+  { newUid, nowWallMs }: ReconcileContext,
+  nodeName: string | null,
+): Reconciliation {
   const metadata = { ...placeOf(task), labels: { [taskLabel]: task.action } };
   const resourcesOfHelper = { requests: { cpu: '0', memory: '0' }, limits: { cpu: '100m', memory: '32Mi' } };
   const spec = {
-    ...(task.action === 'move' && { nodeName: task.node, tolerations: [{ operator: 'Exists' }] }),
+    ...(nodeName !== null && { nodeName, tolerations: [{ operator: 'Exists' }] }),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     terminationGracePeriodSeconds: 1,

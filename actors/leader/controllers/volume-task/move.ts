@@ -4,35 +4,26 @@
 import { persistentVolumeClaim as claimResource } from '../../../../cluster/api/resources/volumes.ts';
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
-import type { Op } from '../../../../cluster/objects/commands.ts';
 import { isReady } from '../../../../cluster/objects/conditions.ts';
-import { withAt } from '../../../../cluster/objects/fields.ts';
-import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isActive } from '../../../../cluster/objects/pod-state.ts';
-import { replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
 import { storageNodeKey } from '../../../../cluster/objects/replicated-volume.ts';
 import type { StorageNode } from '../../../../cluster/objects/replicated-volume.ts';
-import { selectedNodeAnnotation, storage, volumeKey, volumeSize } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import { parseTime } from '../../../../cluster/objects/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { finished, taskLabel, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
+import { taskLabel, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
 import type { MoveTask } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import {
-  boundVolumeOf,
-  claimOfTask,
-  moveTargetClaim,
-  moveTargetOf,
-  podsUsing,
-} from '../../../../cluster/state/volume-tasks.ts';
+import { claimOfTask, moveTargetClaim, moveTargetOf, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
-import { noteOf } from '../pod-creation.ts';
 import { separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
+import { fail, swapVolumes } from './swap.ts';
 
 export function advanceMove(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
   const { refusal, nowWallMs } = context,
@@ -49,25 +40,12 @@ export function advanceMove(state: State, task: MoveTask, context: ReconcileCont
   return { steps: separateSteps(left.flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? [])) };
 }
 
-/** Deletes the new volume of a move that has failed. Null once it is gone. */
-export function clearMove(state: State, task: MoveTask, { nowWallMs }: ReconcileContext): Reconciliation | null {
-  const target = moveTargetClaim(state, task),
-    volume = boundVolumeOf(state, target);
-  if (target === null) return null;
-  if (volume === null || volume.spec.persistentVolumeReclaimPolicy === 'Delete')
-    return writeOne(deletion(storage.claims, target, { nowWallMs }));
-  return writeOne(updateOp(storage.volumes, volume, withAt(volume, 'spec.persistentVolumeReclaimPolicy', 'Delete')));
-}
-
-const fail = (task: MoveTask, why: string, { nowWallMs }: ReconcileContext): Reconciliation =>
-  writeOne(updateOp(volumeTasks, task, finished(task, why, nowWallMs)));
-
 /** The application keeps running until the new volume is mounted beside the old one. */
 function prepare(state: State, task: MoveTask, helper: Pod | null, context: ReconcileContext): Reconciliation {
   if (moveTargetClaim(state, task) === null) return writeOne(createOp(storage.claims, newTarget(state, task, context)));
   const problem = get<StorageNode>(state, storageNodeKey(task.node ?? ''))?.problem ?? null;
   if (problem !== null) return fail(task, `node ${task.node} can't mount a replicated volume: ${problem}`, context);
-  if (helper === null) return createHelperPod(task, context);
+  if (helper === null) return createHelperPod(task, context, task.node);
   if (!isActive(helper))
     return fail(task, `its helper pod was stopped: ${helper.status?.message ?? 'it was deleted'}`, context);
   if (isReady(helper)) {
@@ -100,51 +78,12 @@ function newTarget(state: State, task: MoveTask, { newUid, nowWallMs }: Reconcil
 }
 
 function switchOver(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
-  const claim = claimOfTask(state, task),
-    target = moveTargetClaim(state, task),
-    volume = boundVolumeOf(state, target);
-  const old = get<PersistentVolume>(state, volumeKey(task.source)),
-    { nowWallMs } = context;
-  if (claim === null || target === null || volume === null || old === null)
-    return fail(task, 'one of its volumes was deleted', context);
   const user = podsUsing(state, task.claim).find(({ status }) =>
     [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
       ({ containerID }) => containerID,
     ),
   );
   if (user !== undefined) return fail(task, `pod ${user.metadata.name} started during the copy; try again`, context);
-  if (recordOf(state, volume.metadata.name)?.attachment !== null) return nothing;
-  const { persistentVolumeReclaimPolicy = 'Retain', claimRef = {} } = old.spec;
-  // With another uid in its claimRef, the old volume counts as released.
-  const retired = {
-    ...old.spec,
-    persistentVolumeReclaimPolicy: 'Retain',
-    claimRef: { ...claimRef, uid: task.metadata.uid },
-  } as const;
-  const ops: Op[] = [
-    updateOp(storage.claims, claim, movedClaim(claim, volume, task)),
-    updateOp(storage.volumes, volume, { ...volume, spec: { ...volume.spec, claimRef, persistentVolumeReclaimPolicy } }),
-    updateOp(storage.volumes, old, { ...old, spec: retired }),
-    deleteOp(storage.claims, target),
-    updateOp(volumeTasks, task, finished(task, null, nowWallMs)),
-  ];
-  return {
-    steps: [{ ops, notes: [noteOf(claim, 'Moved', `Moved from volume ${task.source} to ${volume.metadata.name}`)] }],
-  };
-}
-
-function movedClaim(claim: PersistentVolumeClaim, volume: PersistentVolume, task: MoveTask): PersistentVolumeClaim {
-  const { 'volume.beta.kubernetes.io/storage-class': _, ...kept } = claim.metadata.annotations ?? {};
-  const annotations = {
-    ...kept,
-    'volume.beta.kubernetes.io/storage-provisioner': replicatedProvisioner,
-    'volume.kubernetes.io/storage-provisioner': replicatedProvisioner,
-  };
-  const spec = { ...claim.spec, volumeName: volume.metadata.name, storageClassName: task.className };
-  const moved = { ...claim, metadata: { ...claim.metadata, annotations }, spec };
-  return withAt(
-    withAt(moved, 'spec.resources.requests.storage', task.size),
-    'status.capacity.storage',
-    volumeSize(volume),
-  );
+  const record = recordOf(state, moveTargetClaim(state, task)?.spec.volumeName ?? '');
+  return record?.attachment ? nothing : swapVolumes(state, task, context);
 }

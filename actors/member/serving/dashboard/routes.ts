@@ -54,6 +54,7 @@ const nodeAgents = [
   'floating-ips/',
   'link',
   'link/',
+  'volume-tasks/',
   'replicated-volumes/',
 ];
 
@@ -106,7 +107,7 @@ export function createDashboardRoutes(
 
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
     const { state } = core;
-    const { name: peer, quorum, term, survives, members, workers, problems } = sources.status();
+    const { name: peer, quorum, term, survives, members, workers, problems, backups = [] } = sources.status();
     const decisions = new Map<string, boolean>();
     const mayList: MayList = (resource, within) => {
       const key = `${resource} ${within}`;
@@ -120,6 +121,7 @@ export function createDashboardRoutes(
           survives,
           nodes: nodesOf(state, members, workers, core.failures),
           problems: problems.map(({ message }) => message),
+          backups,
           timeline: sources.timeline(),
         };
     return {

@@ -4,6 +4,7 @@ import type { VNode } from 'preact';
 import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
 import { bytes, qualifiedName } from '../data/format.ts';
 import type { PageProps, ShownPod, Tone } from '../data/view.ts';
+import { Backups } from '../parts/backups.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
@@ -46,6 +47,11 @@ export function StoragePage({ view, route }: PageProps): VNode {
           </Table>
         )}
       </div>
+      {view.cluster?.backups && (
+        <div class="card">
+          <Backups backups={view.cluster.backups} nowMs={view.nowMs} />
+        </div>
+      )}
     </>
   );
 }

@@ -16,7 +16,8 @@ import { decodeState, encodeState, joined } from '../../../../cluster/state/snap
 import { readBackup, writeBackup } from '../../../../runtime/admin/backup/file.ts';
 import { createKeyFile, readKeyFile } from '../../../../runtime/admin/backup/key.ts';
 import { restoredState } from '../../../../runtime/admin/backup/restored-state.ts';
-import { createSchedule } from '../../../../runtime/admin/backup/schedule.ts';
+import { incompletePath } from '../../../../runtime/admin/backup/directory.ts';
+import { createSchedule, IncompleteBackup } from '../../../../runtime/admin/backup/schedule.ts';
 import { createApiWorld } from '../../cluster/api/api-world.ts';
 
 const secret = Buffer.from('a passphrase for tests');
@@ -147,11 +148,30 @@ test('the schedule survives a restart, and prunes only its own files, after a su
   assert.equal(readdirSync(dir), [file(0), file(2), foreign]);
   assert.equal(
     schedule.metrics().map(({ samples }) => samples[0].value),
-    [at(2) / 1000, 7_200, 1],
+    [at(2) / 1000, 7_200, 1, 1],
   );
   fails = false;
   await schedule.check(at(5));
   assert.equal(readdirSync(dir), [file(2), file(5), foreign]);
+});
+
+test('an incomplete backup is a failure, also after a restart, and never pushes out a complete one', async () => {
+  const at = (hour) => Date.UTC(2027, 0, 1, hour);
+  const outcomes = [];
+  async function save(to) {
+    writeFileSync(outcomes.length === 0 ? to : incompletePath(to), '');
+    if (outcomes.length > 0) throw new IncompleteBackup('restic is not installed');
+  }
+  const report = (_, { outcome }) => outcomes.push(outcome);
+  const start = () => createSchedule({ dir, prefix: 'a-', intervalMs: 7_200_000, keep: 1, log() {}, save, report });
+  for (const hour of [0, 2, 3, 4]) await start().check(at(hour));
+  assert.equal(outcomes, ['complete', 'incomplete', 'incomplete']);
+  assert.equal(readdirSync(dir), ['a-20270101T000000Z.backup', 'a-20270101T040000Z.incomplete.backup']);
+  const restarted = start();
+  await restarted.check(at(5));
+  const metric = (suffix) => restarted.metrics().find(({ name }) => name.endsWith(suffix)).samples[0].value;
+  assert.is(metric('last_success_timestamp_seconds'), at(0) / 1000);
+  assert.is(metric('failing'), 1);
 });
 
 test('a restore drops what belonged to the old machines, and schedules pods again', () => {

@@ -19,7 +19,7 @@ const repository = { location: '/repository', password: 'secret', environment: {
 const claimsIn = (state) => list(state, 'core/persistentvolumeclaims');
 
 /** Two replicas, of which only the first has its contents saved. */
-function backedUp() {
+function backedUp(persistentVolumeReclaimPolicy = 'Delete') {
   const cluster = createCluster(1);
   cluster.create(
     workload('StatefulSet', 'db', {
@@ -28,6 +28,8 @@ function backedUp() {
     }),
   );
   cluster.kubelet(4);
+  for (const name of cluster.names('persistentvolumes'))
+    cluster.patch('persistentvolumes', name, { spec: { persistentVolumeReclaimPolicy } }, '');
   const { state } = cluster.world,
     [
       {
@@ -71,6 +73,12 @@ test('a backup taken before a restore has finished carries it on', () => {
     allTasks(again).map((task) => [task.claim.uid, task.snapshot]),
     [[claimsIn(again)[0].metadata.uid, snapshot]],
   );
+});
+
+test("the old volume's reclaim policy goes to the new one, also after a second restore", () => {
+  const { state, contents } = backedUp('Retain');
+  for (const restored of [restore(state, contents), restore(restore(state, contents), null)])
+    assert.is(allTasks(restored)[0].volume.reclaimPolicy, 'Retain');
 });
 
 test('only a backup with contents has the new format', async () => {

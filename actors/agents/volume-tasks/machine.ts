@@ -1,0 +1,252 @@
+// One volume task on this node.
+//
+// An attempt begins with a conditional write to the task, which proves that this node's state is current. A node that
+// had merely not heard of the end of a restore would otherwise overwrite a volume that is in use.
+
+import { and, assertEvent, assign, fromCallback, not, raise, setup } from 'xstate';
+import type { EventObject } from 'xstate';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { isFinished } from '../../../cluster/objects/volume-task.ts';
+import type { Task } from '../../../cluster/objects/volume-task.ts';
+import type { ContainerFact } from '../../../cluster/ports.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { PeerServices } from '../../core/services.ts';
+import { hasLostCopy, jobOf } from './jobs.ts';
+import type { Job } from './jobs.ts';
+import * as steps from './steps.ts';
+import type { Attempt, Change, Step, StepEvent } from './steps.ts';
+
+/** The right to use the port, which has one session. */
+export interface Turn {
+  isFree(): boolean;
+  take(): void;
+  /** Ends the session, with whatever still runs in it. */
+  release(): void;
+}
+
+interface Input {
+  readonly services: PeerServices;
+  readonly key: ObjectKey;
+  readonly uid: string;
+  readonly turn: Turn;
+}
+
+interface Context extends Input {
+  /** The task as the attempt found it, and what it works on. */
+  readonly begun: Pick<Attempt, 'task' | 'job'> | null;
+  readonly containers: readonly ContainerFact[];
+  readonly mountPath: string | null;
+  /** What the current state writes to the task. */
+  readonly change: Change | null;
+  readonly restMs: number;
+}
+
+type Event = StepEvent | { readonly type: 'review' };
+
+function stored({ services, key, uid }: Context): Task | null {
+  const task = get<Task>(services.state(), key);
+  return task?.metadata.uid === uid && !isFinished(task) ? task : null;
+}
+
+/** The task as it is now, unless it has ended or passed to another attempt. */
+function latest(context: Context): Task | null {
+  const task = stored(context);
+  const isOurs = task?.node === context.services.self.name && task.attempts === (context.begun?.task.attempts ?? 0) + 1;
+  return isOurs ? task : null;
+}
+
+const jobNow = ({ services }: Context, task: Task | null): Job | null =>
+  task && jobOf(services.state(), task, services.self.name);
+
+/** A step's late answer is dropped once its state has been left. */
+const actorOf = (step: Step) =>
+  fromCallback<EventObject, Context>(({ input, sendBack }) => {
+    if (input.begun !== null) step({ ...input, ...input.begun }, sendBack);
+  });
+
+const chart = setup({
+  types: { input: {} as Input, context: {} as Context, events: {} as Event },
+  actors: {
+    claim: actorOf(steps.claim),
+    listContainers: actorOf(steps.listContainers),
+    requireUnused: actorOf(steps.requireUnused),
+    findMount: actorOf(steps.findMount),
+    capture: actorOf(steps.capture),
+    transfer: actorOf(steps.transfer),
+    write: fromCallback<EventObject, Context>(({ input, sendBack }) =>
+      steps.write(input.services, latest(input), input.change, sendBack),
+    ),
+    abandon: fromCallback<EventObject, Context>(({ input, sendBack }) =>
+      steps.write(input.services, stored(input), steps.abandoned, sendBack),
+    ),
+  },
+  guards: {
+    hasLostCopy: ({ context }) => {
+      const task = stored(context);
+      return task !== null && hasLostCopy(context.services.state(), task, context.services.self.name);
+    },
+    hasTurn: ({ context }) => context.turn.isFree(),
+    hasJob: ({ context }) => jobNow(context, stored(context)) !== null,
+    isSuperseded: ({ context }) => latest(context) === null,
+    holdsTenure: ({ context }) => jobNow(context, latest(context))?.tenure === context.begun?.job.tenure,
+    isRestore: ({ context }) => context.begun?.task.action === 'restore',
+    isBackup: ({ context }) => context.begun?.task.action === 'backup',
+    isMove: ({ context }) => context.begun?.task.action === 'move',
+    isLocal: ({ context }) => context.begun?.job.kind === 'local',
+    isExhausted: ({ context }) => (context.begun?.task.attempts ?? 0) >= volumeTaskLimits.attemptsMax,
+    pausesPods: ({ context: { begun } }) =>
+      begun?.task.action === 'backup' && begun.job.kind === 'local' && begun.task.pauseMsMax > 0,
+    hasNewContainer: ({ context, event }) =>
+      event.type === 'listed' && event.containers.some(({ id }) => !context.containers.some((old) => old.id === id)),
+  },
+  actions: {
+    begin: assign(({ context }) => {
+      const task = stored(context);
+      const job = jobNow(context, task);
+      return { begun: task && job && { task, job }, containers: [], mountPath: null, restMs: volumeTaskLimits.retryMs };
+    }),
+    takeTurn: ({ context }) => context.turn.take(),
+    releaseTurn: ({ context }) => context.turn.release(),
+    noteContainers: assign(({ event }) => (event.type === 'listed' ? { containers: event.containers } : {})),
+    noteMount: assign(({ event }) => (event.type === 'mounted' ? { mountPath: event.path } : {})),
+    noteCaptured: assign({ change: () => steps.advanced('uploading') }),
+    noteCopied: assign({ change: () => steps.advanced('copied') }),
+    noteRestored: assign({ change: () => steps.restored }),
+    noteSaved: assign(({ event }) => (event.type === 'succeeded' ? { change: steps.saved(event.saved) } : {})),
+    noteExhaustion: assign({
+      change: () =>
+        steps.failed('it was interrupted again and again, by containers that started or by the loss of a copy'),
+    }),
+    noteFailure: assign(({ context, event }) => {
+      assertEvent(event, 'failed');
+      const { restoreRetryMs, retryMs } = volumeTaskLimits;
+      const restMs = context.begun?.task.action === 'restore' ? restoreRetryMs : retryMs;
+      return { change: steps.failed(event.problem), restMs };
+    }),
+  },
+  delays: { rest: ({ context }) => context.restMs, retry: volumeTaskLimits.retryMs },
+});
+
+const input = ({ context }: { context: Context }): Context => context;
+
+/** Repeats a write until it commits. */
+const writing = chart.createStateConfig({
+  initial: 'submitting',
+  states: {
+    submitting: { invoke: { src: 'write', input }, on: { refused: 'pausing' } },
+    pausing: { after: { retry: 'submitting' } },
+  },
+});
+
+const backingUp = chart.createStateConfig({
+  initial: 'choosing',
+  states: {
+    choosing: { always: [{ guard: 'pausesPods', target: 'listing' }, { target: 'capturing' }] },
+    listing: {
+      invoke: { src: 'listContainers', input },
+      on: { listed: { target: 'capturing', actions: 'noteContainers' } },
+    },
+    capturing: {
+      invoke: { src: 'capture', input },
+      on: { succeeded: [{ guard: 'pausesPods', target: 'relisting' }, { target: 'confirming' }] },
+    },
+    // A container that started meanwhile was not paused.
+    relisting: {
+      invoke: { src: 'listContainers', input },
+      on: { listed: [{ guard: 'hasNewContainer', target: '#resting' }, { target: 'confirming' }] },
+    },
+    // Once this write has committed, this node has seen every change of epoch up to the end of the snapshot.
+    confirming: {
+      ...writing,
+      entry: 'noteCaptured',
+      on: { written: [{ guard: 'holdsTenure', target: '#sending' }, { target: '#resting' }] },
+    },
+  },
+});
+
+const restoring = chart.createStateConfig({
+  initial: 'choosing',
+  states: {
+    choosing: { always: [{ guard: 'isLocal', target: 'downloading' }, { target: 'findingMount' }] },
+    findingMount: {
+      invoke: { src: 'findMount', input },
+      on: { mounted: { target: 'downloading', actions: 'noteMount' } },
+    },
+    downloading: { invoke: { src: 'transfer', input }, on: { succeeded: 'completing' } },
+    completing: { ...writing, entry: 'noteRestored', on: { written: '#resting' } },
+  },
+});
+
+const moving = chart.createStateConfig({
+  initial: 'checkingUse',
+  states: {
+    checkingUse: { invoke: { src: 'requireUnused', input }, on: { succeeded: 'findingMount' } },
+    findingMount: { invoke: { src: 'findMount', input }, on: { mounted: { target: 'copying', actions: 'noteMount' } } },
+    copying: { invoke: { src: 'transfer', input }, on: { succeeded: 'recheckingUse' } },
+    recheckingUse: { invoke: { src: 'requireUnused', input }, on: { succeeded: 'completing' } },
+    completing: { ...writing, entry: 'noteCopied', on: { written: '#resting' } },
+  },
+});
+
+export const taskMachine = chart.createMachine({
+  id: 'volume-task',
+  context: ({ input: given }) => ({
+    ...given,
+    begun: null,
+    containers: [],
+    mountPath: null,
+    change: null,
+    restMs: volumeTaskLimits.retryMs,
+  }),
+  initial: 'waiting',
+  states: {
+    waiting: {
+      on: {
+        review: [
+          { guard: 'hasLostCopy', target: 'abandoning' },
+          { guard: and(['hasTurn', 'hasJob']), target: 'attempting' },
+        ],
+      },
+    },
+    abandoning: {
+      invoke: { src: 'abandon', input },
+      on: { written: 'resting', refused: 'resting', interrupted: 'resting' },
+    },
+    attempting: {
+      entry: ['begin', 'takeTurn'],
+      exit: 'releaseTurn',
+      initial: 'claiming',
+      on: { failed: { target: '.reporting', actions: 'noteFailure' }, interrupted: 'resting' },
+      states: {
+        claiming: { invoke: { src: 'claim', input }, on: { written: 'choosing', refused: '#resting' } },
+        choosing: {
+          always: [
+            { guard: not('holdsTenure'), target: '#resting' },
+            { guard: 'isRestore', target: 'working.restoring' },
+            { guard: 'isExhausted', target: 'reporting', actions: 'noteExhaustion' },
+            { guard: 'isBackup', target: 'working.backingUp' },
+            { guard: 'isMove', target: 'working.moving' },
+            { target: 'sending' },
+          ],
+        },
+        // The work is void if the volume stops being what it was. After these states it no longer matters.
+        working: {
+          initial: 'backingUp',
+          on: { review: { guard: not('holdsTenure'), target: '#resting' } },
+          states: { backingUp, restoring, moving },
+        },
+        sending: {
+          id: 'sending',
+          invoke: { src: 'transfer', input },
+          on: {
+            succeeded: { target: 'reporting', actions: 'noteSaved' },
+            review: { guard: 'isSuperseded', target: '#resting' },
+          },
+        },
+        reporting: { ...writing, on: { written: '#resting' } },
+      },
+    },
+    resting: { id: 'resting', after: { rest: { target: 'waiting', actions: raise({ type: 'review' }) } } },
+  },
+});

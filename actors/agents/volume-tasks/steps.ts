@@ -1,0 +1,157 @@
+// The steps of a volume task. Each makes one call and answers with one event; machine.ts puts them in order.
+
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import type { Op } from '../../../cluster/objects/commands.ts';
+import { updateOp } from '../../../cluster/objects/objects.ts';
+import { localVolumeOf, storage } from '../../../cluster/objects/storage.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import {
+  claimText,
+  finished,
+  isOfClaim,
+  restoredAnnotation,
+  volumeTasks,
+} from '../../../cluster/objects/volume-task.ts';
+import type { Saved, Task, TaskPhase } from '../../../cluster/objects/volume-task.ts';
+import type { ContainerFact } from '../../../cluster/ports.ts';
+import type { TaskCall } from '../../../cluster/ports/volume-tasks.ts';
+import { boundVolumeOf, claimOfTask, podsUsing } from '../../../cluster/state/volume-tasks.ts';
+import type { PeerServices } from '../../core/services.ts';
+import type { Job } from './jobs.ts';
+
+export interface Attempt {
+  readonly services: PeerServices;
+  readonly task: Task;
+  readonly job: Job;
+  /** The claim's containers before the snapshot. */
+  readonly containers: readonly ContainerFact[];
+  /** Where the replicated volume that is being filled is mounted. */
+  readonly mountPath: string | null;
+}
+
+export type StepEvent =
+  | { readonly type: 'written' }
+  | { readonly type: 'refused' }
+  | { readonly type: 'listed'; readonly containers: readonly ContainerFact[] }
+  | { readonly type: 'mounted'; readonly path: string }
+  | { readonly type: 'succeeded'; readonly saved?: Saved | undefined }
+  | { readonly type: 'failed'; readonly problem: string }
+  /** Nothing is wrong, but the attempt has to start again. */
+  | { readonly type: 'interrupted' };
+
+type Answer = (event: StepEvent) => void;
+export type Step = (attempt: Attempt, answer: Answer) => void;
+/** A write to the task as it is now. */
+export type Change = (task: Task, services: PeerServices) => readonly Op[];
+
+export function write(services: PeerServices, task: Task | null, change: Change | null, answer: Answer): void {
+  if (task === null || change === null) return answer({ type: 'interrupted' });
+  services.submit(change(task, services), null, ({ ok }) => answer({ type: ok ? 'written' : 'refused' }));
+}
+
+export const claim: Step = ({ services, task }, answer) => write(services, task, claimed, answer);
+
+/** Those of the claim's pods that have been started, whether or not they still run. */
+export const listContainers: Step = ({ services, task }, answer) =>
+  services.runtime({ call: 'list' }, (result) => {
+    if (!result.ok) return answer({ type: 'failed', problem: result.failure.message });
+    const pods = isOfClaim(task) ? podsUsing(services.state(), task.claim) : [];
+    const uids = new Set([
+      ...pods.map(({ metadata }) => metadata.uid),
+      ...(task.action === 'move' ? task.stopping : []),
+    ]);
+    const containers = result.list?.containers.filter(({ pod, state }) => uids.has(pod.uid) && state !== 'created');
+    answer({ type: 'listed', containers: containers ?? [] });
+  });
+
+export const requireUnused: Step = (attempt, answer) =>
+  listContainers(attempt, (event) => {
+    if (event.type !== 'listed') return answer(event);
+    const user = event.containers.find(({ state }) => state === 'running');
+    if (user === undefined) answer({ type: 'succeeded' });
+    else answer({ type: 'failed', problem: `pod ${user.pod.name} still runs with the claim; try again` });
+  });
+
+export const findMount: Step = ({ services: { host }, job }, answer) =>
+  host?.ports.replicatedStorage?.call(
+    host.expect('replicatedStorage', volumeTaskLimits.restoreRetryMs, (reply) => {
+      const front = reply !== null && 'status' in reply ? reply.status?.front : null;
+      if (front?.attachment !== job.tenure || front.path === null || front.failure !== null)
+        return answer({ type: 'interrupted' });
+      answer({ type: 'mounted', path: front.path });
+    }),
+    { call: 'status', volume: job.handle },
+  );
+
+export const capture: Step = ({ services, task, job: { kind, handle }, containers }, answer) => {
+  if (task.action !== 'backup' || task.repository === null) return answer({ type: 'interrupted' });
+  const { repository, pauseMsMax } = task;
+  const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
+  const source =
+    kind === 'local' ? { kind, handle, containers: running, pauseMsMax } : ({ kind: 'replicated', handle } as const);
+  call(services, { call: 'capture', repository, source }, answer);
+};
+
+/** The step that takes long: it moves the task's data. */
+export const transfer: Step = ({ services, task, job, mountPath }, answer) => {
+  if (task.action === 'move') {
+    const source = boundVolumeOf(services.state(), claimOfTask(services.state(), task));
+    const handle = source && localVolumeOf(source)?.handle;
+    if (!handle || mountPath === null)
+      return answer({ type: 'failed', problem: 'the claim has lost its local volume' });
+    return call(services, { call: 'copy', handle, path: mountPath }, answer);
+  }
+  if (task.action === 'restore' && task.snapshot === null) return answer({ type: 'succeeded' });
+  if (task.action === 'replace' || task.repository === null) return answer({ type: 'interrupted' });
+  const { repository } = task;
+  if (task.action === 'backup')
+    return call(services, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [] }, answer);
+  if (task.action !== 'restore')
+    return call(services, { call: task.action, repository, blobs: task.blobs, tags: task.tags }, answer);
+  const target = mountPath === null ? { handle: job.handle } : { path: mountPath };
+  if (task.snapshot !== null) call(services, { call: 'restore', repository, snapshot: task.snapshot, target }, answer);
+};
+
+function call({ host }: PeerServices, request: TaskCall, answer: Answer): void {
+  host?.ports.volumeTasks?.call(
+    host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
+      if (reply?.ok === true) answer({ type: 'succeeded', saved: reply.saved });
+      else answer({ type: 'failed', problem: reply?.message ?? 'it took too long' });
+    }),
+    request,
+  );
+}
+
+const update = (task: Task, next: Task): Op[] => [updateOp(volumeTasks, task, next)];
+
+const claimed: Change = (task, { self }) =>
+  update(task, { ...task, phase: 'running', node: self.name, attempts: task.attempts + 1 });
+
+export const advanced =
+  (phase: TaskPhase): Change =>
+  (task) =>
+    update(task, { ...task, phase });
+
+export const saved =
+  (result: Saved | undefined): Change =>
+  (task, { wallMs }) =>
+    update(task, finished({ ...task, ...(result && { saved: result }) }, null, wallMs()));
+
+/** A restore never gives up, because its pods can't start without it. */
+export const failed =
+  (problem: string): Change =>
+  (task, { self, wallMs }) => {
+    const message = `on node ${self.name}: ${problem}`;
+    return update(task, task.action === 'restore' ? { ...task, message } : finished(task, message, wallMs()));
+  };
+
+export const abandoned: Change = (task, { self, wallMs }) =>
+  update(task, finished(task, `the copy on node ${self.name} is no longer in sync`, wallMs()));
+
+export const restored: Change = (task, services) => {
+  const done = saved(undefined)(task, services);
+  const held = isOfClaim(task) ? claimOfTask(services.state(), task) : null;
+  if (held === null) return done;
+  const annotations = { ...held.metadata.annotations, [restoredAnnotation]: rfc3339(services.wallMs()) };
+  return [...done, updateOp(storage.claims, held, { ...held, metadata: { ...held.metadata, annotations } })];
+};

@@ -1,0 +1,44 @@
+// Restores a claim in place. The backup goes into a new volume while the application runs; then its pods are stopped
+// and one command swaps the volumes. Until that command, failing or cancelling leaves the claim as it was.
+
+import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
+import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { localVolumeOf } from '../../../../cluster/objects/storage.ts';
+import { restoredAnnotation, taskKey, taskNameFor, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
+import type { ReplaceTask } from '../../../../cluster/objects/volume-task.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { boundVolumeOf, moveTargetClaim, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
+import { nothing } from '../controller.ts';
+import type { ReconcileContext, Reconciliation } from '../controller.ts';
+import { separateSteps, writeOne } from '../steps.ts';
+import { fail, swapVolumes } from './swap.ts';
+
+export function advanceReplace(state: State, task: ReplaceTask, context: ReconcileContext): Reconciliation {
+  const { refusal, nowWallMs } = context;
+  if (refusal?.reason === 'Forbidden' || refusal?.reason === 'Invalid') return fail(task, refusal.message, context);
+  const target = moveTargetClaim(state, task);
+  if (target === null) return fail(task, 'its new volume was deleted', context);
+  const volume = boundVolumeOf(state, target);
+  // The restore's task goes once its helper pod has.
+  const isFilled =
+    target.metadata.annotations?.[restoredAnnotation] !== undefined &&
+    get(state, taskKey(taskNameFor('restore', target.metadata.uid))) === null;
+  if (volume === null || !isFilled || recordOf(state, volume.metadata.name)?.attachment) return nothing;
+  if (task.phase === 'preparing') return writeOne(updateOp(volumeTasks, task, { ...task, phase: 'stopping' }));
+
+  // The claim is closed by now, so no pod that comes later can open the old volume.
+  const pods = podsUsing(state, task.claim);
+  const { stopping } = task;
+  if (stopping === null)
+    return writeOne(updateOp(volumeTasks, task, { ...task, stopping: pods.map(({ metadata }) => metadata.uid) }));
+  const remove = (left: typeof pods) => left.flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? []);
+  const left = pods.filter(({ metadata }) => stopping.includes(metadata.uid));
+  if (left.length > 0) return { steps: separateSteps(remove(left)) };
+
+  // A new pod may have been placed beside the old local volume.
+  const home = localVolumeOf(volume)?.node;
+  const stranded = pods.filter(({ spec }) => home !== undefined && spec.nodeName && spec.nodeName !== home);
+  return swapVolumes(state, task, context, remove(stranded));
+}

@@ -1,0 +1,91 @@
+// The end of a move and of a restore in place: the claim gets its new volume, or that volume is deleted.
+
+import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
+import type { Op } from '../../../../cluster/objects/commands.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
+import { deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
+import { selectedNodeAnnotation, storage, volumeKey, volumeSize } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { finished, restoredAnnotation, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
+import type { SwapTask } from '../../../../cluster/objects/volume-task.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../../cluster/state/volume-tasks.ts';
+import type { ReconcileContext, Reconciliation } from '../controller.ts';
+import { noteOf } from '../pod-creation.ts';
+import { writeOne } from '../steps.ts';
+
+/** One command, which also holds `more`. The old volume is kept. */
+export function swapVolumes(
+  state: State,
+  task: SwapTask,
+  context: ReconcileContext,
+  more: readonly Op[] = [],
+): Reconciliation {
+  const claim = claimOfTask(state, task);
+  const target = moveTargetClaim(state, task);
+  const volume = boundVolumeOf(state, target);
+  const old = get<PersistentVolume>(state, volumeKey(task.source));
+  if (claim === null || target === null || volume === null || old === null)
+    return fail(task, 'one of its volumes was deleted', context);
+  const { persistentVolumeReclaimPolicy = 'Retain', claimRef = {} } = old.spec;
+  // With another uid in its claimRef, the old volume counts as released.
+  const retired = {
+    ...old.spec,
+    persistentVolumeReclaimPolicy: 'Retain',
+    claimRef: { ...claimRef, uid: task.metadata.uid },
+  } as const;
+  const ops: Op[] = [
+    updateOp(storage.claims, claim, reboundClaim(claim, target, volume, task)),
+    updateOp(storage.volumes, volume, { ...volume, spec: { ...volume.spec, claimRef, persistentVolumeReclaimPolicy } }),
+    updateOp(storage.volumes, old, { ...old, spec: retired }),
+    deleteOp(storage.claims, target),
+    updateOp(volumeTasks, task, finished(task, null, context.nowWallMs)),
+    ...more,
+  ];
+  const { name } = volume.metadata;
+  const note =
+    task.action === 'move'
+      ? noteOf(claim, 'Moved', `Moved from volume ${task.source} to ${name}`)
+      : noteOf(claim, 'Restored', `Restored from a backup into volume ${name}; the old volume ${task.source} is kept`);
+  return { steps: [{ ops, notes: [note] }] };
+}
+
+/** Deletes the new volume of a task that has failed. Null once it is gone. */
+export function clearTarget(state: State, task: SwapTask, { nowWallMs }: ReconcileContext): Reconciliation | null {
+  const target = moveTargetClaim(state, task);
+  const volume = boundVolumeOf(state, target);
+  if (target === null) return null;
+  if (volume === null || volume.spec.persistentVolumeReclaimPolicy === 'Delete')
+    return writeOne(deletion(storage.claims, target, { nowWallMs }));
+  return writeOne(updateOp(storage.volumes, volume, withAt(volume, 'spec.persistentVolumeReclaimPolicy', 'Delete')));
+}
+
+export const fail = (task: SwapTask, why: string, { nowWallMs }: ReconcileContext): Reconciliation =>
+  writeOne(updateOp(volumeTasks, task, finished(task, why, nowWallMs)));
+
+/** These describe the volume, and so come with it. */
+const volumeAnnotations: readonly string[] = [
+  'volume.beta.kubernetes.io/storage-provisioner',
+  'volume.kubernetes.io/storage-provisioner',
+  selectedNodeAnnotation,
+  restoredAnnotation,
+];
+
+function reboundClaim(
+  claim: PersistentVolumeClaim,
+  target: PersistentVolumeClaim,
+  volume: PersistentVolume,
+  task: SwapTask,
+): PersistentVolumeClaim {
+  const { 'volume.beta.kubernetes.io/storage-class': _, ...kept } = claim.metadata.annotations ?? {};
+  const taken = Object.entries(target.metadata.annotations ?? {}).filter(([key]) => volumeAnnotations.includes(key));
+  const annotations = { ...kept, ...Object.fromEntries(taken) };
+  const spec = { ...claim.spec, volumeName: volume.metadata.name, storageClassName: task.className };
+  const rebound = { ...claim, metadata: { ...claim.metadata, annotations }, spec };
+  return withAt(
+    withAt(rebound, 'spec.resources.requests.storage', task.size),
+    'status.capacity.storage',
+    volumeSize(volume),
+  );
+}

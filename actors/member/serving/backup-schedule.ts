@@ -1,0 +1,180 @@
+// The routes below `/shoal/v1/backup/` (protocol/backups.ts): they set the schedule, hand each due backup to one
+// member, and record the results.
+
+import { cronZone, scheduleError } from '../../../cluster/api/resources/cron.ts';
+import { backupLimits } from '../../../cluster/limits/backup.ts';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { backupRecordKey, backupRecordName, backupRecords } from '../../../cluster/objects/backup-record.ts';
+import type { BackupRecord, BackupResult, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
+import type { Op } from '../../../cluster/objects/commands.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import { fullName, shortName } from '../../../cluster/objects/image-name.ts';
+import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { createOp, deleteOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
+import { count, flag, having, matching, oneOf, optional, orNull, text } from '../../../cluster/objects/shape.ts';
+import { blobId, blobsOf } from '../../../cluster/objects/stored-images.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { backupPath } from '../../../cluster/protocol/backups.ts';
+import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../../../cluster/protocol/backups.ts';
+import type { ApiRequest } from '../../../cluster/protocol/request.ts';
+import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
+import { imageNamed, usesByPods, usesByWorkloads } from '../../../cluster/state/images.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { mayStartBackup, timeAfter } from '../status/backup-times.ts';
+import { nodeOf } from '../status/member-nodes.ts';
+import { json } from './decisions.ts';
+import type { Decision } from './decisions.ts';
+import { levelProblem, parseRepository } from './task-requests.ts';
+
+export function decideBackupRequest(state: State, { method, path }: ApiRequest, body: unknown, birth: Birth): Decision {
+  const tooOld = levelProblem(state);
+  if (tooOld !== null) return { response: problemResponse(tooOld) };
+  const route = `${method} ${path.slice(backupPath.length)}`;
+  const record = recordOf(state, null, birth);
+  if (route === 'GET /plan') return { response: json(planOf(state)) };
+  if (route === 'PATCH /schedule') return changeSchedule(record, body, birth.nowWallMs);
+  if (route === 'DELETE /schedule') return writing(record, { ...record, schedule: null, run: null });
+  if (route === 'POST /runs') return startRun(state, record, textAt(body, 'node'), birth);
+  if (route === 'POST /results') return recordResult(state, body, birth);
+  const owner = /^DELETE \/results\/(.+)$/.exec(route)?.[1];
+  const own = owner === undefined ? null : get(state, backupRecordKey(owner));
+  if (own === null) return { response: failure(404, 'NotFound', `no such path: ${method} ${path}`) };
+  return { ops: [deleteOp(backupRecords, own)], response: json({}) };
+}
+
+function planOf(state: State): BackupPlan {
+  const nodes = list<Node>(state, resources.nodes)
+    .filter((node) => owningPeer(node) !== null)
+    .map((node) => ({ name: node.metadata.name, isReady: isReadyNode(node) }));
+  const ready = new Set(nodes.filter(({ isReady }) => isReady).map(({ name }) => name));
+  const images = new Map<string, PlannedImage>();
+  for (const { name } of [...usesByPods(state), ...usesByWorkloads(state)]) {
+    const image = imageNamed(state, name);
+    if (image === null || images.has(image.digest)) continue;
+    images.set(image.digest, {
+      digest: image.digest,
+      name: shortName(fullName(name)),
+      blobs: blobsOf(image.builds).map(blobId),
+      nodes: image.copies.filter((node) => ready.has(node)),
+    });
+  }
+  return { nodes, images: [...images.values()] };
+}
+
+const isScheduleChange = (value: unknown): value is ScheduleChange =>
+  having({
+    times: optional(text),
+    timeZone: optional(text),
+    keep: optional(count),
+    pauseMsMax: optional(count),
+    destination: optional(having({ key: matching(/^[\w+/=]+$/), directory: orNull(matching(/^\//)) })),
+    now: optional(flag),
+  })(value);
+
+function changeSchedule(record: BackupRecord, change: unknown, nowMs: number): Decision {
+  if (!isScheduleChange(change)) return refusal('the body is not a backup schedule');
+  const { schedule: old } = record;
+  const destination = change.destination ?? old;
+  const repository = parseRepository(destination?.repository);
+  if (destination === null || (repository ?? destination.directory) === null)
+    return refusal('there is no backup schedule yet; pass --key-file, and --repository or --directory');
+  const schedule: BackupSchedule = {
+    key: destination.key,
+    repository,
+    directory: destination.directory,
+    times: change.times ?? old?.times ?? backupLimits.timesDefault,
+    timeZone: change.timeZone ?? old?.timeZone ?? 'UTC',
+    keep: change.keep ?? old?.keep ?? backupLimits.keepDefault,
+    pauseMsMax: change.pauseMsMax ?? old?.pauseMsMax ?? volumeTaskLimits.pauseMsDefault,
+  };
+  const flaw = flawOf(schedule, nowMs);
+  if (flaw !== null) return refusal(flaw);
+  if (change.dryRun === true) return { response: json({}) };
+  const next = { ...record, schedule, ...(change.now === true && { requestedAtMs: nowMs }) };
+  if (change.destination === undefined) return writing(record, next, { requestedAtMs: next.requestedAtMs });
+  // A new destination has no backup yet, whatever has gone to the old one.
+  const isSame = old?.repository?.id === repository?.id && old?.directory === schedule.directory;
+  const results = isSame ? {} : { last: null, completeAtMs: null, failuresInRow: 0 };
+  return writing(record, { ...next, ...results, run: null, requestedAtMs: nowMs }, { requestedAtMs: nowMs });
+}
+
+function flawOf(schedule: BackupSchedule, nowMs: number): string | null {
+  const { times, timeZone, keep } = schedule;
+  const error = scheduleError(times);
+  if (error !== null) return `"${times}" is not a time of day or a cron expression: ${error}`;
+  if (cronZone(timeZone) === null) return `unknown time zone "${timeZone}"; use a name such as Europe/Berlin`;
+  if (!Number.isSafeInteger(keep) || keep < 1) return 'the number of backups to keep must be a whole number above 0';
+  return timeAfter(schedule, nowMs) - nowMs < backupLimits.gapMsMax ? null : `"${times}" names no time within a year`;
+}
+
+function startRun(state: State, record: BackupRecord, node: string, { uid, nowWallMs }: Birth): Decision {
+  if (!mayStartBackup(state, record, node, nowWallMs))
+    return { response: failure(409, 'Conflict', 'no backup is due, or another member is taking it') };
+  const lost = record.run && {
+    node: record.run.node,
+    startedAtMs: record.run.startedAtMs,
+    finishedAtMs: nowWallMs,
+    outcome: 'failed' as const,
+    message: 'its peer stopped meanwhile',
+  };
+  const run = { id: uid, node, startedAtMs: nowWallMs };
+  return writing(record, { ...(lost === null ? record : withResult(record, lost)), run, requestedAtMs: null }, run);
+}
+
+const isReport = (value: unknown): value is ResultReport =>
+  having({
+    id: optional(text),
+    node: text,
+    startedAtMs: count,
+    outcome: oneOf('complete', 'incomplete', 'failed'),
+    message: text,
+  })(value);
+
+function recordResult(state: State, report: unknown, birth: Birth): Decision {
+  if (!isReport(report) || report.startedAtMs > birth.nowWallMs + backupLimits.gapMsMax)
+    return refusal('the body is not the result of a backup');
+  const { id, node, startedAtMs, outcome } = report;
+  const record = recordOf(state, id === undefined ? node : null, birth);
+  if (id === undefined ? nodeOf(state, node) === null : record.run?.id !== id)
+    return { response: failure(409, 'Conflict', `${node} is not taking this backup`) };
+  const message = report.message.slice(0, backupLimits.messageCharsMax).toWellFormed();
+  const next = withResult(record, { node, startedAtMs, finishedAtMs: birth.nowWallMs, outcome, message });
+  const orphans = list<BackupRecord>(state, backupRecords).filter(({ owner }) => owner && !nodeOf(state, owner));
+  return { ops: [writeOp(record, next), ...orphans.map((each) => deleteOp(backupRecords, each))], response: json({}) };
+}
+
+function withResult(record: BackupRecord, last: BackupResult): BackupRecord {
+  const next = { ...record, run: null, last };
+  if (last.outcome === 'complete') return { ...next, completeAtMs: last.startedAtMs, failuresInRow: 0 };
+  return { ...next, failuresInRow: record.failuresInRow + 1, failuresTotal: record.failuresTotal + 1 };
+}
+
+/** The stored record, or a new one. */
+function recordOf(state: State, owner: string | null, birth: Birth): BackupRecord {
+  return (
+    get<BackupRecord>(state, backupRecordKey(owner)) ?? {
+      ...newborn({ apiVersion: 'shoal.dev/v1', kind: 'Backups', metadata: { name: backupRecordName(owner) } }, birth),
+      owner,
+      schedule: null,
+      requestedAtMs: null,
+      run: null,
+      last: null,
+      completeAtMs: null,
+      failuresInRow: 0,
+      failuresTotal: 0,
+    }
+  );
+}
+
+const writeOp = (record: BackupRecord, next: BackupRecord): Op =>
+  record.metadata.resourceVersion === '' ? createOp(backupRecords, next) : updateOp(backupRecords, record, next);
+
+const writing = (record: BackupRecord, next: BackupRecord, answer: object = {}): Decision => ({
+  ops: [writeOp(record, next)],
+  response: json(answer),
+});
+
+const refusal = (message: string): Decision => ({ response: failure(400, 'BadRequest', message) });

@@ -1,0 +1,142 @@
+// Checks a request to restore one claim from a repository, and turns it into objects.
+
+import { persistentVolumeClaim as claimResource } from '../../../cluster/api/resources/volumes.ts';
+import { validateMetadata } from '../../../cluster/api/write/metadata.ts';
+import { at, textAt } from '../../../cluster/objects/fields.ts';
+import { isDeleting } from '../../../cluster/objects/finalizers.ts';
+import { controllerOf, createOp, newborn } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
+import { compareQuantities } from '../../../cluster/objects/quantity.ts';
+import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
+import {
+  claimKey,
+  classKey,
+  classNameOf,
+  localProvisioner,
+  localVolumeOf,
+  requestedSize,
+  selectedNodeAnnotation,
+  storage,
+} from '../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
+import {
+  newRestoreTask,
+  newTaskFields,
+  taskLabel,
+  taskNameFor,
+  volumeTasks,
+} from '../../../cluster/objects/volume-task.ts';
+import type { ReplaceTask, RestoreSource } from '../../../cluster/objects/volume-task.ts';
+import { badRequest, invalid, isProblem, problem } from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { RestoreRequest } from '../../../cluster/state/volume-listing.ts';
+import { boundVolumeOf, moveTargetOf, podsUsing, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
+import { isRestoreRequest, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
+import type { TaskPlan } from './task-requests.ts';
+
+const conflict = (message: string): Problem => problem(409, 'Conflict', message);
+
+export function planRestore(state: State, body: unknown, birth: () => Birth): TaskPlan | Problem {
+  const repository = parseRepository(at(body, 'repository'));
+  if (repository === null || !isRestoreRequest(body))
+    return badRequest('a restore needs a "claim", a "repository", a "snapshot" and a "template"');
+  const tooOld = levelProblem(state);
+  if (tooOld !== null) return tooOld;
+  const [namespace = '', name = ''] = body.claim.split('/');
+  const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
+  const source = { repository, snapshot: body.snapshot };
+  if (body.inPlace)
+    return claim === null
+      ? problem(404, 'NotFound', `there is no claim ${body.claim}`)
+      : inPlace(state, claim, body, source, birth);
+  if (claim !== null) return conflict(`claim ${body.claim} already exists`);
+  const created = newClaim(state, { ...body.template, namespace, name }, birth());
+  if (isProblem(created)) return created;
+  const task = newRestoreTask(created, { ...source, ...(body.volume && { volume: body.volume }) }, birth());
+  return { task, with: [createOp(storage.claims, created)] };
+}
+
+function inPlace(
+  state: State,
+  claim: PersistentVolumeClaim,
+  request: RestoreRequest,
+  source: RestoreSource,
+  birth: () => Birth,
+): TaskPlan | Problem {
+  const { namespace = '', name, uid } = claim.metadata;
+  const subject = `claim ${request.claim}`;
+  const volume = boundVolumeOf(state, claim);
+  const instead = 'delete it and run this again, or restore under another name with --as';
+  if (isDeleting(claim)) return conflict(`${subject} is being deleted; wait until it is gone`);
+  if (volume === null) return conflict(`${subject} has no volume yet; ${instead}`);
+  if (unfinishedTask(state, 'restore', uid) !== null) return conflict(`${subject} is still being restored`);
+  if (unfinishedTask(state, 'move', uid) !== null) return conflict(`${subject} is being moved or restored`);
+  const local = localVolumeOf(volume);
+  if (local === null && !isReplicatedVolume(volume))
+    return conflict(`${subject} is neither local nor replicated; restore under another name with --as`);
+  const once = podsUsing(state, { namespace, name, uid }).find((pod) =>
+    ['Job', undefined].includes(controllerOf(pod)?.kind),
+  );
+  if (once !== undefined)
+    return conflict(`pod ${once.metadata.name} uses ${subject} and would not be replaced; let it finish, or delete it`);
+
+  const sizes = [requestedSize(claim), request.template.size] as const;
+  const task: ReplaceTask = {
+    ...newTaskFields(taskNameFor('move', uid), birth()),
+    action: 'replace',
+    claim: { namespace, name, uid },
+    phase: 'preparing',
+    className: classNameOf(claim),
+    size: (compareQuantities(...sizes) ?? 0) < 0 ? sizes[1] : sizes[0],
+    source: volume.metadata.name,
+    stopping: null,
+  };
+  // The pods are known to fit on the node of their local volume.
+  const isAtHome = local !== null && unreadyNode(state, local.node) === null;
+  const target = newClaim(
+    state,
+    {
+      ...moveTargetOf(task),
+      className: task.className,
+      size: task.size,
+      accessModes: claim.spec.accessModes ?? [],
+      labels: { [taskLabel]: 'replace' },
+      annotations: isAtHome ? { [selectedNodeAnnotation]: local.node } : {},
+    },
+    birth(),
+  );
+  if (isProblem(target)) return target;
+  const filling = newRestoreTask(
+    target,
+    { ...source, volume: { ...settingsOf(volume), reclaimPolicy: 'Delete' } },
+    birth(),
+  );
+  return { task, with: [createOp(storage.claims, target), createOp(volumeTasks, filling)] };
+}
+
+function newClaim(
+  state: State,
+  {
+    className,
+    size,
+    accessModes,
+    namespace,
+    name,
+    labels,
+    annotations,
+  }: RestoreRequest['template'] & { namespace: string; name: string },
+  birth: Birth,
+): PersistentVolumeClaim | Problem {
+  const provisioner = textAt(get<StorageClass>(state, classKey(className)), 'provisioner');
+  if (provisioner !== localProvisioner && provisioner !== replicatedProvisioner)
+    return conflict(`there is no StorageClass "${className}" for local or replicated volumes`);
+  const spec = { storageClassName: className, accessModes, resources: { requests: { storage: size } } };
+  const metadata = { namespace, name, labels, annotations };
+  const born = newborn({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec }, birth);
+  const claim = claimResource.prepareCreate(claimResource.defaults(born));
+  const causes = [...validateMetadata(claim, null, claimResource), ...claimResource.validate(claim, null)];
+  return causes.length > 0 ? invalid(claimResource, metadata.name, causes) : (claim as PersistentVolumeClaim);
+}

@@ -1,0 +1,59 @@
+// What administrators and members exchange with a peer about backups.
+//
+//     GET    /shoal/v1/backup             the state
+//     GET    /shoal/v1/backup/plan        → BackupPlan
+//     PATCH  /shoal/v1/backup/schedule    ScheduleChange
+//     DELETE /shoal/v1/backup/schedule
+//     POST   /shoal/v1/backup/runs        {node} → BackupRun, if a backup is due and no other member is taking it
+//     POST   /shoal/v1/backup/results     ResultReport
+//     DELETE /shoal/v1/backup/results/NODE
+
+import type {
+  BackupDestination,
+  BackupOutcome,
+  BackupResult,
+  BackupRun,
+  BackupSchedule,
+} from '../objects/backup-record.ts';
+
+export const backupPath = '/shoal/v1/backup';
+
+export interface BackupPlan {
+  readonly nodes: readonly { readonly name: string; readonly isReady: boolean }[];
+  /** The pushed images that pods and workloads use. */
+  readonly images: readonly PlannedImage[];
+}
+
+export interface PlannedImage {
+  readonly digest: string;
+  readonly name: string;
+  readonly blobs: readonly string[];
+  /** The ready nodes that have a copy. */
+  readonly nodes: readonly string[];
+}
+
+/** What is left out stays as it is. */
+export interface ScheduleChange extends Partial<Omit<BackupSchedule, keyof BackupDestination>> {
+  readonly destination?: BackupDestination;
+  readonly now?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** Without an id, it is for the schedule of that peer's flags. */
+export interface ResultReport extends BackupOutcome, Omit<BackupRun, 'id'> {
+  readonly id?: string;
+}
+
+/** One schedule, in `shoal status` and the dashboard. */
+export interface BackupStatus {
+  /** The peer whose flags it comes from; null for the cluster's. */
+  readonly owner: string | null;
+  /** Null for a peer's. */
+  readonly schedule:
+    | (Pick<BackupSchedule, 'times' | 'timeZone' | 'keep' | 'directory'> & { readonly repository: string | null })
+    | null;
+  readonly running: Omit<BackupRun, 'id'> | null;
+  readonly nextAtMs: number | null;
+  readonly last: BackupResult | null;
+  readonly completeAtMs: number | null;
+}

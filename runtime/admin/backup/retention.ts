@@ -1,0 +1,41 @@
+// Decides which scheduled backups to remove.
+
+import { partsOf } from './stored-backups.ts';
+import type { StoredBackup } from './stored-backups.ts';
+
+/**
+ * Only complete backups count towards `keep`, so failures never push them out. An incomplete one is kept while it is
+ * among the newest `keep` of all, since it may have the best copy of the other claims.
+ */
+export function expired<T extends { readonly isComplete: boolean }>(newestFirst: readonly T[], keep: number): T[] {
+  const kept = new Set([
+    ...newestFirst.slice(0, keep),
+    ...newestFirst.filter((each) => each.isComplete).slice(0, keep),
+  ]);
+  return newestFirst.filter((backup) => !kept.has(backup));
+}
+
+/**
+ * The ids of the snapshots to forget among one schedule's backups. Each claim keeps its newest snapshot, also after
+ * it has been deleted, and with it the state that describes it. `inUse` are being restored, and may be abbreviated.
+ */
+export function expiredSnapshots(
+  newestFirst: readonly StoredBackup[],
+  keep: number,
+  inUse: readonly string[],
+): string[] {
+  const restorable = newestFirst.filter(({ state }) => state !== null);
+  const old = new Set(expired(restorable, keep));
+  const kept = new Set(restorable.filter((backup) => !old.has(backup)).flatMap(partsOf));
+  for (const backups of [newestFirst, restorable]) {
+    const seen = new Set<string>();
+    for (const { claims, state } of backups) {
+      for (const [claim, id] of claims) {
+        if (seen.has(claim)) continue;
+        seen.add(claim);
+        kept.add(id).add(state ?? id);
+      }
+    }
+  }
+  return newestFirst.flatMap(partsOf).filter((id) => !kept.has(id) && !inUse.some((used) => id.startsWith(used)));
+}

@@ -1,0 +1,97 @@
+// Takes one backup of the cluster's schedule on this member, and removes the old ones.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { backupLimits } from '../../../cluster/limits/backup.ts';
+import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
+import type { BackupOutcome, BackupRecord, BackupRun, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
+import { isFinished } from '../../../cluster/objects/volume-task.ts';
+import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { backupPath } from '../../../cluster/protocol/backups.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { openLocalClient } from '../../client/requests.ts';
+import type { Client } from '../../client/requests.ts';
+import { findRepository, forgetSnapshots } from '../../storage/tasks/restic.ts';
+import { saveContents } from './contents.ts';
+import { backupDirectory, stampOf } from './directory.ts';
+import type { Member } from './duty.ts';
+import { writeBackup } from './file.ts';
+import { expiredSnapshots } from './retention.ts';
+import { listBackups, storeBackup, tagsOf, withTemporaryFile } from './stored-backups.ts';
+
+interface Job {
+  readonly client: Client;
+  readonly schedule: BackupSchedule;
+  readonly scheduleId: string;
+  readonly startedAtMs: number;
+  /** Aborts when another member has taken over, or the schedule is turned off. */
+  readonly signal: AbortSignal;
+  state(): State;
+}
+
+export async function offerBackup({ dir, name, state, log }: Member): Promise<void> {
+  const client = openLocalClient(dir);
+  const answer = await client.send('POST', `${backupPath}/runs`, { node: name });
+  const record = (): BackupRecord | null => get(state(), backupRecordKey(null));
+  const { schedule, metadata } = record() ?? {};
+  if (answer.status !== 200 || !schedule || !metadata) return;
+  const run = JSON.parse(answer.body) as BackupRun;
+  const lost = new AbortController();
+  const { signal } = lost;
+  const watch = setInterval(() => {
+    if (record()?.run?.id !== run.id)
+      lost.abort(new Error('another member has taken over, or the schedule has changed'));
+  }, backupLimits.pollMs);
+  try {
+    const job = { client, schedule, scheduleId: metadata.uid.slice(0, 8), startedAtMs: run.startedAtMs, signal, state };
+    const result = await takeBackup(job).catch(({ message }: Error): BackupOutcome => ({ outcome: 'failed', message }));
+    const summary = `the scheduled backup ${stampOf(run.startedAtMs)} ${result.outcome === 'failed' ? 'failed' : `is ${result.outcome}`}`;
+    log(result.message === '' ? summary : `warning: ${summary}: ${result.message}`);
+    while (!signal.aborted) {
+      const reply = await client.send('POST', `${backupPath}/results`, { ...run, ...result }).catch(() => null);
+      if (reply !== null && reply.status < 429) break;
+      await sleep(backupLimits.pollMs);
+    }
+  } finally {
+    clearInterval(watch);
+  }
+}
+
+/** For a peer whose flags no longer ask for backups. */
+export async function dropOwnResults({ dir, name }: Member): Promise<void> {
+  await openLocalClient(dir).send('DELETE', `${backupPath}/results/${name}`);
+}
+
+async function takeBackup(job: Job): Promise<BackupOutcome> {
+  const { client, schedule, scheduleId, startedAtMs, signal } = job;
+  const { repository, pauseMsMax, keep } = schedule;
+  const tags = tagsOf(scheduleId, stampOf(startedAtMs));
+  const directory = schedule.directory === null ? null : backupDirectory(schedule.directory, `shoal-${scheduleId}-`);
+  await directory?.prepare();
+  // No pod is paused for a backup that would have nowhere to go.
+  if (repository !== null && directory === null) await findRepository(repository, signal);
+  const contents =
+    repository === null ? undefined : await saveContents(client, { repository, pauseMsMax, tags, signal });
+  const missing = contents?.missing ?? [];
+  async function writeState(path: string): Promise<void> {
+    await writeBackup(path, Buffer.from(schedule.key, 'base64'), () => client.stream(backupPath), contents);
+    if (repository !== null && contents !== undefined) await storeBackup(repository, path, contents, tags, signal);
+  }
+  if (directory === null) await withTemporaryFile(writeState);
+  else await writeState(directory.pathOf({ atMs: startedAtMs, isComplete: missing.length === 0 }));
+
+  const pruning = await Promise.allSettled([directory?.prune(startedAtMs, keep), repository && prune(repository, job)]);
+  const leftovers = pruning.flatMap((each) => (each.status === 'rejected' ? [(each.reason as Error).message] : []));
+  return { outcome: missing.length === 0 ? 'complete' : 'incomplete', message: [...missing, ...leftovers].join('; ') };
+}
+
+async function prune(repository: Repository, { schedule, scheduleId, startedAtMs, signal, state }: Job): Promise<void> {
+  const own = (await listBackups(repository, signal)).filter(
+    (backup) => backup.schedule === scheduleId && backup.name <= stampOf(startedAtMs),
+  );
+  const inUse = allTasks(state()).flatMap((task) =>
+    task.action === 'restore' && !isFinished(task) ? (task.snapshot?.id ?? []) : [],
+  );
+  await forgetSnapshots(repository, expiredSnapshots(own, schedule.keep, inUse), signal);
+}

@@ -1,0 +1,54 @@
+// The backup schedules, each with its last result.
+
+import type { VNode } from 'preact';
+import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
+import { capitalize, clockTime } from '../data/format.ts';
+import type { Tone } from '../data/view.ts';
+import { Lines, StatusWithCause, Table } from './layout.tsx';
+import { Empty, Prose } from './notices.tsx';
+
+const tones: Record<NonNullable<BackupStatus['last']>['outcome'], Tone> = {
+  complete: 'good',
+  incomplete: 'bad',
+  failed: 'bad',
+};
+
+export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; nowMs: number }): VNode {
+  if (backups.length === 0) {
+    return (
+      <Empty title="No scheduled backups">
+        <Prose text="Set them up with `shoal backup schedule`." />
+      </Empty>
+    );
+  }
+  const time = (ms: number | null): string => (ms === null ? '–' : clockTime(ms, nowMs));
+  return (
+    <Table columns={['Backups to', 'Last result', 'Taken', 'Last complete', 'Next']}>
+      {backups.map(({ owner, schedule, last, running, completeAtMs, nextAtMs }) => (
+        <tr key={owner}>
+          <td class="wrap">
+            {schedule === null ? (
+              `The folder of ${owner}`
+            ) : (
+              <Lines
+                lines={[schedule.repository, schedule.directory].flatMap((place) =>
+                  place === null ? [] : <span key={place}>{place}</span>,
+                )}
+              />
+            )}
+          </td>
+          <td>
+            {last === null ? (
+              'None yet'
+            ) : (
+              <StatusWithCause status={capitalize(last.outcome)} tone={tones[last.outcome]} cause={last.message} />
+            )}
+          </td>
+          <td>{last === null ? '–' : `${time(last.startedAtMs)} on ${last.node}`}</td>
+          <td>{time(completeAtMs)}</td>
+          <td>{running === null ? time(nextAtMs) : `Running on ${running.node}`}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

@@ -1,0 +1,164 @@
+// Backups and restores of claims, with a stand-in for the programs that move the data.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { get, list } from '../../cluster/state/query.ts';
+import { allTasks } from '../../cluster/state/volume-tasks.ts';
+import { claims, claimSpec, sets, workload } from './replicated.ts';
+import { accepted, calmPlan, createScene, isReady } from './world.ts';
+
+const tasks = '/shoal/v1/volumes/tasks';
+const repository = { location: '/repository', password: 'secret' };
+const snapshot = { id: 'abcdef01', bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
+const saved = { repositoryId: 'f00', snapshot, consistency: 'point-in-time', pausedMs: 0 };
+const template = { className: 'local', size: '1Gi', accessModes: ['ReadWriteOnce'], labels: {}, annotations: {} };
+
+/** A call takes two seconds. The real port makes a new session wait until the one that was ended has stopped. */
+function fileTools() {
+  const tools = { calls: [], failure: null };
+  tools.open = (node, schedule, deliver) => {
+    let pending = null;
+    return {
+      call(op, call) {
+        assert.is(pending, null, `${node} has two calls in one session`);
+        pending = op;
+        tools.calls.push(call.call);
+        schedule(2_000, () => {
+          if (pending === op) pending = null;
+          const event = tools.failure === null ? { ok: true, saved } : { ok: false, message: tools.failure };
+          deliver({ type: 'host', port: 'volumeTasks', op, event });
+        });
+      },
+      end: () => void (pending = null),
+    };
+  };
+  return tools;
+}
+
+function withDatabases({ className = 'local', replicas = 1, node = 2, workers } = {}) {
+  const tools = fileTools();
+  const scene = createScene(calmPlan(1, workers ? 4 : 3, workers ? { workers } : {}), { volumeTasks: tools.open });
+  const state = () => scene.world.checker.history.state;
+  scene.form();
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claimSpec(className) }];
+  const spec = { ...workload(node), replicas, volumeClaimTemplates };
+  spec.template.spec.nodeSelector = { 'kubernetes.io/hostname': `peer-${node}` };
+  accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
+  scene.until('the pods', () => scene.pods().filter(isReady).length === replicas, 60_000);
+  const claim = (name = 'data-db-0') => get(state(), `core/persistentvolumeclaims/default/${name}`);
+  return {
+    ...scene,
+    tools,
+    state,
+    claim,
+    volume: (name) => get(state(), `core/persistentvolumes//${name}`),
+    pod: () => scene.pods().find(({ metadata }) => metadata.name === 'db-0'),
+    phases: () => allTasks(state()).map(({ phase }) => phase),
+    backUp: (name) =>
+      accepted(
+        scene.call(1, 'POST', tasks, { action: 'backup', claim: `default/${name}`, repository, pauseMsMax: 1_000 }),
+        200,
+      ),
+    restore: (more) =>
+      scene.call(1, 'POST', tasks, {
+        action: 'restore',
+        claim: 'default/data-db-0',
+        inPlace: true,
+        repository,
+        snapshot,
+        template,
+        ...more,
+      }),
+  };
+}
+
+test('a node works on one task at a time', () => {
+  const scene = withDatabases({ replicas: 2 });
+  for (const name of ['data-db-0', 'data-db-1']) scene.backUp(name);
+  scene.until('both backups', () => scene.phases().join() === 'done,done', 20_000);
+  assert.equal(scene.tools.calls, ['capture', 'upload', 'capture', 'upload']);
+});
+
+test('a throw ends only the work on its task', () => {
+  const scene = withDatabases({ replicas: 2 });
+  scene.strike({ kind: 'throws', unit: 'agents/volume-tasks default/data-db-0', oneIn: 1, forMs: 15_000 });
+  for (const name of ['data-db-0', 'data-db-1']) scene.backUp(name);
+  scene.pass(10_000);
+  const done = allTasks(scene.state()).filter(({ phase }) => phase === 'done');
+  assert.equal(
+    done.map(({ claim }) => claim.name),
+    ['data-db-1'],
+  );
+  scene.until('the other backup', () => scene.phases().join() === 'done,done', 60_000);
+});
+
+for (const [who, unit] of [
+  ['a task', 'agents/volume-tasks default/'],
+  ['the agent', 'agents/volume-tasks '],
+]) {
+  test(`${who} that is rebuilt ends its old call before it makes another`, () => {
+    const scene = withDatabases();
+    scene.backUp('data-db-0');
+    scene.until('the snapshot', () => scene.tools.calls.length === 1, 5_000);
+    scene.strike({ kind: 'throws', unit, oneIn: 1, forMs: 200 });
+    accepted(scene.call(1, 'PATCH', `${claims}/data-db-0`, { metadata: { labels: { wake: 'agents' } } }), 200);
+    scene.until('the backup', () => scene.phases().join() === 'done', 30_000);
+    assert.equal(scene.tools.calls, ['capture', 'capture', 'upload']);
+  });
+}
+
+for (const [where, options] of [
+  ['a local claim', {}],
+  ['a replicated claim', { className: 'replicated' }],
+  ["a worker's claim", { node: 4, workers: 1 }],
+]) {
+  test(`${where} is restored in place, and its old volume is kept`, () => {
+    const scene = withDatabases(options);
+    const [oldVolume, oldPod] = [scene.claim().spec.volumeName, scene.pod()];
+    accepted(scene.restore(), 200);
+    scene.until('the download', () => scene.tools.calls.length === 1, 30_000);
+    assert.ok(isReady(scene.pod()) && scene.pod().metadata.uid === oldPod.metadata.uid, 'the pod runs meanwhile');
+    scene.until('the swap', () => scene.claim().spec.volumeName !== oldVolume, 30_000);
+    scene.until('a new pod', () => scene.pod() !== undefined && isReady(scene.pod()), 40_000);
+    assert.is.not(scene.pod().metadata.uid, oldPod.metadata.uid);
+    assert.is(scene.volume(oldVolume).status.phase, 'Released');
+    assert.is(scene.volume(oldVolume).spec.persistentVolumeReclaimPolicy, 'Retain');
+    assert.is(scene.volume(scene.claim().spec.volumeName).spec.persistentVolumeReclaimPolicy, 'Delete');
+  });
+}
+
+test('a restore in place that fails and is cancelled leaves the claim and its pod alone', () => {
+  const scene = withDatabases();
+  const [oldVolume, oldPod] = [scene.claim().spec.volumeName, scene.pod()];
+  scene.tools.failure = 'the repository is gone';
+  const { name } = scene.restore().object.metadata;
+  scene.until('the failure', () => allTasks(scene.state()).some(({ message }) => message.endsWith('is gone')), 30_000);
+  assert.is(scene.restore().status, 409);
+  accepted(scene.call(1, 'DELETE', `${tasks}/${name}`), 200);
+  scene.until('the new volume to go', () => list(scene.state(), 'core/persistentvolumes').length === 1, 40_000);
+  assert.is(scene.claim().spec.volumeName, oldVolume);
+  assert.is(scene.pod().metadata.uid, oldPod.metadata.uid);
+});
+
+test("a claim is restored under a new name with its volume's settings, and never over another", () => {
+  const scene = withDatabases();
+  const volume = { reclaimPolicy: 'Retain', labels: {}, annotations: {} };
+  assert.match(scene.restore({ inPlace: false }).object.message, 'already exists');
+  assert.is(scene.restore({ inPlace: false, claim: 'default/Not_a_name' }).status, 422);
+  assert.is(scene.restore({ snapshot: { ...snapshot, id: '--help' } }).status, 400);
+  accepted(scene.restore({ inPlace: false, claim: 'default/copy', volume }), 200);
+  scene.until('the restore', () => scene.phases().length === 0, 30_000);
+  assert.is(scene.volume(scene.claim('copy').spec.volumeName).spec.persistentVolumeReclaimPolicy, 'Retain');
+  assert.is(scene.pods().length, 1);
+});
+
+test('a worker checks a repository', () => {
+  const scene = withDatabases({ workers: 1 });
+  const { name } = scene.call(1, 'POST', tasks, { action: 'check', node: 'peer-4', repository }).object.metadata;
+  scene.pass(5_000);
+  const { object } = scene.call(1, 'GET', `${tasks}/${name}`);
+  assert.is(object.saved.repositoryId, 'f00');
+  assert.not.match(JSON.stringify(object), repository.password);
+});
+
+test.run();

@@ -1,0 +1,58 @@
+// What a backup records when nodes fail it, with a stand-in for the cluster.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { resticMissing } from '../../../../cluster/objects/volume-task.ts';
+import { saveContents } from '../../../../runtime/admin/backup/contents.ts';
+
+const repository = { location: '/backups', password: 'secret', environment: {}, id: null };
+const saved = { repositoryId: 'f00', snapshot: { id: 'abc', bytes: 1 } };
+
+/** Two nodes, two claims and an image. `failureOf` gives a task's failure, if any. */
+function save(failureOf) {
+  const volumes = ['default/a', 'default/b'].map((claim) => ({ claim }));
+  const nodes = ['one', 'two'];
+  const plan = {
+    nodes: nodes.map((name) => ({ name, isReady: true })),
+    images: [{ digest: 'sha256:1', name: 'app:1', blobs: ['1'], nodes }],
+  };
+  let task;
+  const client = {
+    send: async () => ({ status: 200, body: JSON.stringify(plan) }),
+    async json(method, path, request) {
+      if (method === 'GET') return path.endsWith('volumes') ? { volumes, tasks: [] } : task;
+      const message = failureOf(request);
+      const claim = { name: request.claim };
+      return (task = {
+        metadata: { name: 'task', uid: '1' },
+        claim,
+        phase: message ? 'failed' : 'done',
+        message,
+        saved,
+      });
+    },
+  };
+  return saveContents(client, { repository, pauseMsMax: 0 });
+}
+
+test('a path that a second node does not find makes the backup incomplete', async () => {
+  const { missing } = await save(({ action, node }) => action === 'check' && node === 'two' && "can't find it");
+  assert.equal(missing, ["can't use the repository: can't find it"]);
+});
+
+test('a node that has no claim needs no restic', async () => {
+  const { missing, images } = await save(({ node }) => node === 'one' && resticMissing);
+  assert.is(missing, undefined);
+  assert.equal(images[0].images, [{ digest: 'sha256:1', name: 'app:1' }]);
+});
+
+test('a claim or an image that fails is recorded, and the rest is saved', async () => {
+  const { missing, claims } = await save(({ claim, action }) => (claim === 'default/a' || action === 'images') && 'no');
+  assert.equal(missing, ["can't back up claim default/a: no", "can't back up image app:1: no"]);
+  assert.equal(
+    claims.map(({ name }) => name),
+    ['default/b'],
+  );
+});
+
+test.run();

@@ -1,0 +1,70 @@
+// Which snapshots of a repository make up backups, and which of them expire.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createRandom } from '../../../../cluster/random.ts';
+import { expiredSnapshots } from '../../../../runtime/admin/backup/retention.ts';
+import { backupsIn, tagsOf } from '../../../../runtime/admin/backup/stored-backups.ts';
+
+/** `state` is null for a backup that broke off. */
+function backup(day, claims, state = 'complete') {
+  const tags = tagsOf('ours', `202701${String(day).padStart(2, '0')}T000000Z`);
+  const parts = [...claims].map((claim) => ({ id: `${day}${claim}`, tags: [`default/${claim}`, ...tags] }));
+  const last = { id: `${day}-state`, tags: [...tags, `shoal-state=${state}`, `shoal-parts=${parts.length}`] };
+  return state === null ? parts : [...parts, last];
+}
+
+const expiredOf = (snapshots, keep, inUse = []) => expiredSnapshots(backupsIn(snapshots), keep, inUse).sort();
+
+test('incomplete backups never push out a complete one', () => {
+  const snapshots = [
+    backup(1, 'ab'),
+    backup(2, 'ab'),
+    backup(3, 'a', 'incomplete'),
+    backup(4, 'a', 'incomplete'),
+  ].flat();
+  assert.equal(expiredOf(snapshots, 1), ['1-state', '1a', '1b', '3-state', '3a']);
+});
+
+test('a backup that has lost a snapshot no longer counts as complete', () => {
+  const snapshots = [backup(1, 'ab'), backup(2, 'ab')].flat().filter(({ id }) => id !== '2b');
+  assert.equal(expiredOf(snapshots, 1), []);
+});
+
+test('a deleted claim keeps its newest snapshot, with the state that describes it', () => {
+  const snapshots = [backup(1, 'ab'), backup(2, 'ab'), backup(3, 'a', null), backup(4, 'a')].flat();
+  assert.equal(expiredOf(snapshots, 1), ['1-state', '1a', '1b', '2a', '3a']);
+});
+
+test("snapshots that are being restored, and those that are not the schedule's, stay", () => {
+  const others = [{ id: 'untagged' }, { id: 'by-hand', tags: ['default/a'] }];
+  assert.equal(expiredOf([...others, ...backup(1, 'a'), ...backup(2, 'a')], 1, ['1a']), ['1-state']);
+});
+
+test('over any history, the last complete backups stay whole and the rest is bounded', () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const random = createRandom(seed);
+    const keep = random.between(1, 3);
+    let snapshots = [];
+    let complete = 0;
+    for (let day = 1; day <= 25; day++) {
+      const state = ['complete', 'incomplete', null][random.below(3)];
+      snapshots.push(
+        ...backup(
+          day,
+          [...'abc'].filter(() => random.chance(2, 3)),
+          state,
+        ),
+      );
+      if (state === null) continue;
+      complete += Number(state === 'complete');
+      const gone = expiredOf(snapshots, keep);
+      snapshots = snapshots.filter(({ id }) => !gone.includes(id));
+      const left = backupsIn(snapshots);
+      assert.ok(left.filter(({ isComplete }) => isComplete).length >= Math.min(keep, complete), `seed ${seed}`);
+      assert.ok(left.length <= 2 * keep + 6, `seed ${seed}`);
+    }
+  }
+});
+
+test.run();
