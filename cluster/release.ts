@@ -1,6 +1,8 @@
 // Releases and the feature levels they support. A level names a set of rules that every member must follow, above
 // all for applying the log. A cluster moves to the next level at one entry of its log, and never back.
 
+import { budgetLimits } from './limits/budget.ts';
+
 export const featureLevels = {
   /** Release 0.1.0, which knows nothing of levels. */
   initial: 1,
@@ -46,15 +48,24 @@ export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number)
 /**
  * A joiner states its levels at the end of its nonce, much as TLS 1.3 signals versions in its random value. Release
  * 0.1.0 rejects messages with extra fields but takes any nonce, and the handshake's proofs cover it.
+ * From level 4 on, three digits before the levels give its memory budget, or 0 if it has none.
  */
-export function nonceWithLevels(nonce: string, { minLevel, maxLevel }: LevelRange): string {
-  const suffix = nonceMarker + [minLevel, maxLevel].map((level) => level.toString(16).padStart(2, '0')).join('');
+export function nonceWithLevels(nonce: string, { minLevel, maxLevel }: LevelRange, budgetBytes: number = 0): string {
+  const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
+  const units = Math.min(0xfff, Math.floor(budgetBytes / budgetLimits.unitBytes));
+  const budget = maxLevel < featureLevels.checkedCopies ? '' : hex(units, 3);
+  const suffix = budget + nonceMarker + hex(minLevel, 2) + hex(maxLevel, 2);
   return nonce.slice(0, -suffix.length) + suffix;
 }
 
 export function levelsInNonce(nonce: string): LevelRange {
   if (!nonce.slice(0, -4).endsWith(nonceMarker)) return firstRelease;
   return { minLevel: parseInt(nonce.slice(-4, -2), 16), maxLevel: parseInt(nonce.slice(-2), 16) };
+}
+
+export function budgetInNonce(nonce: string): number | null {
+  if (levelsInNonce(nonce).maxLevel < featureLevels.checkedCopies) return null;
+  return parseInt(nonce.slice(-15, -12), 16) * budgetLimits.unitBytes || null;
 }
 
 /** "lvls" in ASCII. */

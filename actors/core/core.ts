@@ -68,7 +68,7 @@ export interface PeerConfig {
   /** Smaller bounds of the log than those of `limits.ts`, so that a simulation meets them sooner. */
   readonly logBounds?: Partial<LogBounds>
     & { readonly logEntriesBeforeSnapshot?: number; readonly changesKept?: number };
-  /** The most that this process's heap may hold. It bounds the state. */
+  /** This peer's memory budget, which bounds the state and all that holds objects: see `limits/budget.ts`. */
   readonly heapBytesMax?: number;
   /** Replaces `limits.leaderSilenceMs`. */
   readonly electionTimeoutMs?: number | undefined;

@@ -112,6 +112,8 @@ export const apiLimits = {
   watchesMax: 10_000,
   /** Bytes a slow watcher may lag before its stream is closed; it starts again from its last revision. */
   watchBufferBytesMax: 16 * 1024 * 1024,
+  /** Events are handed to the connection, which counts them, once this many characters have gathered. */
+  watchChunkCharsMax: 256 * 1024,
   bookmarkIntervalMs: 60_000,
   watchTimeoutMsMin: 30 * 60_000,
   listLimitMax: 10_000,

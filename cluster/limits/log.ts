@@ -54,8 +54,9 @@ export const logLimits = {
   /** Entries and bytes that are applied in one event: about 50 ms of work. */
   applySliceEntries: 512,
   applySliceBytes: 2 * 1024 * 1024,
-  /** Committed entries that may wait for their slice. */
+  /** Committed entries and bytes that may wait for their slice. */
   unappliedEntriesMax: 65_536,
+  unappliedBytesMax: 64 * 1024 * 1024,
   /** Bytes of a received snapshot that are decoded in one event. */
   decodeSliceBytes: 2 * 1024 * 1024,
   /** A membership of up to this many is logged whole, about 1 KB. So is any change of a vote or of the feature level. */
@@ -84,7 +85,7 @@ export const logLimits = {
   snapshotRetryMs: 1_000,
   /** A snapshot larger than this is refused: the state no longer fits this design. */
   snapshotBytesMax: 2047 * 1024 * 1024,
-  /** A state that is larger than this, as a snapshot, takes no new objects. */
+  /** The highest limit of the state. A smaller member lowers it: see `budget.ts`. */
   stateBytesMax: 896 * 1024 * 1024,
   /** From feature level 3 on, a peer with a larger heap than Node's default 4 GiB takes this share of it instead … */
   stateShareOfHeap: 0.2,

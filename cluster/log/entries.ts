@@ -62,6 +62,7 @@ export class Entries {
     if (to <= this.base) return;
     assert(to <= this.commit, `log: entry ${to} is not committed and can't be forgotten`);
     this.baseTerm = present(this.termAt(to), `term of entry ${to}`);
+    this.items.fill(forgotten, this.head, this.head + to - this.base);
     this.head += to - this.base;
     this.base = to;
     if (this.head * 2 < this.items.length) return;
@@ -120,6 +121,9 @@ export class Entries {
     return toIndex(candidate);
   }
 }
+
+/** Takes the place of forgotten entries until the list is shifted, so that their data is freed at once. */
+const forgotten = { data: new Uint8Array(0) } as Entry;
 
 /** Bytes an entry takes in a message or on disk, near enough. */
 const sizeOf = (entry: Entry): number => entry.data.length + 32;

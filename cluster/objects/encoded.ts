@@ -53,7 +53,8 @@ class Beside extends Itself {
 }
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
-const blocks: Block[] = [], blocksMax = Math.floor(limits.encodedBytesKept / limits.encodedBlockBytes);
+const blocks: Block[] = [];
+let blocksMax = Math.floor(limits.encodedBytesKept / limits.encodedBlockBytes);
 let current: Block | null = null;
 
 /**
@@ -84,6 +85,11 @@ export function forget(object: object): void {
 
 /** Bytes of texts that are kept now. */
 export const keptBytes = (): number => blocks.reduce((sum, { live }) => sum + live, 0);
+
+/** Lowers the bound, for a process with little memory. */
+export function limitTexts(bytesMax: number): void {
+  blocksMax = Math.min(blocksMax, Math.max(2, Math.floor(bytesMax / limits.encodedBlockBytes)));
+}
 
 /** Frees the blocks that were not used during this many of the latest calls. */
 export function dropUnusedTexts(calls: number): void {

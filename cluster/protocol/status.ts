@@ -34,7 +34,7 @@ type Details = NonNullable<Status['details']>;
 /** What a problem is about: `{group, resource}` as in a path, and a name where there is one. */
 export interface Subject { readonly group: string; readonly resource: string; readonly kind?: string }
 
-const qualified = ({ group, resource }: Subject): string => group === '' ? resource : `${resource}.${group}`;
+export const qualified = ({ group, resource }: Subject): string => group === '' ? resource : `${resource}.${group}`;
 
 function detailsOf(subject: Subject, name: string): Details {
   const { group, resource } = subject;

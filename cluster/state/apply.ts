@@ -58,7 +58,7 @@ function follow(before: Contents, entry: Entry, once: OncePort): Step {
   const { outcome, changes, digest } = once.effects(command, () => `upon ${index} ${before.digest.join()}`,
     () => effectsOf(made, command, entry, once.compares));
   for (const { key, type, object } of changes) place(made, key, type === 'DELETED' ? null : object);
-  made.changes = made.changes.with(changes);
+  made.changes = made.changes.with(changes, made.usage.retiredBytes - before.usage.retiredBytes);
   made.digest = digest;
   const concerns = concernsOf(changes);
   return { applied: { index, id, duplicate: false, outcome, changes, concerns }, after: made };

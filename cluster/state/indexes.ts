@@ -5,11 +5,13 @@ import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { forget } from '../objects/encoded.ts';
 import { controllerOf, resources, serviceNameLabel } from '../objects/objects.ts';
+import { unsharedBytes } from '../objects/size.ts';
 import type { EndpointSlice, KubeObject, Pod, Service } from '../objects/types.ts';
 import { claimed, released } from './allocate.ts';
 import { shareParts } from './sharing.ts';
 import type { Contents } from './state.ts';
 import { Tree } from './tree.ts';
+import { usageAfter } from './usage.ts';
 
 /** What is made of one contents on the way to the next. */
 export type Making = { -readonly [Name in keyof Contents]: Contents[Name] };
@@ -21,6 +23,8 @@ export function place(made: Making, key: ObjectKey, object: KubeObject | null): 
   if (object !== null) shareParts(object, before, made.objects.beside(key));
   made.objects = made.objects.with(key, object);
   const { resource, namespace } = splitKey(key);
+  const old = before ?? undefined, now = object ?? undefined;
+  made.usage = usageAfter(made.usage, resource, namespace, unsharedBytes(now, old), unsharedBytes(old, now));
   if (resource === resources.pods) rebind(made, key, before as Pod | null, object as Pod | null);
   if (resource === resources.services) {
     if (before !== null) made.allocations = released(made.allocations, key, before as Service);

@@ -14,6 +14,8 @@ import { Changes } from './changes.ts';
 import { Objects } from './objects.ts';
 import type { Keyed } from './objects.ts';
 import { Tree } from './tree.ts';
+import { noUsage } from './usage.ts';
+import type { Usage } from './usage.ts';
 import type { CommandWindow } from './windows.ts';
 import { featureLevels } from '../release.ts';
 
@@ -42,6 +44,7 @@ export interface Contents extends State {
   readonly allocations: Allocations;
   readonly serviceCidr: string;
   readonly changes: Changes;
+  readonly usage: Usage;
   /** The feature level, and the index of the entry that turned it on. */
   readonly level: number;
   readonly levelIndex: number;
@@ -65,6 +68,7 @@ class Moving implements Contents {
   get allocations(): Allocations { return this.now.allocations; }
   get serviceCidr(): string { return this.now.serviceCidr; }
   get changes(): Changes { return this.now.changes; }
+  get usage(): Usage { return this.now.usage; }
   get level(): number { return this.now.level; }
   get levelIndex(): number { return this.now.levelIndex; }
 }
@@ -81,7 +85,7 @@ export function emptyContents(serviceCidr: string): Contents {
   return {
     revision: revision(0), term: term(0), digest: [0, 0], objects: Objects.none, podsByNode: Tree.empty,
     byOwner: Tree.empty, orphans: Tree.empty, slicesByService: Tree.empty, windows: Tree.empty,
-    allocations: createAllocations(serviceCidr), serviceCidr, changes: Changes.none,
+    allocations: createAllocations(serviceCidr), serviceCidr, changes: Changes.none, usage: noUsage,
     level: featureLevels.initial, levelIndex: 0,
   };
 }

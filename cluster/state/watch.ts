@@ -2,6 +2,7 @@
 // What always holds: the answer is complete and in order, or it is `expired`.
 
 import type { Revision } from '../ids.ts';
+import { shareOf } from '../limits/budget.ts';
 import { contentsOf, moveOn } from './state.ts';
 import type { Contents, State } from './state.ts';
 import type { Change } from './types.ts';
@@ -18,10 +19,10 @@ export function changesSince(state: State, after: Revision, prefix = ''): readon
 const shortened = new WeakMap<Contents, Contents>();
 
 /** Of this state so many changes are kept for watches, not `limits.changesKept`. */
-export function keepChanges(state: State, count: number): void {
+export function keepChanges(state: State, count: number, bytesMax: number = shareOf('history')): void {
   const contents = contentsOf(state), known = shortened.get(contents);
-  const next = known?.changes.kept === count ? known
-    : { ...contents, changes: contents.changes.keeping(count) };
+  const next = known?.changes.kept === count && known.changes.bytesMax === bytesMax ? known
+    : { ...contents, changes: contents.changes.keeping(count, bytesMax) };
   shortened.set(contents, next);
   moveOn(state, next);
 }

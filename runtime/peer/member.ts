@@ -1,10 +1,11 @@
 // A member's part of a peer: the log's first entries, the API, and the ports that only the API uses.
 
 import { join } from 'node:path';
-import { getHeapStatistics } from 'node:v8';
 import type { PeerConfig } from '../../actors/core/core.ts';
 import { createPeer } from '../../actors/member/member.ts';
 import type { Peer } from '../../actors/member/member.ts';
+import { shareOf } from '../../cluster/limits/budget.ts';
+import { limitTexts } from '../../cluster/objects/encoded.ts';
 import { bootstrapRecovery } from '../../cluster/log/log.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
@@ -61,12 +62,17 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
     let caughtUp = false;
     const peer: Peer = createPeer(ports, config, founds ? founded(host) : host.recovery, (event) => {
       lifecycle.hear(event);
+      // By now the log has taken these over, and must be able to free them.
+      if (event.type === 'isolated' || event.type === 'caught-up') Object.assign(host.recovery.log, { entries: [] });
       if (event.type !== 'caught-up') return;
       caughtUp = true;
       if (peer.log().members.length === 2) {
         warn('two machines do not survive a failure, and only one is sure to hold every write; join a third');
       }
     });
+    // The state has been read from it, and it is as large.
+    Object.assign(host.recovery, { snapshot: null });
+    limitTexts(shareOf('texts', config.heapBytesMax));
     if (authority === null && settings.join === null) {
       warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
     }
@@ -152,7 +158,6 @@ function memberConfig(dir: string, host: OpenHost, authority: KeyPair | null, pe
     electionTimeoutMs: settings.electionTimeoutMs,
     staleReads: settings.staleReads,
     paused: settings.paused,
-    heapBytesMax: getHeapStatistics().heap_size_limit,
     issueWorkerCertificate: createWorkerIssuer({
       remoteHost: host.ports.network.remoteHost,
       apiAddresses: () => [settings.hostIP, ...(settings.tlsSans ?? []), ...memberAddresses()],

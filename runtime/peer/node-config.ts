@@ -7,8 +7,10 @@ import { versionInfo } from '../../cluster/api/model/version.ts';
 import { nodeName } from '../../cluster/ids.ts';
 import { releaseInfo } from '../../cluster/objects/node-release.ts';
 import { thisRelease } from '../../cluster/release.ts';
+import { memoryBudgetKey } from '../../cluster/state/capacity.ts';
 import { hostArchitecture } from '../host/architecture.ts';
 import { machineIds } from '../host/machine.ts';
+import { memoryBudget } from '../host/memory-budget.ts';
 import { processFigures } from '../host/process-figures.ts';
 import { nodeCapacity } from './node-resources.ts';
 import type { Settings } from './settings.ts';
@@ -24,6 +26,7 @@ export function nodeConfig(dir: string, settings: Settings, runtimeVersion: stri
     version: versionInfo.gitVersion,
     release: thisRelease,
     capacity: nodeCapacity(dir, settings),
+    heapBytesMax: memoryBudget(),
     // Shoal's own tests set this, so that a contained failure can't go unnoticed.
     supervision: { strict: process.env['SHOAL_STRICT'] === '1' },
     labels: {
@@ -41,6 +44,7 @@ export function nodeConfig(dir: string, settings: Settings, runtimeVersion: stri
       kernelVersion: release(),
       ...machineIds(),
       containerRuntimeVersion: runtimeVersion,
+      [memoryBudgetKey]: String(memoryBudget()),
     },
     join: settings.join,
     peers: settings.peers ?? [],

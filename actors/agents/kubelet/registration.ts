@@ -10,6 +10,7 @@ import { withCondition } from '../../../cluster/objects/conditions.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { memoryBudgetKey } from '../../../cluster/state/capacity.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { withRestoredSettings } from '../../../cluster/state/restore.ts';
 import type { Op } from '../../../cluster/state/types.ts';
@@ -135,14 +136,16 @@ function ownLabels({ self }: PeerServices): Readonly<Record<string, string>> {
 function ownAnnotations({ self, paused }: PeerServices): Readonly<Record<string, string>> {
   const apiPort = self.labels[apiPortKey] ?? self.nodeInfo[apiPortKey];
   const features = self.kubelet?.features;
+  const budget = self.nodeInfo[memoryBudgetKey];
   return {
+    ...budget && { [memoryBudgetKey]: budget },
     [peerIdKey]: self.id, ...features && { [engineFeaturesAnnotation]: features.join(',') },
     ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }), ...paused && { [pausedAnnotation]: paused.join(',') },
   };
 }
 
 function ownStatus({ self }: PeerServices, stored: Node | null, devices: DeviceInventory): NonNullable<Node['status']> {
-  const { [apiPortKey]: _port, ...info } = self.nodeInfo;
+  const { [apiPortKey]: _port, [memoryBudgetKey]: _budget, ...info } = self.nodeInfo;
   const { ephemeralStorageBytes, reserved } = self.capacity;
   // Extended resources are patched into the capacity by whoever manages the devices.
   const patched = Object.entries(stored?.status?.capacity ?? {}).filter(([name]) => name.includes('/'));

@@ -27,8 +27,10 @@ import { domainsOf, natSitesOf } from '../status/member-nodes.ts';
 import { createWishlist } from './wishlist.ts';
 import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
-import { levelMismatch, levelsInNonce } from '../../../cluster/release.ts';
+import { tooSmallToJoin } from '../../../cluster/state/capacity.ts';
+import { budgetInNonce, levelMismatch, levelsInNonce } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
+import { workerNamed } from '../../../cluster/state/workers.ts';
 import { createActivation } from './activation.ts';
 import type { LevelMessage } from './activation.ts';
 import { promotionToken, workerObstacle, workerTokenRefusal } from './worker-joins.ts';
@@ -266,6 +268,13 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     }
     if (members.length >= limits.membersMax && !members.some(({ id }) => id === peer)) {
       const reason = `a cluster has at most ${limits.membersMax} members; join as a worker, with a token from \`shoal token create --worker\``;
+      return openDoor({ type: 'refuse', peer, retry: false, reason });
+    }
+    // A member may always return, and `shoal promote` has judged a worker already.
+    const isNew = !members.some(({ id }) => id === peer) && workerNamed(core.state, name) === null;
+    const tooSmall = isNew ? tooSmallToJoin(core.state, budgetInNonce(nonce)) : null;
+    if (tooSmall !== null) {
+      const reason = `${tooSmall}; join as a worker, with a token from \`shoal token create --worker\``;
       return openDoor({ type: 'refuse', peer, retry: false, reason });
     }
     const member = { id: peer, name, addresses, voter: false };

@@ -16,24 +16,26 @@ export interface Backlog {
 /** `later` runs the work in an event of its own, in place of any that it was given before. */
 export function createBacklog(apply: (entries: readonly Entry[]) => void, later: (work: () => void) => void): Backlog {
   let waiting: readonly Entry[] = [];
+  let waitingBytes = 0;
 
   /** The backlog is bounded: beyond the bound, the peer slows its leader down instead. */
   function sliceLength(): number {
     let count = 0;
-    for (
-      let bytes = 0;
-      count < Math.min(waiting.length, limits.applySliceEntries) && bytes < limits.applySliceBytes;
-      count += 1
-    ) {
+    for (let bytes = 0; count < waiting.length; count += 1) {
+      const isWhole = count >= limits.applySliceEntries || bytes >= limits.applySliceBytes;
+      const mayWait =
+        waiting.length - count <= limits.unappliedEntriesMax && waitingBytes - bytes <= limits.unappliedBytesMax;
+      if (isWhole && mayWait) break;
       bytes += waiting[count]?.data.length ?? 0;
     }
-    return Math.max(count, waiting.length - limits.unappliedEntriesMax);
+    return count;
   }
 
   function applyFirst(count: number): void {
     if (count === 0) return;
     const slice = waiting.slice(0, count);
     waiting = waiting.slice(count);
+    waitingBytes -= bytesIn(slice);
     if (waiting.length > 0) later(() => applyFirst(sliceLength()));
     apply(slice);
   }
@@ -41,11 +43,15 @@ export function createBacklog(apply: (entries: readonly Entry[]) => void, later:
   return {
     add(entries) {
       waiting = waiting.length === 0 ? entries : waiting.concat(entries);
+      waitingBytes += bytesIn(entries);
       applyFirst(sliceLength());
     },
     drain: () => applyFirst(waiting.length),
     clear() {
       waiting = [];
+      waitingBytes = 0;
     },
   };
 }
+
+const bytesIn = (entries: readonly Entry[]): number => entries.reduce((sum, { data }) => sum + data.length, 0);

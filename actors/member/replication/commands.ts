@@ -2,10 +2,11 @@
 // is heard, answered once this peer's own state has applied them.
 //
 // What always holds: a command is answered exactly once; the state recognises repeats by their id, so sending
-// one again is always safe; at most `commandsInFlightMax` are under way.
+// one again is always safe; what is under way is bounded in number and in bytes.
 
 import type { PeerId, Term } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { shareOf } from '../../../cluster/limits/budget.ts';
 import type { Applied, Command, CommandId, Op } from '../../../cluster/state/types.ts';
 import { withDeltas } from '../../../cluster/state/deltas.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
@@ -43,6 +44,8 @@ export interface Commands {
   leaderChanged(leader: PeerId | null): void;
   /** This peer's own log did not take them, so they were never appended by this hand-over. */
   notAppended(ids: readonly CommandId[]): void;
+  /** The current leader will never append them. */
+  refused(ids: readonly CommandId[], message: string): void;
   applied(applied: Applied): void;
   /** A snapshot replaced the state: outcomes of what it covers can't be known any more. */
   installed(wasApplied: (id: CommandId) => boolean): void;
@@ -68,6 +71,8 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
   /** Since when there is no leader. */
   let leaderlessMs = core.now();
   let outbox: Pending[] = [];
+  let pendingBytes = 0;
+  const pendingBytesMax = shareOf('writes', core.config.heapBytesMax);
 
   const isHopeless = (): boolean => leader === null && core.now() - leaderlessMs >= limits.noLeaderPatienceMs;
   const noLeader = (): SubmitOutcome =>
@@ -97,6 +102,13 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       core.defer(() => done(tooLarge(data.length)));
       return;
     }
+    // Large writes leave the last quarter to small ones, such as statuses and Leases.
+    if (pendingBytes + data.length > pendingBytesMax * (data.length < limits.largeBodyBytesMin ? 1 : 0.75)) {
+      core.defer(() => done(overloaded));
+      return;
+    }
+    sequence += 1;
+    pendingBytes += data.length;
     const entry: Pending = { id, data, done, deadlineMs: core.now() + limits.commandTimeoutMs,
       fenced: fence !== null, sentMs: null, appended: false, uncertain: 0 };
     if (pending.size === 0) core.arm('commands/retry', limits.commandRetryMs, retry);
@@ -126,8 +138,7 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       run = known + 1 + core.random.below(limits.runsSkippedMax);
       core.runs.keep(run, () => {});
     }
-    sequence += 1;
-    return { origin: core.self, incarnation: run, sequence };
+    return { origin: core.self, incarnation: run, sequence: sequence + 1 };
   }
 
   const lastRun = (): number => lastIncarnation(contentsOf(core.state).windows, core.self);
@@ -169,7 +180,7 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
   }
 
   function finish(entry: Pending, outcome: SubmitOutcome): void {
-    pending.delete(entry.id.sequence);
+    if (pending.delete(entry.id.sequence)) pendingBytes -= entry.data.length;
     core.defer(() => entry.done(outcome));
   }
 
@@ -192,6 +203,12 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
         entry.sentMs = null;
       }
       core.trace('commands', 'not-appended', { count: ids.length });
+    },
+    refused(ids, message) {
+      for (const { sequence: number, incarnation } of ids) {
+        const entry = pending.get(number);
+        if (entry?.id.incarnation === incarnation) finish(entry, unavailable(message));
+      }
     },
     applied(applied) {
       const { id } = applied;

@@ -10,7 +10,8 @@ import { limits } from '../../../cluster/limits.ts';
 import { memoryLimits } from '../../../cluster/limits/memory.ts';
 import type { Index } from '../../../cluster/ids.ts';
 import type { Entry, SnapshotMeta } from '../../../cluster/protocol/log.ts';
-import { featureLevels } from '../../../cluster/release.ts';
+import { shareOf } from '../../../cluster/limits/budget.ts';
+import { stateBytes, stateBytesMax, stateLimit } from '../../../cluster/state/capacity.ts';
 import { encodeChunks } from '../../../cluster/state/snapshot.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { Core } from '../../core/core.ts';
@@ -26,7 +27,7 @@ export interface Compaction {
   saved(at: Index): void;
   /** The whole state was replaced by a snapshot, which is on disk. */
   replaced(bytes: number): void;
-  /** The state is as large as it may become, by the last snapshot. */
+  /** The state is as large as it may become, in a cluster whose leader doesn't enforce a limit yet. */
   isFull(): boolean;
 }
 
@@ -34,6 +35,7 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   const bounds = core.config.logBounds ?? {};
   const entriesKept = bounds.logEntriesKept ?? limits.logEntriesKept;
   const entriesMax = bounds.logEntriesBeforeSnapshot ?? limits.logEntriesBeforeSnapshot;
+  const logBytesMax = shareOf('log', core.config.heapBytesMax);
   let entries = entriesHeld, bytes = 0, lastBytes = 0;
   /** The snapshot under way; another one, or none, takes its place when the state is replaced. */
   let under: SnapshotMeta | null = null;
@@ -47,8 +49,8 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
     if (core.config.release !== undefined && levelOf(core.state) > savedLevel) return true;
     // Near its end, how large it is has to be known better.
     if (lastBytes + bytes >= bytesMax() && bytes >= limits.logBytesBeforeSnapshot) return true;
-    if (bytes < lastBytes) return false;
-    return entries >= entriesMax || bytes >= limits.logBytesBeforeSnapshot;
+    if (bytes < Math.min(lastBytes, stateBytes(core.state))) return false;
+    return entries >= entriesMax || bytes >= logBytesMax;
   }
 
   function begin(): void {
@@ -85,12 +87,6 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
       lastBytes = size;
       savedLevel = levelOf(core.state);
     },
-    isFull: () => lastBytes >= bytesMax(),
+    isFull: () => Math.min(lastBytes, stateBytes(core.state)) >= bytesMax() && stateLimit(core.state) === null,
   };
-}
-
-/** How large the encoded state may grow. Earlier releases refuse a snapshot of over 1 GiB. */
-export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
-  const fitting = level < featureLevels.nodeHealth ? 0 : Math.min(limits.largeStateBytesMax, heapBytesMax * limits.stateShareOfHeap);
-  return Math.max(limits.stateBytesMax, fitting);
 }

@@ -24,6 +24,8 @@ import { applyEntry } from '../../../cluster/state/apply.ts';
 import { decodeInSteps } from '../../../cluster/state/snapshot.ts';
 import type { Applied } from '../../../cluster/state/types.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { trimPagedLists } from '../../../cluster/state/paged-lists.ts';
+import { shareOf } from '../../../cluster/limits/budget.ts';
 import { keepChanges } from '../../../cluster/state/watch.ts';
 import { createBacklog } from './backlog.ts';
 import type { Batch } from './commands.ts';
@@ -71,6 +73,7 @@ export interface Consensus {
    */
   recall(note: string | undefined): void;
   propose(batch: Batch): void;
+  lastIndex(): Index;
   /** Calls back with a read index, or null if this peer can't give one. */
   readIndex(done: (index: Index | null) => void): void;
   disk(event: LogDiskEvent): void;
@@ -99,7 +102,8 @@ export interface Consensus {
 export interface CommittedRange { readonly entries: readonly Entry[]; readonly prevTerm: Term }
 
 export function createConsensus(core: Core, recovery: LogRecovery, hooks: ConsensusHooks): Consensus {
-  const { logBounds: bounds = {}, electionTimeoutMs } = core.config;
+  const { logBounds, electionTimeoutMs, heapBytesMax } = core.config;
+  const bounds = { uncommittedBytesMax: shareOf('writes', heapBytesMax), ...logBounds };
   const log = createLog({ self: core.self, bounds, electionTimeoutMs }, recovery, core.random);
   const traceLeader = traceLeaderChanges(core, log), writeTimes = createWriteTimes(core, log.durable);
   const inbox: { readonly event: LogEvent; readonly batch: Batch | null }[] = [];
@@ -110,14 +114,18 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
   let appliedMembers: readonly LogMember[] = recovery.snapshot.members;
   const compaction = createCompaction(core, recovery.entries.length, metaNow);
   const snapshots = createSnapshots(core, metaNow), encoding = new Set<PeerId>();
-  const { changesKept } = core.config.logBounds ?? {};
-  if (changesKept !== undefined) keepChanges(core.state, changesKept);
+  boundHistory(core.state);
   // Simulated peers have no process of their own, and share one copy of their history.
   if (core.config.process !== undefined) expireHistory(core, compaction.quiet);
 
   const backlog = createBacklog(commit, (work) => core.arm('log/apply', 0, () => asStep(work)));
   /** While a large snapshot is decoded, the log stands still: nothing may be stored before the snapshot is known to be good. */
   let installing = false;
+
+  function boundHistory(state: State): void {
+    if (logBounds?.changesKept === undefined && heapBytesMax === undefined) return;
+    keepChanges(state, logBounds?.changesKept ?? limits.changesKept, shareOf('history', heapBytesMax));
+  }
 
   function feed(event: LogEvent, batch: Batch | null = null): void {
     if (installing && isRepeated(event) && inbox.length >= limits.heldMessagesMax) return;
@@ -226,6 +234,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     noteCommitted();
     hooks.committed(entries, applied);
     compaction.review();
+    trimPagedLists(core.state);
   }
 
   /** Stops the peer if it doesn't know the rules of this feature level. */
@@ -268,7 +277,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     assert(next.revision as number === meta.index, `snapshot of ${meta.index} holds ${next.revision}`);
     const before = core.state;
     if (next.revision <= before.revision) return;
-    if (changesKept !== undefined) keepChanges(next, changesKept);
+    boundHistory(next);
     core.state = next;
     appliedMembers = meta.members;
     compaction.replaced(data.length);
@@ -307,6 +316,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       asStep(backlog.drain);
     },
     propose: (batch) => feed({ type: 'propose', data: batch.data }, batch),
+    lastIndex: () => log.entries.lastIndex,
     readIndex(done) {
       lastRead += 1;
       readers.set(lastRead, done);

@@ -22,6 +22,7 @@ import type { Commands } from './commands.ts';
 import { committedFact, createConsensus, joinedFact } from './consensus.ts';
 import type { Consensus, RoleView } from './consensus.ts';
 import { createFlapTracker } from './flaps.ts';
+import { createGate, stateIsFull } from './gate.ts';
 import { createLagTracker } from './lag.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
@@ -31,6 +32,7 @@ import { createRetiring } from './retiring.ts';
 import { createRoundTrips } from './round-trips.ts';
 import { createSpread } from './spread.ts';
 import type { Spread, SpreadHooks } from './spread.ts';
+import { keepStateLimit } from './state-limit.ts';
 import { peerStatus, unreachableVoters } from '../status/status.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { createTimeline } from './timeline.ts';
@@ -139,7 +141,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     role: roleChanged,
     members: (members, committed) => hooks.membership().changed(members, committed),
     membership: (members, at) => hooks.membership().committed(members, at),
-    batchRefused: ({ from, ids }) => (from === null ? commands.notAppended(ids) : refuse(from, ids)),
+    batchRefused: ({ from, ids }) => refuse(from, ids),
     failed: (message) => core.defer(() => hooks.failed(message)),
   });
   const spread = createSpread(core, consensus, {
@@ -168,12 +170,23 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     diverged: (from, at) => core.trace('repair', 'diverged', { from, index: at }),
   });
   const retiring = createRetiring(core, consensus);
+  const propose = createGate(core, {
+    append(batch) {
+      consensus.propose(batch);
+      return consensus.lastIndex();
+    },
+    isSettled: leads,
+    refuse,
+  });
   const commands = createCommands(core, {
-    propose: consensus.propose,
+    propose,
     forward: (to, ids, data) => send(to, { kind: 'forward', ids, data }),
     isFull: consensus.isFull,
     unreachable: unreachableNames,
   });
+  const keepLimit = keepStateLimit(core, commands.submit, () =>
+    consensus.describe().members.flatMap(({ id, name }) => (spread.liveness(id).status === 'dead' ? [] : [name])),
+  );
   const reads = createReads(core, {
     ask(leader, id) {
       if (leader === core.self) consensus.readIndex((at) => reads.answered(id, at));
@@ -212,9 +225,14 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   }
 
   /** A leader acts only once it has applied everything that earlier terms committed. */
+  function leads(): boolean {
+    return view.role === 'leader' && view.ready && core.state.term >= view.term;
+  }
+
   function reportLeading(): void {
-    const leads = view.role === 'leader' && view.ready && core.state.term >= view.term;
-    hooks.leading(leads ? view.term : null);
+    const leading = leads() ? view.term : null;
+    keepLimit(leading);
+    hooks.leading(leading);
   }
 
   /** Learners have no election timeout, so only gossip tells them that the leader is gone. */
@@ -254,8 +272,11 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     return unreachableVoters(core, consensus.describe(), spread.liveness);
   }
 
-  function refuse(to: PeerId, ids: readonly CommandId[]): void {
-    send(to, { kind: 'not-appended', ids, reason: 'not the leader', leader: view.leader });
+  /** `to` is null for this peer's own commands. With a reason, the refusal is final. */
+  function refuse(to: PeerId | null, ids: readonly CommandId[], reason?: string): void {
+    if (to !== null) send(to, { kind: 'not-appended', ids, reason: reason ?? 'not the leader', leader: view.leader });
+    else if (reason === undefined) commands.notAppended(ids);
+    else commands.refused(ids, reason);
   }
 
   function receive(from: PeerId, message: ReplicationMessage): void {
@@ -268,11 +289,13 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
         return spread.message(from, message.message, message.kind);
       case 'forward':
         if (view.leader !== core.self) return refuse(from, message.ids);
-        consensus.propose({ from, ids: message.ids, data: message.data });
+        propose({ from, ids: message.ids, data: message.data });
         // The sender answers its client only after applying, so tell it about the commit without delay.
         return consensus.feed({ type: 'hurry', peer: from });
-      // These commands are sent again when the leader changes, or at the next retry.
       case 'not-appended':
+        if (from === target && message.reason.startsWith(stateIsFull))
+          return commands.refused(message.ids, message.reason);
+        // These commands are sent again when the leader changes, or at the next retry.
         return core.trace('commands', 'turned-away', { from, count: message.ids.length });
       case 'read':
         consensus.feed({ type: 'hurry', peer: from });

@@ -14,8 +14,8 @@ import type { Change } from '../../../cluster/state/types.ts';
 import type { Callouts, Thinking } from '../../core/callouts.ts';
 
 export interface Converted {
-  /** False: too many wait. */
-  push(change: Change): boolean;
+  /** False: too many wait, or the first of them has left the history, which ends at `forgotten`. */
+  push(change: Change, forgotten?: number): boolean;
   /** Whether all has been told that came. */
   idle(): boolean;
   close(): void;
@@ -65,8 +65,8 @@ export function createConverted(
   }
 
   return {
-    push(change) {
-      if (waiting.length >= limits.convertedChangesMax) return false;
+    push(change, forgotten = 0) {
+      if (waiting.length >= limits.convertedChangesMax || (waiting[0]?.revision ?? Infinity) < forgotten) return false;
       waiting.push(change);
       go();
       return true;

@@ -14,6 +14,7 @@ import type { LeaderFigures } from '../../leader/leader.ts';
 import type { KubeletFigures } from '../../agents/kubelet/kubelet.ts';
 import type { Core } from '../../core/core.ts';
 import type { PeerStatus } from '../status/status.ts';
+import { stateBytes, stateBytesMax, stateLimit } from '../../../cluster/state/capacity.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { releaseOf } from '../../core/core.ts';
 import { volumeMetrics } from './volume-metrics.ts';
@@ -40,6 +41,9 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
     ...runtime(), ...ofLog(core, status()), ...ofProcess(core.config.process?.() ?? null),
     single('shoal_feature_level', 'gauge', "The cluster's feature level.", levelOf(core.state)),
     single('shoal_feature_level_supported', 'gauge', 'The highest level this peer supports.', releaseOf(core).maxLevel),
+    single('shoal_state_bytes', 'gauge', "The size of the cluster's state.", stateBytes(core.state)),
+    single('shoal_state_limit_bytes', 'gauge', 'The size from which the state refuses growth.',
+      stateLimit(core.state) ?? stateBytesMax(levelOf(core.state), core.config.heapBytesMax)),
     ...from('volumes', () => volumeMetrics(core.state)),
     ...core.failures.families(),
     ...core.config.metrics?.() ?? [],

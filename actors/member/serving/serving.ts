@@ -30,6 +30,7 @@ import { newThinking } from '../../core/callouts.ts';
 import type { Callouts, Thinking } from '../../core/callouts.ts';
 import type { Commands } from '../replication/commands.ts';
 import { uuid } from '../../core/core.ts';
+import { stateIsFull } from '../replication/gate.ts';
 import type { Core } from '../../core/core.ts';
 import { cutShortOnFailure } from './cut-short.ts';
 import { dashboardPrefix } from './dashboard/routes.ts';
@@ -275,7 +276,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       if (isUnavailable(outcome)) {
         const { message, uncertain, overloaded } = outcome.refusal;
         respond(incoming.id, overloaded === true ? failure(429, 'TooManyRequests', message)
-          : uncertain === true ? failure(504, 'Timeout', message) : unavailableResponse(message));
+          : uncertain === true ? failure(504, 'Timeout', message)
+            // Without Retry-After, so that the user hears of it at once.
+            : message.startsWith(stateIsFull) ? problemResponse(problem(503, 'ServiceUnavailable', message, {}))
+              : unavailableResponse(message));
         return;
       }
       const rendered = contained(incoming, () => pending.render(outcome));

@@ -1,7 +1,7 @@
 // Watches of this peer's clients, fed from the state as it is applied.
 //
 // What always holds: a watch gets each change after its start revision once, in order, or it ends with 410 so
-// that its client lists again; what one event brings goes out as one chunk per watch, and is encoded once for
+// that its client lists again; what one event brings goes out in few chunks per watch, and is encoded once for
 // all watches that ask for the same in the same form; a watch of a custom kind ends when that is defined
 // anew, and its client goes on with another one.
 
@@ -62,33 +62,40 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
     if (open.size >= limits.watchesMax) return false;
     core.ports.clients.open(id, 200, { ...watch.headers, ...headers }, watch.initial && cutShortOnFailure(core, watch.initial));
     const missed = changesSince(core.state, watch.from, watch.prefix);
-    if (missed === 'expired') {
-      core.ports.clients.chunk(id, expiredLine(watch.from, core.state));
-      end(id);
-      return true;
-    }
     const { later } = watch;
-    const lines = later !== undefined ? [] : missed.map((change) => encode(watch, change));
-    if (lines.includes(undefined)) {
-      core.ports.clients.chunk(id, internalErrorLine);
+    const first = missed === 'expired' ? { error: expiredLine(watch.from, core.state) }
+      : linesOf(watch, later === undefined ? missed : []);
+    if (typeof first !== 'string') {
+      core.ports.clients.chunk(id, first.error);
       end(id);
       return true;
     }
-    const first = lines.join('');
     if (open.size === 0) core.arm('watches/bookmark', limits.bookmarkIntervalMs, bookmarks);
     const group = groupOf(watch);
     open.set(id, { id, watch, group });
     group.members.add(id);
     core.arm(`watch/${id}`, watch.timeoutMs, () => finish(id));
-    if (first !== '') core.ports.clients.chunk(id, first);
+    if (first !== '') core.ports.clients.tell([id], first);
     if (later === undefined) return true;
     group.converted = createConverted(id, (change, context) =>
       attempt(core, unitOf(change), () => later(change, context)) ?? internalError, {
       callouts, think: () => think(id), told: (lines) => tell(group, lines),
       over: (line) => finish(id, line),
     });
-    for (const change of missed) pass(group, group.converted, change);
+    for (const change of missed as readonly Change[]) pass(group, group.converted, change);
     return true;
+  }
+
+  /** Each small edit of a large object makes a line with all of it, so they can be far larger than the history. */
+  function linesOf(watch: WatchRequest, changes: readonly Change[]): string | { readonly error: string } {
+    let lines = '';
+    for (const change of changes) {
+      const line = encode(watch, change);
+      if (line === undefined) return { error: internalErrorLine };
+      lines += line;
+      if (lines.length > limits.watchBufferBytesMax) return { error: expiredLine(watch.from, core.state) };
+    }
+    return lines;
   }
 
   function tell(group: Group, text: string): void {
@@ -96,10 +103,11 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
     if (unsent.size === 0) core.defer(flush);
     unsent.add(group);
     group.outgoing += text;
+    if (group.outgoing.length >= limits.watchChunkCharsMax) send(group);
   }
 
   function pass({ members, watch }: Group, converted: Converted, change: Change): void {
-    if (converted.push(change)) return;
+    if (converted.push(change, oldestWatchable(core.state))) return;
     for (const id of [...members]) finish(id, expiredLine(watch.from, core.state));
   }
 

@@ -11,6 +11,7 @@ import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { Readiness } from '../../../cluster/protocol/workers.ts';
 import { hexOf } from '../../../cluster/random.ts';
+import { budgetOfNode, tooSmallToJoin } from '../../../cluster/state/capacity.ts';
 import { workerNamed, workersIn } from '../../../cluster/state/workers.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Core } from '../../core/core.ts';
@@ -90,6 +91,8 @@ export function promote(
     if (members.length >= limits.membersMax)
       return respond(failure(409, 'Conflict', `a cluster has at most ${limits.membersMax} members`));
     if (record.promotion !== undefined) return say(202, `${name} is becoming a member`);
+    const tooSmall = tooSmallToJoin(core.state, budgetOfNode(core.state, name));
+    if (tooSmall !== null) return respond(failure(409, 'Conflict', `${name} stays a worker. It has ${tooSmall}`));
     const draw = (): string => hexOf(core.random.u32()),
       promotion = { id: draw().slice(0, 6), secret: draw() + draw() };
     hooks.submit([updateOp(workerRecords, record, { ...record, promotion })], (outcome) =>

@@ -12,6 +12,7 @@ import { claimProblems } from './claim-problems.ts';
 import { addressProblems } from './address-problems.ts';
 import { imageProblems } from './image-problems.ts';
 import { domainsOf, natSitesOf, nodeOf } from './member-nodes.ts';
+import { memoryProblems } from './memory-problems.ts';
 import { networkProblems } from './network-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 import { pauseProblems } from './pause-problems.ts';
@@ -42,6 +43,7 @@ export function problemsOf(
     ...from('voters', () =>
       members.length < 3 ? [tooFew(members.length)] : (ofVoters(state, sorted) ?? ofDomains(state, sorted)),
     ),
+    ...from('memory', () => memoryProblems(state, sorted)),
     ...from('network', () => networkProblems(state)),
     ...from('subnets', () => subnetProblems(state)),
     ...from('volumes', () => volumeProblems(state)),

@@ -20,6 +20,8 @@ export interface Answers {
   behind(id: RequestId, data: string | Uint8Array): boolean;
   /** True where the end comes behind slices. */
   end(id: RequestId): boolean;
+  /** Bytes that wait behind slices. */
+  waiting(id: RequestId): number;
   forget(id: RequestId): void;
 }
 
@@ -82,6 +84,7 @@ export function createAnswers(
       one.ended = true;
       return true;
     },
+    waiting: (id) => sliced.get(id)?.bytes ?? 0,
     forget(id) {
       sliced.get(id)?.pull.stop();
       sliced.delete(id);

@@ -1,8 +1,8 @@
 // Requests on their way in, with their bodies. Whoever sends one may have shown a certificate, or a token
 // that nobody has looked at yet.
 //
-// What always holds: a body is at most `requestBodyBytesMax`; all that are not whole yet are bounded
-// together, more tightly for connections on which nobody has proved who they are; one that does not end in
+// What always holds: a body is at most `requestBodyBytesMax`; all that are not whole yet, and large ones until
+// they are answered, are bounded together, more tightly for connections on which nobody has proved who they are; one that does not end in
 // time is given up; of a client that goes away in the middle nothing is kept and nothing is told; requests
 // that arrive all at once are handed on over several turns of the event loop.
 
@@ -19,9 +19,9 @@ type Done = (body: Uint8Array | null, error: ApiResponse | null) => void;
 
 export interface Bodies { read(exchange: Exchange, isKnown: boolean, done: Done): void }
 
-export function createBodies(): Bodies {
-  const known = { bytes: 0, max: limits.bodiesBytesMax };
-  const unknown = { bytes: 0, max: limits.unprovenBodiesBytesMax };
+export function createBodies(bytesMax: number = limits.bodiesBytesMax): Bodies {
+  const known = { bytes: 0, max: bytesMax };
+  const unknown = { bytes: 0, max: Math.min(bytesMax, limits.unprovenBodiesBytesMax) };
   // Reads have a queue of their own, so that they never wait behind a row of large writes.
   const reads = createTurns(), writes = createTurns();
 
@@ -46,6 +46,10 @@ export function createBodies(): Bodies {
       (isRead ? reads : writes).take(() => {
         if (settled) return;
         const held = release();
+        if (bytes >= limits.largeBodyBytesMin) {
+          all.bytes += bytes;
+          exchange.onClose(() => { all.bytes -= bytes; });
+        }
         done(held.length > 1 ? Buffer.concat(held) : held[0] ?? null, null);
       });
     };
@@ -59,7 +63,8 @@ export function createBodies(): Bodies {
       bytes += part.length;
       all.bytes += part.length;
       if (bytes > limits.requestBodyBytesMax) refuse(tooLarge());
-      else if (all.bytes > all.max) refuse(tooMany());
+      // Small bodies, such as statuses and Leases, get through while large ones are refused.
+      else if (all.bytes > all.max * (bytes < limits.largeBodyBytesMin ? 1.25 : 1)) refuse(tooMany());
       else parts.push(part);
     }, whole);
   }

@@ -20,6 +20,9 @@ import type { ClientsEvent, ClientsPort } from '../../../cluster/ports.ts';
 import type { KeyPair } from './certificates.ts';
 import { createAnswers } from './answers.ts';
 import { createBodies } from './bodies.ts';
+import { boundUnread } from './unread.ts';
+import { shareOf } from '../../../cluster/limits/budget.ts';
+import { memoryBudget } from '../../host/memory-budget.ts';
 import { createCallers } from './callers.ts';
 import { isDashboardPage, serveDashboardPage } from './dashboard-page.ts';
 import { http1Exchange, http2Exchange } from './exchange.ts';
@@ -88,8 +91,12 @@ export function createClients(
   const credentials = new WeakMap<Exchange, string | null>();
   const proxyStatuses = new WeakMap<Exchange, number>();
   const answers = createAnswers((id) => closed(id), destroy);
+  const queued = boundUnread(shareOf('unreadEvents', memoryBudget()), {
+    waiting: (id) => (open.get(id)?.waiting() ?? 0) + answers.waiting(id), cutOff: destroy,
+  });
   const streams = createStreamClients(deliver);
-  const callers = createCallers(), bodies = createBodies(), idle = createIdleConnections(idleMs);
+  const callers = createCallers(), idle = createIdleConnections(idleMs);
+  const bodies = createBodies(shareOf('bodies', memoryBudget()));
   const connections = new Set<TLSSocket>();
   const servers: Http2SecureServer[] = [];
   let count = 0;
@@ -205,6 +212,7 @@ export function createClients(
     tell(ids, text) {
       const data = ids.length === 1 ? text : Buffer.from(text);
       for (const id of ids) chunk(id, data);
+      queued(ids, data.length);
     },
     upgrade: (id, wanted) => streams.upgrade(id, wanted, closed),
     forward(id, request) {

@@ -153,19 +153,20 @@ function openPieces(
   const meta = seal.open(metaBytes, piecePlace(at, 0, false));
   if ('refused' in meta) return meta;
   let { current } = meta, number = 1;
-  const parts: Buffer[] = [];
+  // Each piece is shorter once opened, so it goes back into `data`: a snapshot may take a good part of the memory.
+  let length = 0;
   for (let from = 0; from < data.length; number += 1) {
     if (from + lengthBytes > data.length) return { refused: 'the encrypted data is truncated' };
     const start = from + lengthBytes, end = start + data.readUInt32LE(from);
     if (end > data.length) return { refused: 'the encrypted data is truncated' };
     const piece = seal.open(data.subarray(start, end), piecePlace(at, number, end === data.length));
     if ('refused' in piece) return piece;
-    parts.push(piece.plain);
+    length += piece.plain.copy(data, length);
     current &&= piece.current;
     from = end;
   }
-  if (parts.length === 0) return { refused: 'the encrypted data is truncated' };
-  return { meta: meta.plain, data: Buffer.concat(parts), current };
+  if (number === 1) return { refused: 'the encrypted data is truncated' };
+  return { meta: meta.plain, data: data.subarray(0, length), current };
 }
 
 /** Whether this folder holds a snapshot that is sealed. */

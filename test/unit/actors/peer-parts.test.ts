@@ -32,7 +32,7 @@ function createTime(seed = 1) {
   };
   const core = {
     self, incarnation: 7, now: () => nowMs, trace: () => undefined, random: createRandom(seed),
-    state: createState(),
+    state: createState(), config: {},
     defer: (work: () => void) => { deferred.push(work); },
     arm: (key: string, ms: number, work: () => void) => { armed.set(key, { atMs: nowMs + ms, work }); },
     disarm: (key: string) => { armed.delete(key); },

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createBacklog } from '../../../../../actors/member/replication/backlog.ts';
-import { stateBytesMax } from '../../../../../actors/member/replication/compaction.ts';
+import { stateBytesMax } from '../../../../../cluster/state/capacity.ts';
 
 function slicesOf(...batches) {
   const slices = [];

@@ -1,0 +1,69 @@
+// A state that is near its limit, and members that are too small for it, as `shoal status` lists them.
+
+import { limits } from '../../../cluster/limits.ts';
+import { budgetLimits } from '../../../cluster/limits/budget.ts';
+import { qualified, subjectOf } from '../../../cluster/protocol/status.ts';
+import { budgetOfNode, capacityOf, mebibytes, stateBytes, stateLimit } from '../../../cluster/state/capacity.ts';
+import { contentsOf } from '../../../cluster/state/state.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { UsagePart } from '../../../cluster/state/usage.ts';
+import type { Problem } from '../../peer/status.ts';
+
+interface Member {
+  readonly name: string;
+  readonly liveness: string;
+}
+
+export function memoryProblems(state: State, members: readonly Member[]): Problem[] {
+  const limit = stateLimit(state);
+  if (limit === null) return [];
+  const bytes = stateBytes(state);
+  const sized = members
+    .flatMap(({ name, liveness }) => {
+      const budget = budgetOfNode(state, name);
+      return budget === null ? [] : [{ name, isLive: liveness !== 'dead', capacity: capacityOf(budget) }];
+    })
+    .toSorted((a, b) => a.capacity - b.capacity);
+  const tooSmall = sized
+    .filter(({ capacity }) => capacity < Math.min(limit, bytes * budgetLimits.headroom))
+    .map(({ name, capacity }): Problem => {
+      const message =
+        `${name} has memory for a state of ${mebibytes(capacity)}, too little for this one of ${mebibytes(bytes)} ` +
+        'and its growth. Give it more memory, delete objects, or have it leave and join as a worker.';
+      return { reason: 'MemberTooSmall', message };
+    });
+  if (bytes < limit * budgetLimits.warningShare) return tooSmall;
+  return [ofSize(state, limit, sized.find(({ isLive }) => isLive)?.name), ...tooSmall];
+}
+
+function ofSize(state: State, limit: number, smallest: string | undefined): Problem {
+  const { bytes, parts } = contentsOf(state).usage;
+  const isFull = bytes + limits.objectBytesMax > limit;
+  const size = `${mebibytes(bytes)} of ${mebibytes(limit)}`;
+  const kinds = largest(parts.values(), ({ resource }) => qualified(subjectOf(resource)));
+  const namespaces = largest(parts.values(), ({ namespace }) => namespace);
+  const sentences = [
+    isFull
+      ? `The cluster's state is full (${size}), so writes that don't fit are refused.`
+      : `The cluster's state is ${Math.floor((100 * bytes) / limit)}% full (${size}).`,
+    `Largest kinds: ${kinds}.`,
+    `Largest namespaces: ${namespaces}.`,
+    limit >= limits.largeStateBytesMax
+      ? 'Delete objects.'
+      : `Delete objects, or give the members more memory${smallest === undefined ? '' : `, starting with ${smallest}`}.`,
+  ];
+  return { reason: isFull ? 'StateFull' : 'StateNearlyFull', message: sentences.join(' ') };
+}
+
+/** The largest groups with their sizes. Beside the first, those that would round to nothing are left out. */
+function largest(parts: readonly UsagePart[], nameOf: (part: UsagePart) => string): string {
+  const sums = new Map<string, number>();
+  for (const part of parts) sums.set(nameOf(part), (sums.get(nameOf(part)) ?? 0) + part.bytes);
+  sums.delete('');
+  return [...sums]
+    .toSorted(([, a], [, b]) => b - a)
+    .slice(0, budgetLimits.largestNamed)
+    .filter(([, bytes], at) => at === 0 || bytes >= 2 ** 20 / 10)
+    .map(([name, bytes]) => `${name} (${mebibytes(bytes)})`)
+    .join(', ');
+}

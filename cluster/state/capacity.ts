@@ -1,0 +1,78 @@
+// The limit on the state's size. Each node reports its memory budget on its Node. The leader derives the limit from
+// the smallest live member, and records it in the state so that it outlasts elections and restarts.
+
+import { objectKey, resourceName } from '../ids.ts';
+import { limits } from '../limits.ts';
+import { budgetLimits } from '../limits/budget.ts';
+import { createOp, newborn, resources, updateOp } from '../objects/objects.ts';
+import type { Birth } from '../objects/objects.ts';
+import type { KubeObject } from '../objects/types.ts';
+import { featureLevels } from '../release.ts';
+import { get } from './query.ts';
+import { contentsOf } from './state.ts';
+import type { State } from './state.ts';
+import type { Op } from './types.ts';
+
+/** A Node's annotation, in bytes. */
+export const memoryBudgetKey = 'shoal.dev/memory-budget';
+
+interface LimitRecord extends KubeObject {
+  readonly bytes: number;
+}
+
+const settings = resourceName('_shoal/settings');
+const recordName = 'state-limit';
+const recordKey = objectKey(settings, '', recordName);
+
+export const stateBytes = (state: State): number => contentsOf(state).usage.bytes;
+
+/** Null until a leader has recorded one, which it does from feature level 4 on. */
+export const stateLimit = (state: State): number | null => get<LimitRecord>(state, recordKey)?.bytes ?? null;
+
+export function stateLimitOp(state: State, bytes: number, birth: Birth): Op {
+  const stored = get<LimitRecord>(state, recordKey);
+  if (stored !== null) return updateOp(settings, stored, { ...stored, bytes });
+  const record = { apiVersion: 'v1', kind: 'Setting', metadata: { name: recordName }, bytes };
+  return createOp(settings, newborn(record, birth));
+}
+
+/** The limit that suits the smallest budget. If that is a cut, it leaves the state room to grow by a tenth. */
+export function nextLimit(state: State, budgetBytes: number): number {
+  const floor = wholeMebibytes(stateBytes(state) * budgetLimits.headroom);
+  return Math.max(capacityOf(budgetBytes), Math.min(stateLimit(state) ?? Infinity, floor));
+}
+
+/** The largest state that a member with this budget can hold. */
+export const capacityOf = (budgetBytes: number): number =>
+  Math.min(
+    wholeMebibytes(budgetBytes * budgetLimits.stateShare),
+    stateBytesMax(featureLevels.checkedCopies, budgetBytes),
+  );
+
+/** The limit before feature level 4. Releases before level 3 refuse a snapshot of over 1 GiB. */
+export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
+  const share = Math.floor(heapBytesMax * limits.stateShareOfHeap);
+  const fitting = level < featureLevels.nodeHealth ? 0 : Math.min(limits.largeStateBytesMax, share);
+  return Math.max(limits.stateBytesMax, fitting);
+}
+
+/** Null if the node doesn't report one, like those of releases before 0.4.0. */
+export function budgetOfNode(state: State, name: string): number | null {
+  const bytes = Number(get(state, objectKey(resources.nodes, '', name))?.metadata.annotations?.[memoryBudgetKey]);
+  return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : null;
+}
+
+/** Why a machine can't become a member, or null. One that suits the limit can, even if the reserve is in use. */
+export function tooSmallToJoin(state: State, budgetBytes: number | null): string | null {
+  if (budgetBytes === null) return null;
+  const capacity = capacityOf(budgetBytes);
+  if (capacity >= Math.min(stateBytes(state), stateLimit(state) ?? Infinity)) return null;
+  return (
+    `too little memory for a member: the cluster's state takes ${mebibytes(stateBytes(state))}, ` +
+    `and this machine can hold ${mebibytes(capacity)}`
+  );
+}
+
+export const mebibytes = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
+
+const wholeMebibytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20) * 2 ** 20;
