@@ -79,6 +79,6 @@ function readySinceMs(pod: Pod): number {
 
 function restartsOf(pod: Pod): number {
   let most = 0;
-  for (const { restartCount } of pod.status?.containerStatuses ?? []) most = Math.max(most, restartCount);
+  for (const { restartCount = 0 } of pod.status?.containerStatuses ?? []) most = Math.max(most, restartCount);
   return most;
 }

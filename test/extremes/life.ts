@@ -20,7 +20,8 @@ export function live(cases) {
 
   create(cluster, all);
   cluster.pass(2_000);
-  writeStatuses();
+  // The status is read at once too, because its owner soon overwrites it.
+  if (writeStatuses().length > 0) read(0);
   read(subject.runMs ?? 3_000);
   readPods(cluster);
   rest(cluster, cases.length);

@@ -89,6 +89,9 @@ const toleration = {
   tolerationSeconds: 1,
 };
 
+const ended = { terminated: { exitCode: 1 } };
+const restarted = { name: 'main', containerID: 'sim://lost', restartCount: 1, state: ended, lastState: ended };
+
 export const podVariants = [
   [pod({ env: env({ SIM_IGNORE_TERM: '1' }) })],
   ...readers.map((reader) => [reader, configMap, secret]),
@@ -182,5 +185,6 @@ export const podVariants = [
     withVolume({ csi: { driver: 'csi.example.com' } }),
     withVolume({ ephemeral: { volumeClaimTemplate: { spec: claimSpec } } }),
   ].map((one) => [one]),
+  [{ ...pod({ env: failing }), status: { containerStatuses: [restarted] } }],
   [claimUser, object('v1', 'PersistentVolumeClaim', 'data-claim', { spec: claimSpec })],
 ];

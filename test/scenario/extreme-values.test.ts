@@ -2,8 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { podCause } from '../../actors/member/serving/dashboard/causes.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
-import { collectionOf, pathOf, startCluster } from '../extremes/cluster.ts';
+import { collectionOf, pathOf, startCluster, worker } from '../extremes/cluster.ts';
 import { configMap, env, labels, object, pod, podSpec, secret, selector } from '../extremes/pods.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
@@ -19,13 +20,14 @@ function cluster() {
 
 /** A member and a worker without the oracles, which expect ordinary objects. Requests go to the namespace `default`. */
 function bareCluster() {
-  const { send, pass } = startCluster();
+  const { world, send, pass } = startCluster();
   function call(method, path, body) {
     const [answer] = send([{ method, path, body }]);
     assert.ok(answer.status < 300, `${method} ${path}: ${answer.body}`);
     return answer.body;
   }
   return {
+    world,
     send,
     pass,
     call,
@@ -205,6 +207,29 @@ test('a Node whose API port is out of range is no endpoint of the API', () => {
     subsets.flatMap(({ ports }) => ports.map(({ port }) => port)),
     [6443],
   );
+});
+
+for (const [stored, next] of [
+  [undefined, 1],
+  [int32Max, int32Max],
+]) {
+  test(`after a stored restartCount of ${stored}, a restart counts as ${next}`, () => {
+    const { world, create, read, setStatus, pass } = bareCluster();
+    const one = create(pod({}, { nodeName: 'peer-2' }));
+    pass(2_000);
+    world.crash(worker, true);
+    setStatus(one, { containerStatuses: [{ name: 'main', containerID: 'sim://lost', restartCount: stored }] });
+    for (const { id } of world.machine(worker).host.inspect().containers) world.machine(worker).host.lose(id);
+    world.start(worker);
+    pass(15_000);
+    assert.is(read(one).status.containerStatuses[0].restartCount, next);
+  });
+}
+
+test('the dashboard words a container status that has no reason or exit code', () => {
+  const causeOf = (state) => podCause({ status: { containerStatuses: [{ name: 'main', state }] } });
+  assert.is(causeOf({ waiting: { message: 'for data' } }), 'Waiting: for data');
+  assert.is(causeOf({ terminated: {} }), '');
 });
 
 test.run();

@@ -146,7 +146,7 @@ export function storedStatus(pod: Pod, name: string): ContainerStatus | undefine
 export function nextAttempt(context: PodContext, name: string): number {
   const status = storedStatus(context.pod, name);
   const ran = status?.containerID !== undefined || status?.lastState?.terminated !== undefined;
-  return Math.max(ran ? status.restartCount : -1, newest(context, name)?.fact.attempt ?? -1) + 1;
+  return Math.max(ran ? (status.restartCount ?? 0) : -1, newest(context, name)?.fact.attempt ?? -1) + 1;
 }
 
 export const isDeleted = ({ removed, pod }: PodContext): boolean =>

@@ -29,7 +29,7 @@ export function finishedRuns(facts: PodContext, time: Time): KnownContainer[] {
 }
 
 /** The runtime has a later run than the status, or this run as the status has it or further on. */
-function knowsBetter({ fact }: KnownContainer, { restartCount, state }: ContainerStatus): boolean {
+function knowsBetter({ fact }: KnownContainer, { restartCount = 0, state }: ContainerStatus): boolean {
   if (fact.attempt !== restartCount) return fact.attempt > restartCount;
   if (fact.state !== 'exited') return fact.state === 'running';
   return fact.exitCode === (state?.terminated?.exitCode ?? fact.exitCode);
@@ -51,8 +51,8 @@ function terminationOf(
 }
 
 function runOf(facts: PodContext, status: ContainerStatus, end: Termination, time: Time): KnownContainer {
-  const { name, image, imageID, containerID = '', restartCount } = status,
-    { exitCode, reason, message = '' } = end;
+  const { name, image = '', imageID = '', containerID = '', restartCount = 0 } = status,
+    { exitCode = 0, reason, message = '' } = end;
   const startedAtMs = parseTime(end.startedAt) ?? 0,
     finishedAtMs = parseTime(end.finishedAt) ?? time.wallMs;
   return {

@@ -15,6 +15,7 @@ import type { KnownContainer, PodContext, Time, Trouble, Verdict } from './conte
 import { mayRestart } from './restart-policy.ts';
 import { actualResources, differences } from './resize.ts';
 import { asksToRecurse } from './volumes/container-mounts.ts';
+import { int32Max } from '../../../cluster/api/resources/validate.ts';
 
 /** The facts about a pod, and the states of its machines. */
 export interface PodView {
@@ -89,7 +90,7 @@ function containerStatus(view: PodView, container: Container, pod: Pod, place: S
     ...role === 'ephemeral' ? {} : { started, resources: actualResources(facts, container) },
     ...allocatedResources === undefined ? {} : { allocatedResources },
     ...mountStatuses(container, view.recursesReadOnly === true),
-    restartCount: last?.fact.attempt ?? Math.max(0, attempts - 1), state, lastState,
+    restartCount: Math.min(last?.fact.attempt ?? Math.max(0, attempts - 1), int32Max), state, lastState,
   };
 }
 

@@ -109,7 +109,7 @@ function restartsTooOften({ spec }: Job, { active }: Tally): boolean {
   if (spec.template.spec.restartPolicy !== 'OnFailure') return false;
   const restarts = active.flatMap(({ status }) =>
     [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []])
-    .reduce((sum, { restartCount }) => sum + restartCount, 0);
+    .reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
   return restarts > 0 && restarts >= (spec.backoffLimit ?? 6);
 }
 

@@ -17,14 +17,14 @@ export function podCause({ status }: Pod): string {
   return cause.slice(0, dashboardLimits.causeCharsMax);
 }
 
-function containerCause({ name, state, lastState, ready }: ContainerStatus): string {
+function containerCause({ name = '', state, lastState, ready }: ContainerStatus): string {
   const { waiting } = state ?? {};
   const ended = state?.terminated ?? (waiting?.reason === 'CrashLoopBackOff' ? lastState?.terminated : undefined);
-  if (ended !== undefined && (ended.exitCode !== 0 || waiting !== undefined)) {
-    const how = ended.reason === 'OOMKilled' ? 'ran out of memory' : `exited with code ${ended.exitCode}`;
+  if (ended !== undefined && ((ended.exitCode ?? 0) !== 0 || waiting !== undefined)) {
+    const how = ended.reason === 'OOMKilled' ? 'ran out of memory' : `exited with code ${ended.exitCode ?? 0}`;
     return `container ${name} ${how}${ended.message ? `: ${ended.message}` : ''}`;
   }
-  if (waiting?.message) return `${waiting.reason}: ${waiting.message}`;
+  if (waiting?.message) return `${waiting.reason ?? 'Waiting'}: ${waiting.message}`;
   return state?.running !== undefined && !ready ? `container ${name} is running, but is not ready` : '';
 }
 
