@@ -15,6 +15,8 @@ export const volumeTaskLimits = {
   restoreRetryMs: 30_000,
   /** A backup starts again this often if a container starts, or its copy changes epoch, during the snapshot. */
   attemptsMax: 4,
+  /** A backup fails if its copy can't be read for this long, so that the claims after it are still saved. */
+  unreadableMsMax: 600_000,
   /** How long a move waits for its new volume, while the application still runs. */
   prepareMsMax: 300_000,
   /** A finished task stays this long for a client that has lost its connection. */

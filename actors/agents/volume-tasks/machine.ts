@@ -78,7 +78,7 @@ const chart = setup({
       steps.write(input.services, latest(input), input.change, sendBack),
     ),
     abandon: fromCallback<EventObject, Context>(({ input, sendBack }) =>
-      steps.write(input.services, stored(input), steps.abandoned, sendBack),
+      steps.write(input.services, stored(input), input.change, sendBack),
     ),
   },
   guards: {
@@ -90,9 +90,9 @@ const chart = setup({
     hasJob: ({ context }) => jobNow(context, stored(context)) !== null,
     isSuperseded: ({ context }) => latest(context) === null,
     holdsTenure: ({ context }) => jobNow(context, latest(context))?.tenure === context.begun?.job.tenure,
-    isRestore: ({ context }) => context.begun?.task.action === 'restore',
-    isBackup: ({ context }) => context.begun?.task.action === 'backup',
-    isMove: ({ context }) => context.begun?.task.action === 'move',
+    isRestore: ({ context }) => stored(context)?.action === 'restore',
+    isBackup: ({ context }) => stored(context)?.action === 'backup',
+    isMove: ({ context }) => stored(context)?.action === 'move',
     isLocal: ({ context }) => context.begun?.job.kind === 'local',
     isExhausted: ({ context }) => (context.begun?.task.attempts ?? 0) >= volumeTaskLimits.attemptsMax,
     pausesPods: ({ context: { begun } }) =>
@@ -114,6 +114,8 @@ const chart = setup({
     noteCopied: assign({ change: () => steps.advanced('copied') }),
     noteRestored: assign({ change: () => steps.restored }),
     noteSaved: assign(({ event }) => (event.type === 'succeeded' ? { change: steps.saved(event.saved) } : {})),
+    noteLostCopy: assign({ change: () => steps.failed('the copy is no longer in sync') }),
+    noteUnreadable: assign({ change: () => steps.failed('the copy has not been fit to read; see `shoal volume`') }),
     noteExhaustion: assign({
       change: () =>
         steps.failed('it was interrupted again and again, by containers that started or by the loss of a copy'),
@@ -125,7 +127,11 @@ const chart = setup({
       return { change: steps.failed(event.problem), restMs };
     }),
   },
-  delays: { rest: ({ context }) => context.restMs, retry: volumeTaskLimits.retryMs },
+  delays: {
+    rest: ({ context }) => context.restMs,
+    retry: volumeTaskLimits.retryMs,
+    patience: volumeTaskLimits.unreadableMsMax,
+  },
 });
 
 const input = ({ context }: { context: Context }): Context => context;
@@ -204,8 +210,14 @@ export const taskMachine = chart.createMachine({
     waiting: {
       on: {
         review: [
-          { guard: 'hasLostCopy', target: 'abandoning' },
+          { guard: 'hasLostCopy', target: 'abandoning', actions: 'noteLostCopy' },
           { guard: and(['hasTurn', 'hasJob']), target: 'attempting' },
+        ],
+      },
+      after: {
+        patience: [
+          { guard: and(['isBackup', not('hasJob')]), target: 'abandoning', actions: 'noteUnreadable' },
+          { target: 'waiting', reenter: true },
         ],
       },
     },

@@ -145,9 +145,6 @@ export const failed =
     return update(task, task.action === 'restore' ? { ...task, message } : finished(task, message, wallMs()));
   };
 
-export const abandoned: Change = (task, { self, wallMs }) =>
-  update(task, finished(task, `the copy on node ${self.name} is no longer in sync`, wallMs()));
-
 export const restored: Change = (task, services) => {
   const done = saved(undefined)(task, services);
   const held = isOfClaim(task) ? claimOfTask(services.state(), task) : null;

@@ -1,11 +1,12 @@
 // The replicated volumes that lack copies and the claims that await their data, as `shoal status` lists them.
 
 import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
+import type { VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
-import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { allTasks, moveTargetOf } from '../../../cluster/state/volume-tasks.ts';
 import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
 import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
@@ -29,10 +30,7 @@ export function volumeProblems(state: State): VolumeProblem[] {
     ),
     ...allTasks(state)
       .filter((task) => task.action === 'restore' && !isFinished(task))
-      .map(({ claim, message }): VolumeProblem => ({
-        reason: 'VolumeRestoring',
-        message: `The claim ${claimText(claim)} is being restored, and its pods wait.${message && ` The last attempt failed: ${message}.`}`,
-      })),
+      .map((task): VolumeProblem => ({ reason: 'VolumeRestoring', message: describeRestore(state, task) })),
   ];
   const [next, ...rest] = problems.splice(volumesMax);
   if (next === undefined) return problems;
@@ -42,6 +40,15 @@ export function volumeProblems(state: State): VolumeProblem[] {
       ? next
       : { ...next, message: `${rest.length + 1} more volumes have problems. See \`shoal volume\`.` },
   ];
+}
+
+function describeRestore(state: State, { claim, message }: VolumeTask): string {
+  const replace = allTasks(state).find((task) => task.action === 'replace' && moveTargetOf(task).name === claim.name);
+  const subject =
+    replace === undefined
+      ? `The claim ${claimText(claim)} is being restored, and its pods wait.`
+      : `The claim ${claimText(replace.claim)} is being restored into a new volume.`;
+  return `${subject}${message && ` The last attempt failed: ${message}.`}`;
 }
 
 function describe(state: State, volume: VolumeHealth): string {

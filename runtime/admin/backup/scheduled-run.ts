@@ -12,7 +12,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
-import { findRepository, forgetSnapshots } from '../../storage/tasks/restic.ts';
+import { forgetSnapshots, unlockRepository } from '../../storage/tasks/restic.ts';
 import { saveContents } from './contents.ts';
 import { backupDirectory, stampOf } from './directory.ts';
 import type { Member } from './duty.ts';
@@ -65,18 +65,26 @@ export async function dropOwnResults({ dir, name }: Member): Promise<void> {
 
 async function takeBackup(job: Job): Promise<BackupOutcome> {
   const { client, schedule, scheduleId, startedAtMs, signal } = job;
-  const { repository, pauseMsMax, keep } = schedule;
+  const { pauseMsMax, keep } = schedule;
   const tags = tagsOf(scheduleId, stampOf(startedAtMs));
   const directory = schedule.directory === null ? null : backupDirectory(schedule.directory, `shoal-${scheduleId}-`);
+  const missing: string[] = [];
+  let { repository } = schedule;
+  /** With a directory, the state is still worth saving. */
+  function goOnWithoutRepository(error: Error): void {
+    if (directory === null) throw error;
+    missing.push(error.message);
+    repository = null;
+  }
   await directory?.prepare();
-  // No pod is paused for a backup that would have nowhere to go.
-  if (repository !== null && directory === null) await findRepository(repository, signal);
+  if (repository !== null) await unlockRepository(repository, signal).catch(goOnWithoutRepository);
   const contents =
     repository === null ? undefined : await saveContents(client, { repository, pauseMsMax, tags, signal });
-  const missing = contents?.missing ?? [];
+  missing.push(...(contents?.missing ?? []));
   async function writeState(path: string): Promise<void> {
     await writeBackup(path, Buffer.from(schedule.key, 'base64'), () => client.stream(backupPath), contents);
-    if (repository !== null && contents !== undefined) await storeBackup(repository, path, contents, tags, signal);
+    if (repository !== null && contents !== undefined)
+      await storeBackup(repository, path, contents, tags, signal).catch(goOnWithoutRepository);
   }
   if (directory === null) await withTemporaryFile(writeState);
   else await writeState(directory.pathOf({ atMs: startedAtMs, isComplete: missing.length === 0 }));

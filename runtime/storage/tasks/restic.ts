@@ -64,14 +64,19 @@ export async function listSnapshots(repository: Repository, signal?: AbortSignal
   return (JSON.parse(listing) as ListedSnapshot[] | null) ?? [];
 }
 
-/** Removes the snapshots and the data that only they have. Locks that dead processes have left are removed first. */
+/** Removes the locks that restic finds stale. That of a prune whose node died would block every later backup. */
+export async function unlockRepository(repository: Repository, signal: AbortSignal): Promise<void> {
+  await findRepository(repository, signal);
+  await run(repository, restic('unlock'), { signal });
+}
+
+/** Removes the snapshots and the data that only they have. */
 export async function forgetSnapshots(
   repository: Repository,
   ids: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
   if (ids.length === 0) return;
-  await run(repository, restic('unlock'), { signal });
   await run(repository, restic('forget', '--quiet', '--prune', ...ids.slice(-forgottenMax)), { signal });
 }
 
