@@ -68,9 +68,10 @@ function page({ volumes, tasks }: VolumeList): string {
         .filter(({ message }) => message !== '')
         .map(({ node, message }) => `- ${claim ?? name}, copy on ${node}: ${message}`),
     ),
-    ...tasks.map(
-      ({ action, claim, phase, node, message }) =>
-        `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`,
+    ...tasks.map(({ action, claim, phase, node, message }) =>
+      action === 'replace'
+        ? `- ${claimText(claim)}: a restore in place is ${phase}`
+        : `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`,
     ),
   ].join('\n');
 }
