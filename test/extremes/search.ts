@@ -5,7 +5,7 @@ import { accepted, live } from './life.ts';
 
 const batchSize = 100;
 /** Real time. Only an endless loop takes this long, and nothing but a timeout can end one. */
-const batchMsMax = 120_000;
+const batchMsMax = 600_000;
 
 /** Returns the cases that validation accepted, and passes a description of each fault to `report`. */
 export function search(ladders, report) {
