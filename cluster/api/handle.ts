@@ -187,11 +187,12 @@ function* slices<T>(made: readonly T[]): Slices<T> { yield* made; }
 
 /** What changes is converted as it comes, one change after the other. */
 function convertingLater(result: Watching, conversions: Conversions): ApiResult {
-  const { watch } = result;
+  // `later` must not refer to the watch, whose initial events hold every object.
+  const { watch } = result, { encode } = watch;
   conversions.forget();
   const later: WatchRequest['later'] = (change, context) => {
     for (let round = 0; round < limits.conversionRoundsMax; round++) {
-      const lines = watch.encode(change, context.nowWallMs);
+      const lines = encode(change, context.nowWallMs);
       const wanted = conversions.missing(context.answers, context.uid);
       if (wanted === goOn) continue;
       conversions.forget();

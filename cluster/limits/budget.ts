@@ -19,6 +19,8 @@ const shares = {
   bodies: [1 / 16, apiLimits.bodiesBytesMax],
   /** Events that watchers haven't read yet, all together. */
   unreadEvents: [1 / 8, 512 * mebibyte],
+  /** What may be replaced while a list is being sent, which keeps it in memory. */
+  answers: [1 / 8, Infinity],
   /** Cached JSON of objects. */
   texts: [1 / 32, apiLimits.encodedBytesKept],
 } as const;

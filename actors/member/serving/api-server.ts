@@ -18,6 +18,7 @@ import type { PeerStatus } from '../status/status.ts';
 import { createAdmin } from './admin.ts';
 import { createActorQueries } from '../../node-api/actor-queries.ts';
 import type { ActorQueries } from '../../node-api/actor-queries.ts';
+import { dropStaleAnswers } from './cut-short.ts';
 import { createDashboardRoutes } from './dashboard/routes.ts';
 import { createUsageCache } from './dashboard/usage.ts';
 import { createFlows } from './flows.ts';
@@ -186,6 +187,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     status,
     client: serving.event,
     applied(applied) {
+      dropStaleAnswers(core);
       if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));
     },
     replaced: watches.expireAll,

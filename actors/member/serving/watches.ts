@@ -58,9 +58,11 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
   const groups = createInterest<Group>();
   const unsent = new Set<Group>();
 
-  function start(id: RequestId, watch: WatchRequest, headers: WatchRequest['headers'] = {}): boolean {
+  function start(id: RequestId, given: WatchRequest, headers: WatchRequest['headers'] = {}): boolean {
     if (open.size >= limits.watchesMax) return false;
-    core.ports.clients.open(id, 200, { ...watch.headers, ...headers }, watch.initial && cutShortOnFailure(core, watch.initial));
+    // The initial events keep their objects in memory, so the watch must not keep them.
+    const watch = { ...given, initial: null };
+    core.ports.clients.open(id, 200, { ...watch.headers, ...headers }, given.initial && cutShortOnFailure(core, given.initial));
     const missed = changesSince(core.state, watch.from, watch.prefix);
     const { later } = watch;
     const first = missed === 'expired' ? { error: expiredLine(watch.from, core.state) }

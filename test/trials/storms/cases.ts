@@ -27,13 +27,16 @@ export const cases = {
     },
   },
 
-  /** One large object that is rewritten again and again. */
+  /** One large object that is rewritten again and again, while clients begin to watch others of its kind. */
   hot: {
     async run(stage) {
       const updates = 500;
       const version = (n) => ({ metadata: { name: 'hot' }, data: { blob: megabyte(n) } });
       await stage.leader.json('POST', core('configmaps'), version(0));
-      for (let n = 1; n <= updates; n++) await stage.leader.json('PUT', core('configmaps/hot'), version(n));
+      for (let n = 1; n <= updates; n++) {
+ await stage.leader.json('PUT', core('configmaps/hot'), version(n));
+ stage.leader.send('GET', core('configmaps?watch=1&labelSelector=other'), undefined, 600_000).catch(() => {});
+}
       await takesWrites(stage);
       return `${updates} updates of 1 MB`;
     },
