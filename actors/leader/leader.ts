@@ -51,6 +51,7 @@ import { statefulSetController } from './controllers/statefulset/controller.ts';
 import { createAttachmentController } from './controllers/volume/attachments.ts';
 import { volumeClaimController } from './controllers/volume/claims.ts';
 import { defaultClassController } from './controllers/volume/default-class.ts';
+import { drainGuardController } from './controllers/volume/drain-guards.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
 import { createReplicatedVolumeController } from './controllers/volume/replicated/controller.ts';
@@ -115,6 +116,7 @@ const definitions: readonly ControllerDefinition[] = [
   ephemeralClaimController,
   volumeMatchingController,
   persistentVolumeController,
+  drainGuardController,
   imageController,
   volumeTaskController,
   cronJobController,

@@ -4,7 +4,7 @@ import { objectKey } from '../ids.ts';
 import type { Op } from '../objects/commands.ts';
 import { isReadyNode } from '../objects/conditions.ts';
 import { resources, updateOp } from '../objects/objects.ts';
-import { isHandingOver } from '../objects/replicated-class.ts';
+import { isHandingOver, minCopiesAnnotation } from '../objects/replicated-class.ts';
 import { storageNodeKey } from '../objects/replicated-volume.ts';
 import type { StorageNode } from '../objects/replicated-volume.ts';
 import type { Node } from '../objects/types.ts';
@@ -21,6 +21,53 @@ export function lastCopyProblem(state: State, node: string): string | null {
   const [first, ...others] = volumesRelyingOn(state, node, () => 1);
   if (first === undefined) return null;
   return `node ${node} holds the last good copy of ${volumeText(first)}${others.length === 0 ? '' : ` and of ${others.length} more`}`;
+}
+
+/**
+ * Why a drain of this node has to wait; null if it need not, or if the node isn't both ready and cordoned. Each volume
+ * must keep enough good copies for writes. Those on other cordoned nodes don't count: they may be shut down too.
+ */
+export function drainObstacle(state: State, node: Node): string | null {
+  if (!isHandingOver(node) || !isReadyNode(node)) return null;
+  const { name } = node.metadata;
+  const [first, ...others] = allVolumeHealth(state)
+    .flatMap((volume) => shortageWithout(state, volume, name) ?? [])
+    .sort((a, b) => Number(b.isHopeless) - Number(a.isHopeless));
+  if (first === undefined) return null;
+  const more = others.length === 0 ? '' : ` ${others.length} more volumes need the node; see \`shoal volume\`.`;
+  return `${first.message}.${more} To drain anyway and let writes wait, pass --disable-eviction`;
+}
+
+function shortageWithout(
+  state: State,
+  volume: VolumeHealth,
+  name: string,
+): { readonly message: string; readonly isHopeless: boolean } | null {
+  if (!volume.copies.some((copy) => copy.node === name && copy.current)) return null;
+  const others = volume.copies.flatMap((copy) => {
+    const node = copy.node === name ? null : get<Node>(state, objectKey(resources.nodes, '', copy.node));
+    return node === null ? [] : { ...copy, isCordoned: isHandingOver(node) };
+  });
+  const awaited = others.filter((copy) => copy.state !== 'InSync' || copy.isCordoned);
+  const good = others.length - awaited.length,
+    needed = volume.claim === null ? 1 : volume.requiredCopies;
+  if (good >= needed) return null;
+  const shortage = others.some((copy) => copy.state === 'InSync')
+    ? `${volumeText(volume)} needs ${needed} good ${needed === 1 ? 'copy' : 'copies'}, and has ${good} without node ${name}`
+    : `node ${name} holds the last good copy of ${volumeText(volume)}`;
+  if (awaited.length > 0) {
+    const copies = awaited.map((copy) => `${copy.node} (${copy.state === 'InSync' ? 'cordoned' : copy.state})`);
+    return { message: `${shortage}. Waiting for the copy on ${copies.join(' or ')}`, isHopeless: false };
+  }
+  if (canTakeCopy(state, volume, name))
+    return { message: `${shortage}. Waiting for a new copy on another node`, isHopeless: false };
+  const lower = `, or lower the minimum with \`kubectl annotate --overwrite pv ${volume.name} ${minCopiesAnnotation}=${good}\``;
+  return {
+    message:
+      `${shortage}. This drain can never finish, because no other node can take a copy. ` +
+      `Add or uncordon a node with room${good > 0 ? lower : ''}`,
+    isHopeless: true,
+  };
 }
 
 export interface LeaveObstacle {

@@ -4,6 +4,7 @@
 import { objectKey } from '../../ids.ts';
 import { quotaRefusal } from '../../state/quota.ts';
 import { escalation } from '../access/escalate.ts';
+import { opsWithCordon } from '../admission/drain-guard.ts';
 import { signerProblem } from '../admission/signers.ts';
 import { admission, mutate, validate } from '../admission/chain.ts';
 import { keepingTimes, ownedBy, ownersAfter, sentOwners } from '../apply/owners.ts';
@@ -250,7 +251,8 @@ export function replaceObject(
   if (dryRun) {
     return quotaProblem(writing, old, object) ?? answered(objectResponse(writing, object, 200, told));
   }
-  return updateCommand(writing, old, object, stated, (stored) => objectResponse(writing, stored, 200, told));
+  return updateCommand(writing, old, object, stated, (stored) => objectResponse(writing, stored, 200, told),
+    opsWithCordon(writing, old, object));
 }
 
 /** For dry runs: else `apply` decides. */

@@ -206,7 +206,7 @@ export function currentObject({ state, route }: Writing): KubeObject | null {
 /** Replaces `old` by `object`, then shows it. `stated`: the client named the revision that it knew. */
 export function updateCommand(
   writing: Writing, old: KubeObject, object: KubeObject, stated: boolean,
-  show: (stored: KubeObject) => ApiResponse,
+  show: (stored: KubeObject) => ApiResponse, alongside: readonly Op[] = [],
 ): ApiResult | Problem {
   const { resource, resourceName, namespace } = writing.route, { name } = old.metadata;
   const stored = fitted(storedForm(resource, object));
@@ -214,7 +214,7 @@ export function updateCommand(
   const key = objectKey(resourceName, namespace, name);
   const op: Op = { op: 'update', key, object: stored, expect: expectSame(old) };
   return {
-    type: 'command', ops: [op],
+    type: 'command', ops: [op, ...alongside],
     pending: {
       render(outcome) {
         const [now] = outcome.ok ? outcome.objects : [];
