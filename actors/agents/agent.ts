@@ -3,6 +3,7 @@
 import type { PeerId } from '../../cluster/ids.ts';
 import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
+import type { VolumeUse } from '../../cluster/objects/volume-use.ts';
 import type { HostEventOf, HostPortName } from '../../cluster/ports/host.ts';
 import type { Concerns } from '../../cluster/state/concerns.ts';
 import type { Change } from '../../cluster/state/types.ts';
@@ -45,8 +46,17 @@ export interface Siblings extends Reachability {
   beatNow(): void;
   /** The result of `unreachable` changed. */
   reachabilityChanged(): void;
+  claimUses(): readonly ClaimUse[];
   /** Starts a container under its pod's lease, or refuses. */
   startFenced(pod: Pod, start: ContainerStart): void;
+}
+
+/** The latest reading of a claim on this node. */
+export interface ClaimUse extends VolumeUse {
+  readonly namespace: string;
+  readonly name: string;
+  readonly capacityBytes: number;
+  readonly atMs: number;
 }
 
 export interface ContainerStart {

@@ -60,6 +60,8 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     beatNow: readinessChanged,
     unreachable: () => named('paths').call((paths) => paths.unreachable()) ?? [],
     reachabilityChanged: () => tell((agent) => agent.reachability?.()),
+    // A node without the volumes port has no meter.
+    claimUses: () => named('claim-meter').call((meter) => meter.claimUses?.()) ?? [],
     startFenced: (pod, start) =>
       named('fencing').ask(
         (fencing, done) => fencing.startContainer(pod, { ...start, done }),

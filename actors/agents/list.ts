@@ -22,8 +22,8 @@ import { createVolumeTaskAgent } from './volume-tasks/agent.ts';
 
 export const agentList = {
   kubelet: {
-    create: (services, { startFenced }) =>
-      createKubelet(services, recorderOf(services), { startContainer: startFenced }),
+    create: (services, { startFenced, claimUses }) =>
+      createKubelet(services, recorderOf(services), { startContainer: startFenced }, claimUses),
   },
   'restart-notice': { create: createRestartNotice },
   fencing: { create: (services) => createFencingAgent(services, recorderOf(services)), isUrgent: true },

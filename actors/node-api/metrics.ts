@@ -3,6 +3,7 @@
 import { versionInfo } from '../../cluster/api/model/version.ts';
 import { metricsText, single } from '../../cluster/metrics.ts';
 import type { Family, Sample } from '../../cluster/metrics.ts';
+import { claimMetrics } from '../agents/stats/claims.ts';
 import type { KubeletFigures } from '../agents/kubelet/kubelet.ts';
 import type { Core, ProcessFigures } from '../core/core.ts';
 
@@ -37,7 +38,10 @@ export const buildInfo: Family = {
 export const samplesOf = (label: string, values: Readonly<Record<string, number>>): readonly Sample[] =>
   Object.entries(values).map(([name, value]) => ({ labels: { [label]: name }, value }));
 
-export function ofKubelet(core: Core, { pods, containers, startSeconds }: KubeletFigures): readonly Family[] {
+export function ofKubelet(
+  core: Core,
+  { pods, containers, startSeconds, claims = [] }: KubeletFigures,
+): readonly Family[] {
   return [
     {
       name: 'kubelet_node_name',
@@ -58,6 +62,7 @@ export function ofKubelet(core: Core, { pods, containers, startSeconds }: Kubele
       help: 'Time from seeing a pod until it runs.',
       samples: startSeconds === undefined ? [] : [{ labels: {}, value: startSeconds }],
     },
+    ...claimMetrics(claims),
   ];
 }
 

@@ -91,6 +91,7 @@ export interface Problem {
     | 'ImageShortOfCopies'
     | 'QuorumInOneDomain'
     | 'VolumeOverCapacity'
+    | 'VolumeNearlyFull'
     | 'ProcessRuntime'
     | 'Pressure'
     | 'BrokenPath'

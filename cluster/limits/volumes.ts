@@ -22,6 +22,11 @@ export const volumeLimits = {
   /** Claims are measured this often, unless measuring would then take more than this share of the time. */
   claimCheckIntervalMs: 30_000,
   claimCheckTimeShareMax: 0.05,
+  /** A claim that is fuller is a problem. */
+  fullPercent: 90,
+  /** The log gets a claim's use again once that has changed by this share, and by at least so many bytes. */
+  useDriftShare: 0.01,
+  useDriftBytesMin: 2 ** 20,
   /** All ConfigMap, Secret, downward API and projected volumes of one pod, by default: 32 objects of the largest size. */
   podFilesBytesMax: 32 * 2 ** 20,
   /** Files in one projected volume, counted before duplicates are dropped. The peer holds the list in memory. */

@@ -156,6 +156,14 @@ export interface StorageNode extends KubeObject {
   readonly freeBytes: number;
 }
 
+/** The file of a copy, as its node finds it on its disk. */
+export interface CopyFile {
+  readonly volume: string;
+  readonly id: string;
+  readonly sizeBytes: number;
+  readonly writtenAtMs: number;
+}
+
 export const copyOn = (record: VolumeRecord, node: string | null): Copy | undefined =>
   record.copies.find((copy) => copy.node === node);
 export const writeSet = (record: VolumeRecord): readonly Copy[] =>

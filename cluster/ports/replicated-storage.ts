@@ -6,7 +6,8 @@
 // only once all of its stores have, and waits for a store that doesn't answer. The front is the block device. While
 // there is no writer it holds I/O, and it sends whatever was unacknowledged to the next one.
 
-import type { StoreAddress } from '../objects/replicated-volume.ts';
+import type { CopyFile, StoreAddress } from '../objects/replicated-volume.ts';
+import type { VolumeUse } from '../objects/volume-use.ts';
 
 /**
  * Every call gets one reply and is safe to repeat. What the calls start outlives the peer, and `status` finds it again.
@@ -20,7 +21,15 @@ export interface ReplicatedStoragePort {
 export type StorageCall = NodeCall | (VolumeCommand & { readonly volume: string });
 export type VolumeCommand = { readonly call: 'status' } | StoreCall | TransferCall | WriterCall | DeviceCall;
 
+/** These need no engine, and change nothing. */
+export type InventoryCall =
+  /** Replies with the `files` of all copies on the disk, sorted, whether or not a record names them. */
+  | { readonly call: 'list-copies' }
+  /** Replies with the `use` of the attachment's file system. Fails unless that is mounted. */
+  | { readonly call: 'measure'; readonly volume: string; readonly attachment: string };
+
 export type NodeCall =
+  | InventoryCall
   /** Replies with the `volumes` that have a store, a writer or a front here. Needs no engine, and starts nothing. */
   | { readonly call: 'list' }
   /** Replies with `freeBytes` for new copies. Fails if the engine can't run here, and says what to install or change. */
@@ -161,6 +170,8 @@ export interface StorageResult {
   readonly status?: StorageStatus;
   readonly volumes?: readonly string[];
   readonly freeBytes?: number;
+  readonly files?: readonly CopyFile[];
+  readonly use?: VolumeUse;
   readonly bytes?: number;
   readonly skippedBytes?: number;
 }

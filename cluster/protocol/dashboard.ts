@@ -182,6 +182,8 @@ export interface ClaimView extends Listed {
   readonly status: 'Unused' | 'Pending' | 'Lost' | 'Bound' | 'Healthy' | 'Degraded' | 'Blocked' | 'Unavailable';
   readonly storageClass: string;
   readonly sizeBytes: number;
+  /** Absent until its node has measured it. */
+  readonly use?: { readonly bytes: number; readonly percent: number; readonly isNearlyFull: boolean };
   /** Null unless it has a local or a replicated volume. Writes need `required` copies in sync. */
   readonly copies: {
     readonly required: number;

@@ -9,6 +9,7 @@ import type {
   Snapshot,
   SwapTask,
 } from '../objects/volume-task.ts';
+import type { VolumeUse } from '../objects/volume-use.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 
 export const volumesPath = '/shoal/v1/volumes';
@@ -22,6 +23,8 @@ export interface VolumeList {
 export interface VolumeSummary extends VolumeHealth {
   readonly type: 'local' | 'replicated';
   readonly storageClass: string;
+  /** As its node last measured it, to about 1%. */
+  readonly use?: VolumeUse | null;
   /** Its claim exists only for a pod or a move, or is gone. Backups leave it out. */
   readonly temporary: boolean;
 }

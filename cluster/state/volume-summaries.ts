@@ -9,6 +9,7 @@ import { claimKey, classNameOf, localVolumeOf, storage, volumeSize } from '../ob
 import type { PersistentVolume } from '../objects/storage.ts';
 import type { Node } from '../objects/types.ts';
 import { taskLabel } from '../objects/volume-task.ts';
+import { recordedUse } from '../objects/volume-use.ts';
 import type { VolumeSummary } from './volume-listing.ts';
 import { get, list } from './query.ts';
 import { recordOf, volumeHealth } from './replicated-volumes.ts';
@@ -29,6 +30,7 @@ export function volumeSummaries(state: State): readonly VolumeSummary[] {
         claim: claim === null ? null : `${namespace}/${name}`,
         type: local === null ? 'replicated' : 'local',
         storageClass: classNameOf(volume),
+        use: local === null && record === null ? null : recordedUse(volume),
         temporary:
           claim === null || controllerOf(claim)?.kind === 'Pod' || claim.metadata.labels?.[taskLabel] !== undefined,
       },

@@ -26,12 +26,14 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage
 import type { KubeEvent, KubeObject, Lease, Node, Pod } from '../objects/types.ts';
 import { isFinished, volumeTasks } from '../objects/volume-task.ts';
 import type { VolumeTask } from '../objects/volume-task.ts';
+import { useAnnotation } from '../objects/volume-use.ts';
 import { isWorkerNode } from '../objects/workers.ts';
 import type { WorkerRecord } from '../objects/workers.ts';
 import { boundVolumesOf } from '../state/csi.ts';
 import { leaseTermsOf } from '../state/fencing.ts';
 import { get, list, podsOnNode } from '../state/query.ts';
 import { alreadyExists, notFound, unexpected } from '../state/refusals.ts';
+import { recordOf } from '../state/replicated-volumes.ts';
 import { withRestoredSettings } from '../state/restore.ts';
 import type { State } from '../state/state.ts';
 import { unfinishedTask } from '../state/volume-tasks.ts';
@@ -87,7 +89,8 @@ const rules = new Map([
     allows: allowsLease,
   }),
   rule<PersistentVolume>(storage.volumes, {
-    owns: (volume, { node }) => localVolumeOf(volume)?.node === node,
+    owns: (volume, { node, state }) =>
+      (localVolumeOf(volume) ?? recordOf(state, volume.metadata.name)?.attachment)?.node === node,
     fields: ['metadata.annotations', 'metadata.finalizers'],
     allows: allowsVolume,
   }),
@@ -257,9 +260,11 @@ function allowsLease(lease: Lease, old: Lease | null, writer: Writer): boolean {
 function allowsVolume(volume: PersistentVolume, old: PersistentVolume | null): boolean {
   const before = old?.metadata.finalizers ?? [],
     now = volume.metadata.finalizers ?? [];
+  if (localVolumeOf(volume) === null)
+    return sameContent(now, before) && changesOnly(volume, old, (name) => name === useAnnotation);
   return (
     changesOnly(volume, old, (name) =>
-      [dataAnnotation, usedBytesAnnotation, 'shoal.dev/deleting-data-since'].includes(name),
+      [dataAnnotation, usedBytesAnnotation, useAnnotation, 'shoal.dev/deleting-data-since'].includes(name),
     ) &&
     (sameContent(now, before) ||
       sameContent(

@@ -3,6 +3,7 @@
 import { mebibytes } from '../../cluster/objects/volume-files.ts';
 import { claimText, isFinished } from '../../cluster/objects/volume-task.ts';
 import type { MoveTask, TaskPhase } from '../../cluster/objects/volume-task.ts';
+import { usedPercent } from '../../cluster/objects/volume-use.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type { TaskRequest, VolumeList, VolumeSummary } from '../../cluster/state/volume-listing.ts';
 import { openClient } from '../client/requests.ts';
@@ -54,6 +55,7 @@ function page({ volumes, tasks }: VolumeList): string {
     volume.claim ?? volume.name,
     volume.storageClass,
     sizeText(volume.sizeBytes),
+    volume.use ? `${mebibytes(volume.use.usedBytes)} (${usedPercent(volume.use)}%)` : '-',
     volume.health,
     `${volume.goodCopies}/${volume.wantedCopies}`,
     volume.attachedTo ?? '-',
@@ -62,7 +64,7 @@ function page({ volumes, tasks }: VolumeList): string {
   return [
     rows.length === 0
       ? 'There are no local or replicated volumes.'
-      : table(['CLAIM', 'CLASS', 'SIZE', 'HEALTH', 'GOOD', 'MOUNTED ON', 'COPIES'], rows),
+      : table(['CLAIM', 'CLASS', 'SIZE', 'USED', 'HEALTH', 'GOOD', 'MOUNTED ON', 'COPIES'], rows),
     ...sorted.flatMap(({ claim, name, copies }) =>
       copies
         .filter(({ message }) => message !== '')

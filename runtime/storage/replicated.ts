@@ -10,6 +10,7 @@ import type {
   StorageReply,
 } from '../../cluster/ports/replicated-storage.ts';
 import type { Engine } from './replicated/engine.ts';
+import { listCopies, measureMount } from './replicated/inventory.ts';
 import { runDirectory, startedVolumes } from './replicated/paths.ts';
 
 export interface ReplicatedStorageOptions {
@@ -36,6 +37,8 @@ export function createReplicatedStorage({
   }
   async function answer(call: StorageCall): Promise<StorageReply> {
     if (call.call === 'list') return { ok: true, volumes: startedVolumes(dir) };
+    if (call.call === 'list-copies') return { ok: true, files: await listCopies(dir) };
+    if (call.call === 'measure') return { ok: true, use: await measureMount(dir, call.volume, call.attachment) };
     engine ??= import('./replicated/engine.ts').then(({ openEngine }) =>
       openEngine(
         dir,

@@ -50,6 +50,7 @@ import { createStatsPages } from '../stats/pages.ts';
 import type { StatsPages } from '../stats/pages.ts';
 import { newDistribution, observe } from '../../../cluster/metrics.ts';
 import type { Distribution } from '../../../cluster/metrics.ts';
+import type { ClaimUse } from '../agent.ts';
 import type { FencingAgent } from '../fencing/agent.ts';
 import { createDeviceManager } from './devices.ts';
 import type { DeviceManager } from './devices.ts';
@@ -85,6 +86,7 @@ export interface KubeletFigures {
   readonly pods: number;
   /** From a pod's arrival on this node until it was reported as Running. */
   readonly startSeconds?: Distribution;
+  readonly claims?: readonly ClaimUse[];
   readonly containers: Readonly<Record<ContainerFact['state'], number>>;
 }
 
@@ -92,6 +94,7 @@ export const notListedReason = 'the container runtime has not listed its contain
 
 export function createKubelet(
   services: PeerServices, recorder: Recorder, fencing?: Pick<FencingAgent, 'startContainer'>,
+  claimUses: () => readonly ClaimUse[] = () => [],
 ): Kubelet {
   const supervised = createSupervisedPods(services, { create: createActor, failed: actorFailed });
   const pods = supervised.actors, nodeName = services.self.name;
@@ -110,7 +113,7 @@ export function createKubelet(
   const lookup = stateLookup(services);
   const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
   const usage = createUsageMeter(services, contexts);
-  const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure });
+  const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure, claimUses });
   const startSeconds = newDistribution([0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 300, 600, 1800, 3600]);
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
   let up = true, health = '', adopted = false, stopped = false;
@@ -349,7 +352,7 @@ export function createKubelet(
       const actor = pods.get(streams.podUid);
       return actor === undefined ? null : flowTarget(actor.context(), streams, port);
     },
-    usage, page, figures: () => ({ ...figuresOf([...pods.values()]), startSeconds }),
+    usage, page, figures: () => ({ ...figuresOf([...pods.values()]), startSeconds, claims: claimUses() }),
     stop() {
       stopped = true;
       machine.stop();

@@ -4,6 +4,7 @@ import { kubeletPageLimits } from '../../../cluster/limits/kubelet-pages.ts';
 import { metricsText } from '../../../cluster/metrics.ts';
 import type { NodeUsage, RuntimeUsage } from '../../../cluster/usage.ts';
 import type { PeerServices } from '../../core/services.ts';
+import type { ClaimUse } from '../agent.ts';
 import type { PodContext } from '../pod/context.ts';
 import { measureDisks, readPressure } from '../pressure/measure.ts';
 import type { DiskMeterParts } from '../pressure/measure.ts';
@@ -22,6 +23,7 @@ export type StatsPages = (path: string, done: PageDone) => void;
 
 export interface StatsParts extends DiskMeterParts {
   pods(): readonly PodContext[];
+  claimUses?(): readonly ClaimUse[];
   rates(done: (rates: NodeUsage | null) => void): void;
 }
 
@@ -83,7 +85,9 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
       case '/metrics/probes':
         return done(200, metricsText(probeMetrics(pods())));
       case '/stats/summary':
-        return parts.rates((rates) => fromSnapshot(done, (snapshot) => JSON.stringify(summaryOf(snapshot, rates))));
+        return parts.rates((rates) =>
+          fromSnapshot(done, (snapshot) => JSON.stringify(summaryOf(snapshot, rates, parts.claimUses?.()))),
+        );
       default:
         return done(404, `this node has no page ${path}`);
     }

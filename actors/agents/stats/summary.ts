@@ -4,10 +4,16 @@ import { rfc3339 } from '../../../cluster/objects/time.ts';
 import { ephemeralBytes } from '../pressure/victims.ts';
 import type { Supply } from '../../../cluster/ports/pressure.ts';
 import type { NodeUsage, PodUsage, UsageCounters, UsageDetails } from '../../../cluster/usage.ts';
+import type { ClaimUse } from '../agent.ts';
+import { claimSummaries } from './claims.ts';
 import type { PodStats, Snapshot } from './snapshot.ts';
 
 /** `rates` has the CPU use per second, which takes two readings. */
-export function summaryOf({ node, pods, signals, atMs }: Snapshot, rates: NodeUsage | null): object {
+export function summaryOf(
+  { node, pods, signals, atMs }: Snapshot,
+  rates: NodeUsage | null,
+  claims: readonly ClaimUse[] = [],
+): object {
   const time = rfc3339(atMs),
     pids = signals['pid.available'];
   return {
@@ -23,12 +29,13 @@ export function summaryOf({ node, pods, signals, atMs }: Snapshot, rates: NodeUs
         time,
         each,
         rates?.pods.find(({ uid }) => uid === each.pod.metadata.uid),
+        claims,
       ),
     ),
   };
 }
 
-function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined): object {
+function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined, claims: readonly ClaimUse[]): object {
   const {
     pod: { metadata, status },
     disk,
@@ -40,6 +47,10 @@ function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined):
     txBytes: transmit.bytes,
     txErrors: transmit.errors,
   }));
+  const volumes = [
+    ...Object.entries(disk?.volumes ?? {}).map(([name, usedBytes]) => ({ time, name, usedBytes })),
+    ...claimSummaries(stats.pod, claims),
+  ];
   return {
     podRef: { name: metadata.name, namespace: metadata.namespace, uid: metadata.uid },
     startTime: status?.startTime,
@@ -60,7 +71,7 @@ function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined):
     ...cpuAndMemory(time, stats, rates && sum(rates.containers.map(({ cpuNano }) => cpuNano))),
     network:
       interfaces.length === 0 ? undefined : { time, ...interfaces.find(({ name }) => name === 'eth0'), interfaces },
-    volume: disk && Object.entries(disk.volumes).map(([name, usedBytes]) => ({ time, name, usedBytes })),
+    volume: disk === undefined && volumes.length === 0 ? undefined : volumes,
     'ephemeral-storage': disk && { time, usedBytes: ephemeralBytes(disk) },
   };
 }

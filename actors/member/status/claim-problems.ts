@@ -1,17 +1,43 @@
-// The claims that hold more than their size, as `shoal status` lists them.
+// The claims that are nearly full or hold more than their size, as `shoal status` lists them.
 
 import { usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
 import { localVolumeOf, storage, volumeSize } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
 import { mebibytes } from '../../../cluster/objects/volume-files.ts';
+import { fullnessOf, usedPercent } from '../../../cluster/objects/volume-use.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
 
 /** More would bury the other problems. The largest come first. */
 const claimsMax = 5;
 
-export function claimProblems(state: State): { reason: 'VolumeOverCapacity'; message: string }[] {
+export interface ClaimProblem {
+  readonly reason: 'VolumeOverCapacity' | 'VolumeNearlyFull';
+  readonly message: string;
+}
+
+export const claimProblems = (state: State): ClaimProblem[] => [...overCapacity(state), ...nearlyFull(state)];
+
+function nearlyFull(state: State): ClaimProblem[] {
+  return volumeSummaries(state)
+    .flatMap(({ claim, type, sizeBytes, use }) => {
+      if (claim === null || !use || (type === 'local' && use.usedBytes > sizeBytes)) return [];
+      const fullness = fullnessOf(use),
+        remedy = type === 'local' ? 'expand it' : 'expand it and restart its pods';
+      if (fullness === null) return [];
+      return {
+        percent: usedPercent(use),
+        message: `Claim ${claim} ${fullness}. Delete some of its data, or ${remedy}.`,
+      };
+    })
+    .sort((a, b) => b.percent - a.percent)
+    .slice(0, claimsMax)
+    .map(({ message }) => ({ reason: 'VolumeNearlyFull', message }));
+}
+
+function overCapacity(state: State): ClaimProblem[] {
   const usedBytes = ({ metadata }: PersistentVolume): number => Number(metadata.annotations?.[usedBytesAnnotation]);
   return list<PersistentVolume>(state, storage.volumes)
     .filter(

@@ -2,7 +2,12 @@
 
 import { dirname, join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import type { StorageCall, StorageReply, StorageResult } from '../../../cluster/ports/replicated-storage.ts';
+import type {
+  InventoryCall,
+  StorageCall,
+  StorageReply,
+  StorageResult,
+} from '../../../cluster/ports/replicated-storage.ts';
 import { daemonEvents } from './daemon.ts';
 import { EngineError } from './failure.ts';
 import { volumePaths } from './paths.ts';
@@ -11,7 +16,7 @@ import { openVolume } from './volume.ts';
 import type { Volume } from './volume.ts';
 
 export interface Engine {
-  call(call: Exclude<StorageCall, { call: 'list' }>): Promise<StorageReply>;
+  call(call: Exclude<StorageCall, { call: 'list' } | InventoryCall>): Promise<StorageReply>;
   close(): void;
 }
 
@@ -23,7 +28,7 @@ export function openEngine(dir: string, host: () => string, changed: (volume: st
   }
   daemonEvents.on('exit', onExit);
 
-  async function carryOut(call: Exclude<StorageCall, { call: 'list' }>): Promise<StorageResult | void> {
+  async function carryOut(call: Exclude<StorageCall, { call: 'list' } | InventoryCall>): Promise<StorageResult | void> {
     const problem = ['capacity', 'open-store', 'start-writer'].includes(call.call) ? engineProblem() : null;
     if (problem !== null) throw new Error(problem);
     if (call.call === 'capacity') return { freeBytes: await freeBytes(dir) };

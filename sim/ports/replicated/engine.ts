@@ -1,11 +1,13 @@
 // The engine of replicated volumes on a simulated node. What it runs outlives the peer, but not a power cut.
 
+import type { VolumeUse } from '../../../cluster/objects/volume-use.ts';
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import type {
   DeviceCall,
   ReplicatedStoragePort,
   StorageCall,
   StorageReply,
+  StorageResult,
   StorageStatus,
   StoreCall,
 } from '../../../cluster/ports/replicated-storage.ts';
@@ -25,6 +27,8 @@ export interface SimEngine extends StorageHost {
   readonly files: Map<string, CopyFile>;
   isInstalled: boolean;
   diskBytes: number;
+  /** Of every file system that is mounted here. */
+  use: VolumeUse;
   /** A pod has been given this directory. */
   given(path: string, pod: string): void;
   /** Kills that process of one volume, or of all. */
@@ -71,6 +75,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
   function perform(call: StorageCall, reply: Reply): void {
     if (call.call === 'list') return reply({ ok: true, volumes: engine.volumes() });
     if (call.call === 'status') return reply({ ok: true, status: statusOf(call.volume) });
+    if (call.call === 'list-copies') return reply({ ok: true, files: listCopies() });
+    if (call.call === 'measure') return reply(measure(call.volume));
     if (!engine.isInstalled) return reply(failure('qemu-storage-daemon is not installed'));
     switch (call.call) {
       case 'capacity':
@@ -97,6 +103,16 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         return deviceCall(call.volume, call, reply);
     }
   }
+
+  function listCopies(): NonNullable<StorageResult['files']> {
+    return [...files.keys()].sort().map((path) => {
+      const [volume = '', id = ''] = path.split('/');
+      return { volume, id, sizeBytes: files.get(path)?.sizeBytes ?? 0, writtenAtMs: 0 };
+    });
+  }
+
+  const measure = (volume: string): StorageReply =>
+    devices.get(volume)?.front.path ? { ok: true, use: engine.use } : failure('it is not mounted');
 
   function statusOf(volume: string): StorageStatus {
     const store = stores.get(volume),
@@ -211,6 +227,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     stores,
     faults: { 'bad-disk': 0, paused: 0, isolated: 0 },
     isInstalled: true,
+    use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },
     diskBytes: 2 ** 44,
     open(deliver) {
       changed = (volume) => deliver({ type: 'host', port: 'replicatedStorage', event: { changed: volume } });

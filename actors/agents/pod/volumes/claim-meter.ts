@@ -1,20 +1,33 @@
-// Measures this node's local volumes, and names the claims that hold more than their size. Nothing enforces that
-// size, and no eviction frees the space, so the operator has to know.
+// Measures this node's local volumes and the replicated ones that it has mounted. It warns of claims that are nearly
+// full, and of local ones that hold more than their size: nothing enforces that, and no eviction frees the space.
 
 import { setup } from 'xstate';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
 import { usedBytesAnnotation } from '../../../../cluster/objects/local-data.ts';
+import { updateOp } from '../../../../cluster/objects/objects.ts';
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
-import { claimKey, localVolumeOf, volumeKey, volumeSize } from '../../../../cluster/objects/storage.ts';
+import { claimKey, localVolumeOf, storage, volumeKey, volumeSize } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
 import { mebibytes } from '../../../../cluster/objects/volume-files.ts';
-import { get } from '../../../../cluster/state/query.ts';
+import { fullnessOf, hasDrifted, recordedUse, useAnnotation, useText } from '../../../../cluster/objects/volume-use.ts';
+import type { VolumeUse } from '../../../../cluster/objects/volume-use.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
 import { createRecorder } from '../../../core/recorder.ts';
 import { startRoot } from '../../../core/root.ts';
 import type { PeerServices } from '../../../core/services.ts';
-import type { Agent } from '../../agent.ts';
+import type { Agent, ClaimUse } from '../../agent.ts';
 import { callVolumes, hasVolumesPort } from './calls.ts';
-import { localVolumesOn, recordData } from './local-data.ts';
+import { callEngine } from './engine-calls.ts';
+import { withDataRecord } from './local-data.ts';
+
+export interface ClaimMeter extends Agent {
+  /** The latest readings of the bound claims on this node. */
+  claimUses(): readonly ClaimUse[];
+}
 
 interface Rounds {
   /** Ends with a `measured` or an `empty` event. */
@@ -41,22 +54,31 @@ const meterMachine = setup({
   },
 });
 
-/** A recorded size is renewed once it is off by this share, so that a growing volume costs few writes. */
+/** A size beyond the capacity is recorded again once it is off by this share. */
 const driftShareMax = 0.1;
 
-export function createClaimMeter(services: PeerServices): Agent | null {
+export function createClaimMeter(services: PeerServices): ClaimMeter | null {
   if (!hasVolumesPort(services)) return null;
-  const recorder = createRecorder(services, 'local-provisioner', services.self.name);
+  const { name: node } = services.self;
+  const recorder = createRecorder(services, 'claim-meter', node);
+  /** By the name of the volume. */
+  const readings = new Map<string, VolumeUse & { readonly atMs: number }>();
   let tookMs = 0,
     stopped = false;
   const pauseMs = (): number =>
     Math.max(volumeLimits.claimCheckIntervalMs, tookMs / volumeLimits.claimCheckTimeShareMax);
   const actor = startRoot(meterMachine, { id: 'claim-meter', clock: services.clock, input: { measure, pauseMs } });
   const find = (name: string): PersistentVolume | null => get<PersistentVolume>(services.state(), volumeKey(name));
+  const isHere = (volume: PersistentVolume | null): volume is PersistentVolume =>
+    volume !== null &&
+    (localVolumeOf(volume) ?? recordOf(services.state(), volume.metadata.name)?.attachment)?.node === node;
+  const volumesHere = (): PersistentVolume[] =>
+    list<PersistentVolume>(services.state(), storage.volumes).filter(isHere);
 
   function measure(): void {
-    const volumes = localVolumesOn(services),
+    const volumes = volumesHere(),
       startMs = services.nowMs();
+    for (const name of readings.keys()) if (!isHere(find(name))) readings.delete(name);
     function next(): void {
       if (stopped) return;
       const volume = volumes.shift();
@@ -64,11 +86,9 @@ export function createClaimMeter(services: PeerServices): Agent | null {
         tookMs = services.nowMs() - startMs;
         return actor.send({ type: 'measured' });
       }
-      const handle = localVolumeOf(volume)?.handle ?? '';
-      callVolumes(services, { call: 'measure-local', handle }, (reply) => {
-        const bytes = reply.ok ? reply.bytes?.[handle] : undefined,
-          latest = find(volume.metadata.name);
-        if (bytes !== undefined && latest?.metadata.uid === volume.metadata.uid && !stopped) report(latest, bytes);
+      measureVolume(services, volume, (use) => {
+        const latest = find(volume.metadata.name);
+        if (use !== undefined && latest?.metadata.uid === volume.metadata.uid && !stopped) report(latest, use);
         next();
       });
     }
@@ -76,30 +96,46 @@ export function createClaimMeter(services: PeerServices): Agent | null {
     else next();
   }
 
-  function report(volume: PersistentVolume, bytes: number): void {
-    const isOver = bytes > (quantityValue(volumeSize(volume)) ?? Infinity);
-    const recorded = Number(volume.metadata.annotations?.[usedBytesAnnotation] ?? 0);
-    if (isOver && Math.abs(bytes - recorded) <= recorded * driftShareMax) return;
-    // A write that fails is repeated in the next round.
-    recordData(services, volume, isOver ? bytes : undefined, () => {});
-    if (!isOver) return;
+  function report(volume: PersistentVolume, use: VolumeUse): void {
+    readings.set(volume.metadata.name, { ...use, atMs: services.wallMs() });
     const { namespace, name = '' } = volume.spec.claimRef ?? {};
-    recorder.event(
-      get(services.state(), claimKey(namespace, name)) ?? volume,
-      'Warning',
-      'VolumeOverCapacity',
-      `The volume holds ${mebibytes(bytes)} on node ${services.self.name}, more than its size of ${volumeSize(volume)}`,
-    );
+    const warn = (reason: string, message: string): void =>
+      recorder.event(get(services.state(), claimKey(namespace, name)) ?? volume, 'Warning', reason, message);
+    const isLocal = localVolumeOf(volume) !== null,
+      isOver = isLocal && use.usedBytes > sizeOf(volume);
+    let next = volume;
+    const recordedBytes = Number(volume.metadata.annotations?.[usedBytesAnnotation] ?? 0);
+    if (isLocal && !(isOver && Math.abs(use.usedBytes - recordedBytes) <= recordedBytes * driftShareMax)) {
+      next = withDataRecord(volume, isOver ? use.usedBytes : undefined);
+      if (isOver)
+        warn(
+          'VolumeOverCapacity',
+          `The volume holds ${mebibytes(use.usedBytes)} on node ${node}, more than its size of ${volumeSize(volume)}`,
+        );
+    }
+    if (levelOf(services.state()) >= featureLevels.checkedCopies && hasDrifted(recordedUse(volume), use)) {
+      next = withAt(next, 'metadata.annotations', { ...next.metadata.annotations, [useAnnotation]: useText(use) });
+      if (!isOver && fullnessOf(use) !== null) warn('VolumeNearlyFull', `The volume ${fullnessOf(use)}`);
+    }
+    // A write that fails is repeated in the next round.
+    if (next !== volume) services.submit([updateOp(storage.volumes, volume, next)], null, () => {});
   }
 
   return {
+    claimUses: () =>
+      [...readings].flatMap(([volumeName, reading]) => {
+        const volume = find(volumeName);
+        if (!isHere(volume) || volume.status?.phase !== 'Bound') return [];
+        const { namespace = '', name = '' } = volume.spec.claimRef ?? {};
+        const capacityBytes =
+          localVolumeOf(volume) === null ? reading.usedBytes + reading.availableBytes : sizeOf(volume);
+        return { ...reading, namespace, name, capacityBytes };
+      }),
     start() {
-      if (localVolumesOn(services).length > 0) actor.send({ type: 'found' });
+      if (volumesHere().length > 0) actor.send({ type: 'found' });
     },
     changes({ volumes = [] }) {
-      const isHere = (volume: PersistentVolume | null): boolean =>
-        volume !== null && localVolumeOf(volume)?.node === services.self.name;
-      if ([...volumes].map(find).some(isHere)) actor.send({ type: 'found' });
+      if (volumes.map(find).some(isHere)) actor.send({ type: 'found' });
     },
     stop() {
       stopped = true;
@@ -107,4 +143,26 @@ export function createClaimMeter(services: PeerServices): Agent | null {
       actor.stop();
     },
   };
+}
+
+const sizeOf = (volume: PersistentVolume): number => quantityValue(volumeSize(volume)) ?? 0;
+
+function measureVolume(
+  services: PeerServices,
+  volume: PersistentVolume,
+  done: (use: VolumeUse | undefined) => void,
+): void {
+  const { name } = volume.metadata;
+  const handle = localVolumeOf(volume)?.handle;
+  if (handle === undefined) {
+    const attachment = recordOf(services.state(), name)?.attachment;
+    if (attachment?.report?.state !== 'mounted') return done(undefined);
+    return callEngine(services, { call: 'measure', volume: name, attachment: attachment.id }, (reply) =>
+      done(reply.ok ? reply.use : undefined),
+    );
+  }
+  callVolumes(services, { call: 'measure-local', handle }, (reply) => {
+    const usedBytes = reply.ok ? reply.bytes?.[handle] : undefined;
+    done(usedBytes === undefined ? undefined : { usedBytes, availableBytes: Math.max(0, sizeOf(volume) - usedBytes) });
+  });
 }

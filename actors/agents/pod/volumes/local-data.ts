@@ -29,7 +29,7 @@ export function setUpLocalVolume(
     const volume = reply.ok && source.mustExist !== true ? unrecorded() : undefined;
     if (volume === undefined) return done(reply);
     // Another pod of the claim may get there first.
-    recordData(services, volume, undefined, (ok) =>
+    services.submit([updateOp(storage.volumes, volume, withDataRecord(volume))], null, ({ ok }) =>
       done(
         ok || unrecorded() === undefined
           ? reply
@@ -43,19 +43,14 @@ export function setUpLocalVolume(
 }
 
 /** Records that the volume's directory exists, and its size if that is over the capacity. */
-export function recordData(
-  services: PeerServices,
-  volume: PersistentVolume,
-  usedBytes: number | undefined,
-  done: (ok: boolean) => void,
-): void {
+export function withDataRecord(volume: PersistentVolume, usedBytes?: number): PersistentVolume {
   const { [usedBytesAnnotation]: _, ...others } = volume.metadata.annotations ?? {};
   const annotations = {
     ...others,
     [dataAnnotation]: 'created',
     ...(usedBytes !== undefined && { [usedBytesAnnotation]: String(usedBytes) }),
   };
-  if (sameContent(annotations, volume.metadata.annotations)) return done(true);
-  const changed = { ...volume, metadata: { ...volume.metadata, annotations } };
-  services.submit([updateOp(storage.volumes, volume, changed)], null, ({ ok }) => done(ok));
+  return sameContent(annotations, volume.metadata.annotations)
+    ? volume
+    : { ...volume, metadata: { ...volume.metadata, annotations } };
 }

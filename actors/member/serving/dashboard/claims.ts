@@ -4,6 +4,7 @@ import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
 import { classKey, classNameOf, selectedNodeAnnotation } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+import { fullnessOf, usedPercent } from '../../../../cluster/objects/volume-use.ts';
 import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -24,6 +25,13 @@ export function claimView(state: State, claim: PersistentVolumeClaim, volume: Vo
     cause: cause.slice(0, dashboardLimits.causeCharsMax),
     storageClass: classNameOf(claim),
     sizeBytes: quantityValue(status?.capacity?.['storage'] ?? spec.resources?.requests?.['storage'] ?? '0') ?? 0,
+    ...(volume?.use && {
+      use: {
+        bytes: volume.use.usedBytes,
+        percent: usedPercent(volume.use),
+        isNearlyFull: fullnessOf(volume.use) !== null,
+      },
+    }),
     copies:
       volume === undefined
         ? null

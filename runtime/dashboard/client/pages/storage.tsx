@@ -36,7 +36,7 @@ export function StoragePage({ view, route }: PageProps): VNode {
         {shown.length === 0 ? (
           <NoneListed title="No claims" isFiltered={view.claims.length > 0} />
         ) : (
-          <Table columns={['Claim', 'Status', 'Namespace', 'Class', 'Size', 'Copies', 'Used by']}>
+          <Table columns={['Claim', 'Status', 'Namespace', 'Class', 'Size', 'In use', 'Copies', 'Used by']}>
             {shown.map((claim) => (
               <ClaimRow
                 key={qualifiedName(claim)}
@@ -73,6 +73,17 @@ function ClaimRow({ claim, pods }: { claim: ClaimView; pods: readonly ShownPod[]
       <td>{claim.namespace}</td>
       <td>{claim.storageClass || '–'}</td>
       <td>{bytes(claim.sizeBytes)}</td>
+      <td>
+        {claim.use === undefined ? (
+          '–'
+        ) : (
+          <span class="status">
+            <i class={`mark ${claim.use.isNearlyFull ? 'warn' : 'good'}`} />
+            {bytes(claim.use.bytes)}
+            <small>{claim.use.percent}%</small>
+          </span>
+        )}
+      </td>
       <td>
         <Lines lines={copies} />
       </td>
