@@ -74,6 +74,8 @@ export const replicatedLimits = {
   provisionRetryMs: 5_000,
   /** How often a node looks for the engine and measures its free space. */
   capacityPollMs: 10_000,
+  /** Leftover files that a node reports, of about 130 bytes each. Others show once some are pruned. */
+  leftoversMax: 256,
   /** Free space is reported again once it has changed by this share, and by the size of the smallest volume. */
   capacityChangePercent: 5,
 } as const;

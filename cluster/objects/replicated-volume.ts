@@ -4,6 +4,8 @@
 
 import { objectKey, resourceName } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
+import { newborn } from './objects.ts';
+import type { Birth } from './objects.ts';
 import type { KubeObject } from './types.ts';
 
 export const volumeRecords = resourceName('_shoal/replicatedvolumes');
@@ -46,6 +48,8 @@ export interface VolumeRecord extends KubeObject {
   /** Copies that their nodes have yet to delete. */
   readonly retired: readonly { readonly node: string; readonly id: string }[];
   readonly comparison: Comparison | null;
+  /** The copies of a `deleted` record whose files stay, because its PersistentVolume was deleted under `Retain`. */
+  readonly retained?: readonly Copy[];
 }
 
 export interface Copy {
@@ -154,6 +158,8 @@ export interface StorageNode extends KubeObject {
   /** Why the node can neither hold nor mount such volumes, and what to do about it. */
   readonly problem: string | null;
   readonly freeBytes: number;
+  /** The files on its disk that no record named as its copy. From feature level 4. */
+  readonly leftovers?: readonly CopyFile[];
 }
 
 /** The file of a copy, as its node finds it on its disk. */
@@ -163,6 +169,50 @@ export interface CopyFile {
   readonly sizeBytes: number;
   readonly writtenAtMs: number;
 }
+
+/** The record of a volume that has no copies yet. */
+export const newRecord = (
+  name: string,
+  wanted: Pick<VolumeRecord, 'sizeBytes' | 'wantedCopies' | 'requiredCopies'>,
+  birth: Birth,
+): VolumeRecord =>
+  newborn(
+    {
+      apiVersion: 'shoal.dev/v1',
+      kind: 'ReplicatedVolume',
+      metadata: { name },
+      ...wanted,
+      formattedBytes: 0,
+      epoch: 0,
+      key: '',
+      phase: 'blocked' as const,
+      primary: null,
+      mark: 0,
+      checkpoint: 0,
+      identical: true,
+      serial: 0,
+      copies: [],
+      attachment: null,
+      retired: [],
+      comparison: null,
+    },
+    birth,
+  );
+
+export const newCopy = (node: string, id: string, inSync: boolean): Copy => ({
+  node,
+  id,
+  inSync,
+  role: 'idle',
+  session: null,
+  run: null,
+  restarted: false,
+  base: null,
+  lastMark: 0,
+  caughtUp: null,
+  fault: null,
+  report: null,
+});
 
 export const copyOn = (record: VolumeRecord, node: string | null): Copy | undefined =>
   record.copies.find((copy) => copy.node === node);

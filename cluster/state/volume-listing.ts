@@ -10,6 +10,7 @@ import type {
   SwapTask,
 } from '../objects/volume-task.ts';
 import type { VolumeUse } from '../objects/volume-use.ts';
+import type { Leftover } from './leftovers.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 
 export const volumesPath = '/shoal/v1/volumes';
@@ -17,6 +18,32 @@ export const volumesPath = '/shoal/v1/volumes';
 export interface VolumeList {
   readonly volumes: readonly VolumeSummary[];
   readonly tasks: readonly TaskSummary[];
+  /** Absent before release 0.4.0. */
+  readonly leftovers?: readonly Leftover[];
+}
+
+/** `id` may be empty if the node has the volume's copy, or just one leftover of it. */
+export interface SalvageRequest {
+  readonly volume: string;
+  readonly node: string;
+  readonly id: string;
+  readonly dryRun?: boolean;
+}
+
+export interface SalvageAnswer {
+  readonly id: string;
+  readonly sizeBytes: number;
+  /** What the copy may lack. */
+  readonly loss: string;
+  /** The other copies are made anew from this one. */
+  readonly rebuilds: boolean;
+}
+
+/** A name is that of a leftover file, or of a volume for all of its leftovers. */
+export interface PruneRequest {
+  readonly names: readonly string[];
+  readonly force?: boolean;
+  readonly dryRun?: boolean;
 }
 
 /** A local volume is shown as one with a single copy. */

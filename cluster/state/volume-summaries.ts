@@ -19,8 +19,11 @@ import type { State } from './state.ts';
 export function volumeSummaries(state: State): readonly VolumeSummary[] {
   return list<PersistentVolume>(state, storage.volumes).flatMap((volume): VolumeSummary[] => {
     const local = localVolumeOf(volume),
-      record = recordOf(state, volume.metadata.name);
-    if ((local === null && !isReplicatedVolume(volume)) || record?.phase === 'deleted') return [];
+      stored = recordOf(state, volume.metadata.name);
+    // While leftovers are pruned, a volume without copies has such a record too.
+    const record = stored?.phase === 'deleted' ? null : stored;
+    if ((local === null && !isReplicatedVolume(volume)) || (record !== stored && volume.status?.phase === 'Released'))
+      return [];
     const { namespace, name = '', uid } = volume.spec.claimRef ?? {};
     const found = get(state, claimKey(namespace, name)),
       claim = found?.metadata.uid === uid ? found : null;

@@ -2,6 +2,7 @@
 
 import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../objects/shape.ts';
 import type { Shape } from '../objects/shape.ts';
+import { timeMsMax } from '../objects/time.ts';
 
 const transfer: Shape = (value) =>
   having({ node: text, export: text })(value) &&
@@ -34,7 +35,23 @@ export const isAttachmentReport = orNull(
   }),
 );
 
-export const isStorageReport = having({ problem: orNull(text), freeBytes: count });
+/** Its names become part of a path, and a date is made of its time. */
+const copyFile = having({
+  volume: isFileName,
+  id: isFileName,
+  sizeBytes: count,
+  writtenAtMs: (value) => count(value) && Number(value) <= timeMsMax,
+});
+
+function isFileName(value: unknown): boolean {
+  return typeof value === 'string' && /^\w[\w-]{0,252}$/.test(value);
+}
+
+export const isStorageReport = having({
+  problem: orNull(text),
+  freeBytes: count,
+  leftovers: optional(listOf(copyFile)),
+});
 
 export const isAddressCheck = having({ phase: oneOf('active', 'refused'), usedBy: optional(text) });
 

@@ -106,7 +106,12 @@ const rules = new Map([
     fields: ['metadata.ownerReferences', 'spec'],
     allows: isOwnedByNode,
   }),
-  rule(storageNodes, { owns: hasOwnName, creates: true, fields: ['problem', 'freeBytes'], allows: isStorageReport }),
+  rule(storageNodes, {
+    owns: hasOwnName,
+    creates: true,
+    fields: ['problem', 'freeBytes', 'leftovers'],
+    allows: isStorageReport,
+  }),
   rule<VolumeRecord>(volumeRecords, {
     owns: ({ copies, retired, attachment }, { node }) =>
       [...copies, ...retired, attachment].some((each) => each?.node === node),

@@ -4,6 +4,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { addSourceFlags } from './backup-flags.ts';
 import type { VolumeRestoreFlags } from './volume-restore.ts';
+import type { PruneFlags, SalvageFlags } from './volume-salvage.ts';
 import type { CompareFlags, ListFlags, MoveFlags } from './volume.ts';
 
 type AddFlags = (command: Command) => Command;
@@ -34,6 +35,17 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
     .action(async (claim: string, flags: VolumeRestoreFlags) =>
       (await import('./volume-restore.ts')).restore(claim, flags),
     );
+  withClaim(volume.command('salvage'), '<claim>')
+    .description('start a replicated claim from a copy of your choice, also a stale or leftover one')
+    .option('--from <copy>', 'the node of the copy, or a leftover file as `shoal volume` lists it')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (claim: string, flags: SalvageFlags) => (await import('./volume-salvage.ts')).salvage(claim, flags));
+  clientFlags(volume.command('prune'))
+    .description('delete leftover files of replicated volumes')
+    .argument('<names...>', 'files as `shoal volume` lists them, or a volume for all of its leftovers')
+    .option('--force', "delete even a volume's last copy")
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (names: string[], flags: PruneFlags) => (await import('./volume-salvage.ts')).prune(names, flags));
   withClaim(volume.command('move'), '<claim>')
     .description('move a local claim to a replicated volume; its pods stop meanwhile')
     .option('--class <name>', 'the StorageClass to move it to (default: replicated)')

@@ -1,9 +1,12 @@
 // `shoal volume`: lists volumes with their copies, compares those, and moves a local claim to a replicated volume.
 
+import { rfc3339 } from '../../cluster/objects/time.ts';
 import { mebibytes } from '../../cluster/objects/volume-files.ts';
 import { claimText, isFinished } from '../../cluster/objects/volume-task.ts';
 import type { MoveTask, TaskPhase } from '../../cluster/objects/volume-task.ts';
 import { usedPercent } from '../../cluster/objects/volume-use.ts';
+import { leftoverName } from '../../cluster/state/leftovers.ts';
+import type { Leftover } from '../../cluster/state/leftovers.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type { TaskRequest, VolumeList, VolumeSummary } from '../../cluster/state/volume-listing.ts';
 import { openClient } from '../client/requests.ts';
@@ -46,10 +49,25 @@ export async function list(claim: string | undefined, flags: ListFlags): Promise
   const tasks = all.tasks.filter(
     (task) => !isFinished(task) && (claim === undefined || claimText(task.claim) === volumes[0]?.claim),
   );
-  console.log(flags.output === 'json' ? JSON.stringify({ volumes, tasks }, null, 2) : page({ volumes, tasks }));
+  const leftovers = (all.leftovers ?? []).filter(({ volume }) => claim === undefined || volume === volumes[0]?.name);
+  const shown = { volumes, tasks, leftovers };
+  console.log(flags.output === 'json' ? JSON.stringify(shown, null, 2) : page(shown));
 }
 
-function page({ volumes, tasks }: VolumeList): string {
+export function leftoverTable(files: readonly Leftover[], volumes: readonly VolumeSummary[]): string {
+  const rows = files.map((file) => [
+    leftoverName(file),
+    sizeText(file.sizeBytes),
+    rfc3339(file.writtenAtMs),
+    volumes.find(({ name }) => name === file.volume)?.claim ?? '-',
+    file.isBeingDeleted ? 'Deleting' : file.current ? 'Retained' : 'Unused',
+  ]);
+  return table(['LEFTOVER FILE', 'SIZE', 'LAST WRITTEN', 'CLAIM', 'STATE'], rows);
+}
+
+const leftoverAdvice = '`shoal volume salvage` starts a claim from such a file, and `shoal volume prune` deletes it.';
+
+function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
   const sorted = volumes.toSorted((a, b) => ((a.claim ?? a.name) < (b.claim ?? b.name) ? -1 : 1));
   const rows = sorted.map((volume) => [
     volume.claim ?? volume.name,
@@ -75,6 +93,7 @@ function page({ volumes, tasks }: VolumeList): string {
         ? `- ${claimText(claim)}: a restore in place is ${phase}`
         : `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`,
     ),
+    ...(leftovers.length === 0 ? [] : ['', leftoverTable(leftovers, volumes), leftoverAdvice]),
   ].join('\n');
 }
 

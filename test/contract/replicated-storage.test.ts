@@ -146,6 +146,21 @@ step('only a format makes a file system, and a second one keeps it', async () =>
   assert.is(await readFile(await pathOn(a, 'kept'), 'utf8'), 'kept');
 });
 
+step('it lists its copies, and measures a file system only while that is mounted', async () => {
+  const [a] = nodes;
+  writeFileSync(join(a.dir, 'volumes', 'not a copy.img'), '');
+  const [{ writtenAtMs, ...file }, ...others] = (await a.must('list-copies')).files;
+  rmSync(join(a.dir, 'volumes', 'not a copy.img'));
+  assert.equal(file, { volume, id: 'a', sizeBytes });
+  assert.equal(others, []);
+  assert.ok(Math.abs(Date.now() - writtenAtMs) < 3_600_000);
+  const { use } = await a.must('measure', { attachment: 'first' }),
+    { blocks, bfree, bsize, ffree } = await statfs(await pathOn(a, ''));
+  assert.is(use.usedBytes, (blocks - bfree) * bsize);
+  assert.is(use.inodesFree, ffree);
+  assert.not.ok((await a.call('measure', { attachment: 'other' })).ok);
+});
+
 step('a restarted peer finds its daemons', async () => {
   const before = await nodes[0].status();
   nodes[0] = nodeIn('a');

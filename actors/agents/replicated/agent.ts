@@ -14,7 +14,7 @@ import { list } from '../../../cluster/state/query.ts';
 import { isReplicatedClaim, recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Agent } from '../agent.ts';
-import { createCapacityReporter } from './capacity.ts';
+import { createCapacityReporter, findLeftovers } from './capacity.ts';
 import type { CapacityReporter } from './capacity.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
 import { involves } from './view.ts';
@@ -46,6 +46,9 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     callEngine(services, { call: 'list' }, (reply) => {
       if (started && reply.ok) for (const volume of reply.volumes ?? []) wake(volume);
     });
+    findLeftovers(services, (files) => {
+      if (started && capacity === null && files?.length) startReports();
+    });
   }
 
   function wake(name: string, isAdopted = false): void {
@@ -66,10 +69,11 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     const state = services.state();
     if (capacity !== null || levelOf(state) < featureLevels.nodeHealth) return;
     // A worker sees no other node's claims, but it sees that the others report their space.
-    const isInUse =
-      state.objects.count(volumeRecords) > 0 ||
-      (services.self.isWorker === true && state.objects.count(storageNodes) > 0);
-    if (!isInUse && !claims.some((claim) => isReplicatedClaim(state, claim))) return;
+    const isInUse = state.objects.count(volumeRecords) > 0 || state.objects.count(storageNodes) > 0;
+    if (isInUse || claims.some((claim) => isReplicatedClaim(state, claim))) startReports();
+  }
+
+  function startReports(): void {
     capacity = createCapacityReporter(services);
     capacity.measure();
   }

@@ -1,11 +1,16 @@
-// Tells the cluster whether this node can hold replicated volumes, and how much space it has for them.
+// Tells the cluster whether this node can hold replicated volumes, how much space it has for them, and which
+// leftover files take some of it.
 
+import { sameContent } from '../../../cluster/canonical.ts';
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { createOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { storageNodeKey, storageNodes } from '../../../cluster/objects/replicated-volume.ts';
-import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
+import type { CopyFile, StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { isInUse } from '../../../cluster/state/leftovers.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -24,14 +29,17 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
   const { name } = services.self;
   const sync = (): void =>
     callEngine(services, { call: 'capacity' }, (reply) =>
-      report(reply, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })),
+      findLeftovers(services, (leftovers) =>
+        report(reply, leftovers, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })),
+      ),
     );
   const actor = startRoot(capacityMachine, { id: 'replicated-capacity', clock: services.clock, input: { sync } });
 
-  function report(reply: StorageReply, done: (ok: boolean) => void): void {
-    const found = reply.ok
-      ? { problem: null, freeBytes: reply.freeBytes ?? 0 }
-      : { problem: reply.message, freeBytes: 0 };
+  function report(reply: StorageReply, leftovers: readonly CopyFile[] | null, done: (ok: boolean) => void): void {
+    const found = {
+      ...(reply.ok ? { problem: null, freeBytes: reply.freeBytes ?? 0 } : { problem: reply.message, freeBytes: 0 }),
+      ...(leftovers !== null && { leftovers }),
+    };
     const state = services.state(),
       known = get<StorageNode>(state, storageNodeKey(name));
     // The leader deletes the report of a node that it doesn't know.
@@ -53,10 +61,24 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
   return { measure: () => actor.send({ type: 'changed' }), stop: () => actor.stop() };
 }
 
-function isCloseTo(known: StorageNode, { problem, freeBytes }: Pick<StorageNode, 'problem' | 'freeBytes'>): boolean {
+/** Null if they can't be listed, or not reported yet. */
+export function findLeftovers(services: PeerServices, done: (files: readonly CopyFile[] | null) => void): void {
+  if (levelOf(services.state()) < featureLevels.checkedCopies) return done(null);
+  callEngine(services, { call: 'list-copies' }, (reply) => {
+    if (!reply.ok) return done(null);
+    const unused = (reply.files ?? []).filter((file) => !isInUse(services.state(), services.self.name, file));
+    done(unused.slice(0, replicatedLimits.leftoversMax));
+  });
+}
+
+function isCloseTo(
+  known: StorageNode,
+  { problem, freeBytes, leftovers }: Pick<StorageNode, 'problem' | 'freeBytes' | 'leftovers'>,
+): boolean {
   const { sizeBytesMin, capacityChangePercent } = replicatedLimits;
   return (
     known.problem === problem &&
+    (leftovers === undefined || sameContent(known.leftovers ?? [], leftovers)) &&
     Math.abs(known.freeBytes - freeBytes) < Math.max(sizeBytesMin, (freeBytes * capacityChangePercent) / 100)
   );
 }

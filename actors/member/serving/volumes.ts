@@ -1,4 +1,5 @@
-// `/shoal/v1/volumes`: lists volumes and their tasks, starts and cancels tasks, and asks for comparisons.
+// `/shoal/v1/volumes`: lists volumes and their tasks, starts and cancels tasks, and asks for comparisons,
+// salvages and the deletion of leftovers.
 
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
@@ -12,6 +13,7 @@ import { failure, isProblem, problem, problemResponse } from '../../../cluster/p
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { TaskSummary, VolumeList } from '../../../cluster/state/volume-listing.ts';
+import { allLeftovers } from '../../../cluster/state/leftovers.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
@@ -23,6 +25,7 @@ import type { Decision, DecisionHooks } from './decisions.ts';
 import { planRestore } from './restore-requests.ts';
 import { newRepositoryTask } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
+import { planPrune, planSalvage } from './salvage-requests.ts';
 import { newTask } from './volume-requests.ts';
 
 export function serveVolumes(
@@ -43,10 +46,13 @@ function decide(core: Core, { method, path }: ApiRequest, body: unknown): Decisi
       response: json({
         volumes: volumeSummaries(state),
         tasks: allTasks(state).map((task) => summaryOf(task)),
+        leftovers: allLeftovers(state),
       } satisfies VolumeList),
     };
   }
   if (route === 'POST /tasks') return startTask(core, body);
+  if (route === 'POST /salvage') return carryOut(core, planSalvage, body);
+  if (route === 'POST /prune') return carryOut(core, planPrune, body);
   if (route === 'POST /compare') return compare(core, textAt(body, 'volume'));
   const name = /^(?:GET|DELETE) \/tasks\/([\w-]+)$/.exec(route)?.[1];
   const task = name === undefined ? null : get<Task>(state, taskKey(name));
@@ -93,13 +99,25 @@ function startTask(core: Core, body: unknown): Decision {
 function cancel(core: Core, task: Task): Decision {
   const response = json(summaryOf(task));
   if (task.action === 'restore')
-    return { response: failure(409, 'Conflict', 'to give up a restore, delete its claim') };
+    return {
+      response: failure(
+        409,
+        'Conflict',
+        "a restore can't be cancelled, since its pods would start on part of their data",
+      ),
+    };
   if (!isSwap(task)) return { ops: [deleteOp(volumeTasks, task)], response };
   if (isFinished(task)) return { response };
   return {
     ops: [updateOp(volumeTasks, task, finished(task, 'it was cancelled', core.ports.clock.wallMs()))],
     response,
   };
+}
+
+function carryOut(core: Core, planOf: typeof planSalvage, body: unknown): Decision {
+  const plan = planOf(core.state, body, () => ({ uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() }));
+  if (isProblem(plan)) return { response: problemResponse(plan) };
+  return { ops: at(body, 'dryRun') === true ? [] : plan.ops, response: json(plan.answer) };
 }
 
 function compare(core: Core, name: string): Decision {

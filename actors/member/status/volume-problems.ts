@@ -3,6 +3,7 @@
 import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
 import type { VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
+import { allLeftovers, leftoversOf } from '../../../cluster/state/leftovers.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
@@ -54,9 +55,15 @@ function describeRestore(state: State, { claim, message }: VolumeTask): string {
 function describe(state: State, volume: VolumeHealth): string {
   const { health, copies, goodCopies, wantedCopies, requiredCopies } = volume,
     subject = `The ${volumeText(volume)}`;
+  const leftovers = leftoversOf(state, volume.name).map(({ node }) => node);
+  const salvage = `\`shoal volume salvage ${volume.claim ?? volume.name}\``;
   if (volume.epoch === 0 && copies.length === 0) {
-    return `${subject} has no copies. Restore a backup that holds its contents, or delete the claim to start empty.`;
+    // A node that hasn't joined may have a copy, so deleting the claim is never advised.
+    return leftovers.length > 0
+      ? `${subject} has no copy in use, but there are files of it on ${leftovers.join(', ')}. Start it from one with ${salvage}.`
+      : `${subject} has no copy on any node of the cluster. Join a node that has one and run ${salvage}, or restore a backup that holds its contents.`;
   }
+  const hasStale = leftovers.length > 0 || copies.some((copy) => ['Stale', 'Resyncing'].includes(copy.state));
   const causes = copies
     .filter((copy) => copy.state !== 'InSync')
     .map(({ node, state: condition, message }) => `The copy on ${node} is ${condition}${message && `: ${message}`}.`);
@@ -69,13 +76,17 @@ function describe(state: State, volume: VolumeHealth): string {
   return [
     `${subject} has ${goodCopies} of ${wantedCopies} good copies${effect}.`,
     ...causes,
+    ...(health === 'Unavailable' && hasStale
+      ? [`If its good copies are lost, ${salvage} starts it from an older one.`]
+      : []),
     ...(copies.length < wantedCopies ? [missingNodeAdvice(state)] : []),
   ].join(' ');
 }
 
 function missingNodeAdvice(state: State): string {
   const unfit = list<StorageNode>(state, storageNodes).find(({ problem }) => problem !== null);
+  const prune = allLeftovers(state).length > 0 ? ', or make room with `shoal volume prune`' : '';
   return unfit === undefined
-    ? 'Add a node that has room for another.'
+    ? `Add a node that has room for another${prune}.`
     : `${unfit.metadata.name} can't hold one: ${unfit.problem}.`;
 }

@@ -1,10 +1,11 @@
-// Says how full a mounted volume is, and which copies are on the disk. Neither needs the engine. Both use other
-// programs, so that a disk that hangs takes none of the peer's threads.
+// Says how full a mounted volume is, and which copies are on the disk. Neither needs the engine.
 
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CopyFile } from '../../../cluster/objects/replicated-volume.ts';
 import type { VolumeUse } from '../../../cluster/objects/volume-use.ts';
 import { runTool } from '../../host/command.ts';
+import { ignoring } from '../volumes/file-tree.ts';
 import { attachmentPaths, volumePaths } from './paths.ts';
 
 /** The directory exists only while the file system is mounted, so this never measures the disk below. */
@@ -23,17 +24,23 @@ export async function measureMount(dir: string, volume: string, attachment: stri
   };
 }
 
-export async function listCopies(dir: string): Promise<CopyFile[]> {
-  const directory = join(dir, 'volumes');
-  const search = ['-maxdepth', '1', '-type', 'f', '-name', '*.img', '-printf', '%f %s %T@\\n'];
-  const { ok, output, error } = await runTool('find', ['-H', directory, ...search]);
-  if (!ok && !error.includes('No such file')) throw new Error(`can't list ${directory}: ${error}`);
-  return output
-    .split('\n')
-    .sort()
-    .flatMap((line) => {
-      const [, volume, id, bytes, seconds] = /^(\w[\w-]*)\.(\w[\w-]*)\.img (\d+) (\d+)/.exec(line) ?? [];
-      if (volume === undefined || id === undefined) return [];
-      return { volume, id, sizeBytes: Number(bytes), writtenAtMs: Number(seconds) * 1000 };
-    });
+/** By directory. On a disk that hangs, each listing would take another of the peer's four threads for files. */
+const listings = new Map<string, Promise<CopyFile[]>>();
+
+export function listCopies(dir: string): Promise<CopyFile[]> {
+  const listing = listings.get(dir) ?? readCopies(join(dir, 'volumes')).finally(() => listings.delete(dir));
+  listings.set(dir, listing);
+  return listing;
+}
+
+async function readCopies(directory: string): Promise<CopyFile[]> {
+  const files: CopyFile[] = [];
+  for (const name of ((await ignoring(['ENOENT'], readdir(directory))) ?? []).sort()) {
+    const [, volume, id] = /^(\w[\w-]*)\.(\w[\w-]*)\.img$/.exec(name) ?? [];
+    if (volume === undefined || id === undefined) continue;
+    const stats = await ignoring(['ENOENT'], stat(join(directory, name)));
+    if (stats?.isFile())
+      files.push({ volume, id, sizeBytes: stats.size, writtenAtMs: Math.max(0, Math.floor(stats.mtimeMs)) });
+  }
+  return files;
 }

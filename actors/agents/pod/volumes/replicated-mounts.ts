@@ -116,7 +116,7 @@ export function createReplicatedMounts(services: PeerServices): ReplicatedMounts
 /** Why the pod can't have the volume yet, or null. */
 function obstacle(record: VolumeRecord | null, node: string, pod: string): string | null {
   if (record === null || record.phase === 'deleted')
-    return "the cluster has no record of the volume's copies; restore it from a backup, or delete the claim";
+    return "the cluster has no record of the volume's copies; see `shoal volume salvage`, or restore it from a backup";
   const { attachment, requiredCopies } = record,
     isOurs = attachment?.node === node && attachment.pods.includes(pod);
   if (isOurs && attachment.report?.state === 'mounted') return null;

@@ -45,6 +45,7 @@ import { changeNotes, standingNotes } from './events.ts';
 import type { VolumeFacts } from './facts.ts';
 import { reviewVolume } from './machine.ts';
 import { candidatesFor, claimOf, nodeFacts, rebuildsOn, usersOf } from './observe.ts';
+import { reviewRetention } from './retention.ts';
 
 export function createReplicatedVolumeController(services: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
   /** By record, then by label: since when every review has asked for it. A new leader starts all waits again. */
@@ -77,7 +78,7 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
         return nowMs >= sinceMs + ms;
       },
     });
-    const next = reviewVolume(record, facts),
+    const next = reviewRetention(state, record, volume !== null) ?? reviewVolume(record, facts),
       subject = claimOf(state, volume) ?? volume;
     waits.set(name, asked);
     if (!sameContent(next, record)) {
@@ -146,7 +147,6 @@ function volumeOf(state: State, name: string): PersistentVolume | null {
   return volume !== null && isReplicatedVolume(volume) ? volume : null;
 }
 
-/** A record whose PersistentVolume is gone keeps its copies, as a retained volume keeps its data. */
 function factsOf(
   state: State,
   record: VolumeRecord,
@@ -176,6 +176,7 @@ function factsOf(
 
 /** The PersistentVolume doesn't wait for absent nodes. The record does, and tells them what to delete. */
 function finishDeletion(record: VolumeRecord, volume: PersistentVolume | null, facts: VolumeFacts): Reconciliation {
+  if (record.retained !== undefined) return nothing;
   if (record.retired.length === 0) return writeOne(deleteOp(volumeRecords, record));
   return record.retired.some(({ node }) => facts.node(node).presence === 'up') ? nothing : releaseVolume(volume);
 }

@@ -13,7 +13,7 @@ import { isUsable } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 
 export function changeNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
-  if (before.checkpoint === 0) return [];
+  if (before.checkpoint === 0 || before.phase === 'deleted') return [];
   return after.copies.flatMap(({ node, inSync, fault }): Note | readonly Note[] => {
     const old = copyOn(before, node);
     if (old === undefined) return noteOf(subject, 'RebuildingCopy', `Building a copy on node ${node}`);

@@ -2,7 +2,7 @@
 // that is in sync is at hand.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/replicated-volume.ts';
+import { copyOn, inSyncSet, isOpen, newCopy } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { isUsable, rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
@@ -100,19 +100,6 @@ function bestNode(record: VolumeRecord, staying: readonly string[], facts: Volum
 /** Until a writer has run, an empty copy holds all that was ever written. */
 function withNewCopy(record: VolumeRecord, node: string, inSync: boolean, facts: VolumeFacts): VolumeRecord {
   const serial = record.serial + 1;
-  const copy: Copy = {
-    node,
-    id: `${serial}-${facts.suffix()}`,
-    inSync,
-    role: 'idle',
-    session: null,
-    run: null,
-    restarted: false,
-    base: null,
-    lastMark: 0,
-    caughtUp: null,
-    fault: null,
-    report: null,
-  };
+  const copy = newCopy(node, `${serial}-${facts.suffix()}`, inSync);
   return { ...record, serial, copies: [...record.copies, copy] };
 }

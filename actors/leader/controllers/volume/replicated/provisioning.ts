@@ -14,8 +14,8 @@ import {
   replicatedProvisioner,
 } from '../../../../../cluster/objects/replicated-class.ts';
 import type { Redundancy } from '../../../../../cluster/objects/replicated-class.ts';
-import { storageNodes, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { newRecord, storageNodes, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode } from '../../../../../cluster/objects/replicated-volume.ts';
 import { requestedSize, storage, topologyOf, volumeProtection } from '../../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../../cluster/objects/storage.ts';
 import { rfc3339 } from '../../../../../cluster/objects/time.ts';
@@ -91,30 +91,7 @@ export function newReplicatedVolume(
   };
   const metadata = { name, annotations, finalizers: [volumeProtection, replicatedDataFinalizer] };
   const volume = newborn({ apiVersion: 'v1', kind: 'PersistentVolume', metadata, spec }, { uid: newUid(), nowWallMs });
-  const record: VolumeRecord = newborn(
-    {
-      apiVersion: 'shoal.dev/v1',
-      kind: 'ReplicatedVolume',
-      metadata: { name },
-      sizeBytes,
-      formattedBytes: 0,
-      wantedCopies: copies,
-      requiredCopies,
-      epoch: 0,
-      key: '',
-      phase: 'blocked' as const,
-      primary: null,
-      mark: 0,
-      checkpoint: 0,
-      identical: true,
-      serial: 0,
-      copies: [],
-      attachment: null,
-      retired: [],
-      comparison: null,
-    },
-    { uid: newUid(), nowWallMs },
-  );
+  const record = newRecord(name, { sizeBytes, wantedCopies: copies, requiredCopies }, { uid: newUid(), nowWallMs });
   return { volume: boundVolume(volume, claim, nowWallMs), ops: [createOp(volumeRecords, record)] };
 }
 

@@ -1,0 +1,31 @@
+// A volume whose PersistentVolume is deleted under the Retain policy keeps its files, but no daemons or ports. Its
+// record remembers the copies, so that it goes on as after a power cut if the PersistentVolume is created again.
+
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { featureLevels } from '../../../../../cluster/release.ts';
+import { levelOf } from '../../../../../cluster/state/level.ts';
+import type { State } from '../../../../../cluster/state/state.ts';
+import { nodeFacts } from './observe.ts';
+
+/** What the record should become, or null if that is up to the protocol. */
+export function reviewRetention(state: State, record: VolumeRecord, hasVolume: boolean): VolumeRecord | null {
+  const { retained, ...rest } = record;
+  if (retained === undefined) {
+    const isDue = !hasVolume && record.phase !== 'deleted' && record.attachment === null;
+    if (!isDue || levelOf(state) < featureLevels.checkedCopies) return null;
+    return { ...rest, phase: 'deleted', copies: [], retained: record.copies.map(stopped) };
+  }
+  const remaining = retained.filter(({ node }) => nodeFacts(state, node).presence !== 'gone');
+  if (remaining.length === 0) return rest;
+  if (hasVolume) return { ...rest, phase: 'blocked', copies: remaining };
+  return remaining.length < retained.length ? { ...rest, retained: remaining } : null;
+}
+
+/** A member keeps its role, so that its epoch is seen to be broken. */
+const stopped = (copy: Copy): Copy => ({
+  ...copy,
+  role: copy.role === 'member' ? 'member' : 'idle',
+  session: null,
+  caughtUp: null,
+  report: null,
+});

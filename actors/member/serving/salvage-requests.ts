@@ -1,0 +1,165 @@
+// Decides requests to start a volume from a copy that an administrator picks, and to delete leftover files.
+
+import { objectKey } from '../../../cluster/ids.ts';
+import type { Op } from '../../../cluster/objects/commands.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { createOp, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
+import { copyOn, newCopy, newRecord, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
+import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
+import { allLeftovers, leftoverName, leftoversOf } from '../../../cluster/state/leftovers.ts';
+import type { Leftover } from '../../../cluster/state/leftovers.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { recordOf, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { SalvageAnswer } from '../../../cluster/state/volume-listing.ts';
+
+/** A request with `dryRun` gets the answer alone. */
+export interface Plan {
+  readonly ops: readonly Op[];
+  readonly answer: object;
+}
+
+/** The copy that a salvage starts from. */
+interface Source {
+  readonly node: string;
+  readonly id: string;
+  readonly sizeBytes: number;
+  /** What may be missing from it. */
+  readonly loss: string;
+  /** Its volume goes on as it was, with all of its copies, once it has a PersistentVolume again. */
+  readonly isRetained?: boolean;
+}
+
+const conflict = (message: string): Problem => problem(409, 'Conflict', message);
+
+/** `request` should be a `SalvageRequest`. */
+export function planSalvage(state: State, request: unknown, birth: () => Birth): Plan | Problem {
+  if (levelOf(state) < featureLevels.checkedCopies)
+    return conflict(`a salvage needs feature level ${featureLevels.checkedCopies}; ${finishUpgradeHint}`);
+  const volume = textAt(request, 'volume');
+  const record = recordOf(state, volume);
+  const source = findSource(state, volume, textAt(request, 'node'), textAt(request, 'id'));
+  if (isProblem(source)) return source;
+  if (!isNodeReady(state, source.node)) return conflict(`node ${source.node} is not ready`);
+  if (record?.attachment && ['Healthy', 'Degraded'].includes(volumeHealth(state, record).health))
+    return conflict('the volume works and is mounted; stop its pods before you salvage it');
+  const { node, id, sizeBytes, loss } = source;
+  const answer: SalvageAnswer = { id, sizeBytes, loss, rebuilds: source.isRetained !== true };
+  if (source.isRetained === true) return { ops: [], answer };
+  // With a run, the file is never created. Counters go on, so that no name or mark is used twice.
+  const copy: Copy = { ...newCopy(node, id, true), run: 'salvaged' };
+  const mark = Math.max(1, record?.mark ?? 0);
+  const salvaged: VolumeRecord = {
+    ...newRecord(volume, { sizeBytes, wantedCopies: record?.wantedCopies ?? 1, requiredCopies: 1 }, birth()),
+    ...(record !== null && {
+      metadata: record.metadata,
+      epoch: record.epoch,
+      serial: record.serial,
+      retired: record.retired,
+    }),
+    // The file system is never formatted, and is grown in case it is from before an expansion.
+    formattedBytes: 1,
+    mark,
+    checkpoint: mark,
+    copies: [copy],
+  };
+  return { ops: [writeRecord(record, salvaged)], answer };
+}
+
+/** Without an id, the node's copy that is in use comes before its leftovers. */
+function findSource(state: State, volume: string, node: string, id: string): Source | Problem {
+  const record = recordOf(state, volume);
+  const known = record === null ? undefined : copyOn(record, node);
+  const hasFile = known !== undefined && known.run !== null && known.report?.problem?.missing !== true;
+  if (record !== null && hasFile && [known.id, ''].includes(id))
+    return { node, id: known.id, sizeBytes: record.sizeBytes, loss: lossOf(known) };
+  const files = leftoversOf(state, volume).filter((file) => file.node === node && [file.id, ''].includes(id));
+  const [file] = files;
+  if (file === undefined)
+    return problem(404, 'NotFound', `node "${node}" has no such copy of volume "${volume}"; see \`shoal volume\``);
+  if (files.length > 1) return badRequest(`name one of ${files.map(leftoverName).join(', ')}`);
+  if (file.current) return { ...file, isRetained: true, loss: 'It was in sync when its volume was deleted.' };
+  return {
+    ...file,
+    loss:
+      `It was last written at ${rfc3339(file.writtenAtMs)}, and lacks every later write. ` +
+      'The cluster no longer knows whether it was complete then.',
+  };
+}
+
+function lossOf({ inSync, role }: Copy): string {
+  if (inSync) return 'It has every synced write, unless its disk has damaged them.';
+  return role === 'idle'
+    ? 'It lacks every write since it fell out of sync, and may be damaged if a resync to it was interrupted.'
+    : 'It was being resynced, so it may be a mix of old and new blocks.';
+}
+
+/** `request` should be a `PruneRequest`. The nodes delete the files as they do retired copies. */
+export function planPrune(state: State, request: unknown, birth: () => Birth): Plan | Problem {
+  const names = listAt(request, 'names');
+  const all = allLeftovers(state);
+  const isNamedBy = (file: Leftover, name: unknown): boolean => name === file.volume || name === leftoverName(file);
+  if (names.length === 0) return badRequest('"names" must list leftover files, or their volumes');
+  const unknown = names.find((name) => !all.some((file) => isNamedBy(file, name)));
+  if (unknown !== undefined)
+    return problem(
+      404,
+      'NotFound',
+      `there is no leftover file ${JSON.stringify(unknown)}; \`shoal volume\` lists them`,
+    );
+  const files = all.filter((file) => names.some((name) => isNamedBy(file, name)));
+  const absent = files.find(({ node }) => !isNodeReady(state, node));
+  if (absent !== undefined) return conflict(`node ${absent.node} is not ready`);
+  const ops: Op[] = [];
+  for (const volume of new Set(files.map((file) => file.volume))) {
+    const record = recordOf(state, volume);
+    const doomed = files.filter((file) => file.volume === volume && !file.isBeingDeleted);
+    if (doomed.length === 0) continue;
+    if (at(request, 'force') !== true && takesLastCopy(state, volume, doomed))
+      return conflict(`this would delete the last good copy of volume ${volume}; pass --force to give up its data`);
+    ops.push(writeRecord(record, withRetired(record ?? deletedRecord(volume, birth()), doomed)));
+  }
+  return { ops, answer: { files } };
+}
+
+/** A copy that is out of reach may never return, so it doesn't count. */
+function takesLastCopy(state: State, volume: string, doomed: readonly Leftover[]): boolean {
+  const record = recordOf(state, volume);
+  if (record !== null && record.formattedBytes > 0 && volumeHealth(state, record).goodCopies > 0) return false;
+  const names = doomed.map(leftoverName);
+  const kept = leftoversOf(state, volume).filter(
+    (file) => !names.includes(leftoverName(file)) && isNodeReady(state, file.node),
+  );
+  const hasCurrent = (files: readonly Leftover[]): boolean => files.some(({ current }) => current);
+  return kept.length === 0 || (hasCurrent(doomed) && !hasCurrent(kept));
+}
+
+function withRetired(record: VolumeRecord, files: readonly Leftover[]): VolumeRecord {
+  const retained = record.retained?.filter(
+    (copy) => !files.some(({ node, id }) => node === copy.node && id === copy.id),
+  );
+  const retired = [...record.retired, ...files.map(({ node, id }) => ({ node, id }))];
+  return { ...record, retired, ...(retained !== undefined && { retained }) };
+}
+
+/** It lasts until the nodes have deleted what it lists. */
+const deletedRecord = (volume: string, birth: Birth): VolumeRecord => ({
+  ...newRecord(volume, { sizeBytes: 0, wantedCopies: 1, requiredCopies: 1 }, birth),
+  phase: 'deleted',
+});
+
+const writeRecord = (old: VolumeRecord | null, record: VolumeRecord): Op =>
+  old === null ? createOp(volumeRecords, record) : updateOp(volumeRecords, old, record);
+
+function isNodeReady(state: State, name: string): boolean {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  return node !== null && isReadyNode(node);
+}
