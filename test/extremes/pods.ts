@@ -29,7 +29,7 @@ export const withVolume = (source) => ({ ...pod(), spec: mounting(source) });
 export const claimUser = withVolume({ persistentVolumeClaim: { claimName: 'data-claim' } });
 
 export const configMap = object('v1', 'ConfigMap', 'source', { data: { entry: 'text' }, binaryData: { blob: 'AAAA' } });
-export const secret = object('v1', 'Secret', 'source', { data: { entry: 'AAAA' } });
+export const secret = object('v1', 'Secret', 'source', { data: { entry: btoa('text') } });
 const items = [{ key: 'entry', path: 'file' }];
 const fieldRef = { fieldPath: 'metadata.name' };
 const resourceFieldRef = { containerName: 'main', resource: 'limits.memory' };

@@ -95,6 +95,14 @@ for (const [source, field] of [
   });
 }
 
+test('a pod starts with a variable from a missing label named constructor', () => {
+  const { create, read, pass } = bareCluster();
+  const fromLabel = { name: 'A', valueFrom: { fieldRef: { fieldPath: "metadata.labels['constructor']" } } };
+  const one = create(pod({ env: [fromLabel] }));
+  pass(2_000);
+  assert.is(read(one).status.phase, 'Running');
+});
+
 test('a worker reports the status of a pod that got an invalid finalizer from its template', () => {
   const { create, list, pass } = bareCluster();
   const odd = { metadata: { labels, finalizers: ['not valid'] }, spec: podSpec({}, { nodeName: 'peer-2' }) };

@@ -162,7 +162,7 @@ export function fieldValue(path: string, { pod, podIP, hostIP, nodeName }: EnvPl
   const keyed = /^metadata\.(labels|annotations)\['([^']+)'\]$/.exec(path);
   if (keyed !== null) {
     const map = keyed[1] === 'labels' ? metadata.labels : metadata.annotations;
-    return { value: map?.[keyed[2] ?? ''] ?? '' };
+    return { value: ownValue(map, keyed[2] ?? '') ?? '' };
   }
   switch (path) {
     case 'metadata.name': return { value: metadata.name };
