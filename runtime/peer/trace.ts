@@ -12,14 +12,12 @@ export function traceTo(log: (line: string) => void, isDebug: boolean): Ports['t
   let told = '';
   const wanted = new Set((process.env['SHOAL_TRACE'] ?? '').split(',').filter((area) => area !== ''));
   if (isDebug && wanted.size === 0) wanted.add('all');
-  const trace = atLevel(log, isDebug ? 'debug' : 'info'),
-    error = atLevel(log, 'error');
+  const trace = atLevel(log, isDebug ? 'debug' : 'info');
   return (area, what, fields) => {
     if (area === 'join' && what === 'again' && fields['reason'] !== told) {
       told = String(fields['reason']);
       atLevel(log, 'warn')(`can't join yet: ${told}; trying again`);
     }
-    if (what === 'panicked') error(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
     const line = logLineOf(area, what, fields);
     if (line !== null) atLevel(log, line[0])(line[1]);
     if (!wanted.has(area) && !wanted.has('all')) return;

@@ -28,8 +28,6 @@ export function createTrace(
   return {
     port: (peer) => ({
       event(area, what, fields) {
-        // Whom a real peer would survive, the simulator reports.
-        if (what === 'panicked') throw new Error(String(fields['why']));
         const note = { atMs: nowMs(), peer, area, what, fields };
         show?.(note);
         kept.push(note);

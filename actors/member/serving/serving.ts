@@ -249,8 +249,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     try {
       return handle(asked, core.state, thinking.context());
     } catch (error) {
-      const why = error instanceof Error ? error.stack ?? error.message : String(error);
-      core.trace('api', 'panicked', { request: `${asked.method} ${asked.path}`, why });
+      contain(core, { name: 'api', key: asked.path }, error);
       const message = 'see this peer\'s log';
       const response = failure(500, 'InternalError', `Internal error occurred: ${message}`);
       return { type: 'response', response };
