@@ -1,4 +1,6 @@
 // A worker's heartbeats to its member. One that goes unanswered is repeated until the worker's patience is used up.
+//
+// Heartbeats that are answered in time cause no transition. Two for each would slow simulations of many workers by a fifth.
 
 import { assign, setup } from 'xstate';
 import { workerLimits } from '../../cluster/limits/workers.ts';
@@ -6,6 +8,9 @@ import { workerLimits } from '../../cluster/limits/workers.ts';
 export interface HeartbeatDependencies {
   patienceMs(): number;
   send(): void;
+  /** Sends heartbeats for as long as each is answered within `resendMs`, and then the event `late`. */
+  startRoutine(): void;
+  stopRoutine(): void;
   silent(): void;
 }
 
@@ -15,19 +20,21 @@ interface HeartbeatContext {
   readonly waitedMs: number;
 }
 
-const resendMs = ({ deps }: HeartbeatContext): number =>
+export const resendMs = ({ deps }: Pick<HeartbeatContext, 'deps'>): number =>
   Math.min(workerLimits.heartbeatMs, (deps.patienceMs() * workerLimits.resendMs) / workerLimits.patienceMs);
 
 export const heartbeatMachine = setup({
   types: {
     context: {} as HeartbeatContext,
     input: {} as HeartbeatDependencies,
-    events: {} as { readonly type: 'answered' | 'progress' | 'changed' },
+    events: {} as { readonly type: 'answered' | 'late' | 'progress' | 'changed' },
   },
   guards: { isOutOfPatience: ({ context }) => context.waitedMs + resendMs(context) >= context.deps.patienceMs() },
   delays: { resend: ({ context }) => resendMs(context) },
   actions: {
     send: ({ context }) => context.deps.send(),
+    startRoutine: ({ context }) => context.deps.startRoutine(),
+    stopRoutine: ({ context }) => context.deps.stopRoutine(),
     countWait: assign({ waitedMs: ({ context }) => context.waitedMs + resendMs(context) }),
     resetWait: assign({ waitedMs: 0 }),
     giveUp: ({ context }) => context.deps.silent(),
@@ -46,9 +53,13 @@ export const heartbeatMachine = setup({
           { target: 'asking', reenter: true, actions: 'countWait' },
         ],
       },
-      on: { answered: { target: 'resting', actions: 'resetWait' }, progress: { actions: 'resetWait' }, changed: 'due' },
+      on: { answered: { target: 'routine', actions: 'resetWait' }, progress: { actions: 'resetWait' }, changed: 'due' },
     },
-    resting: { after: { [workerLimits.heartbeatMs]: 'asking' }, on: { changed: 'due' } },
+    routine: {
+      entry: 'startRoutine',
+      exit: 'stopRoutine',
+      on: { late: { target: 'asking', actions: 'countWait' }, changed: 'due' },
+    },
     silent: { entry: 'giveUp' },
   },
 });

@@ -7,7 +7,8 @@ import { encodeWorkerMessage } from '../../cluster/wire/workers.ts';
 import { backoffMs } from '../core/backoff.ts';
 import type { Core } from '../core/core.ts';
 import { startRoot } from '../core/root.ts';
-import { heartbeatMachine } from './heartbeat-machine.ts';
+import type { RootActor } from '../core/root.ts';
+import { heartbeatMachine, resendMs } from './heartbeat-machine.ts';
 
 export interface Session {
   readonly member: PeerId;
@@ -36,13 +37,15 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
     applied = 0;
   let crowd: number | null = null,
     told: Readiness | null = null;
+  /** Whether the last routine heartbeat awaits its answer. */
+  let isOutstanding = false;
 
   function readiness(): Readiness {
     const { ready, reason } = hooks.readiness();
     return { ready, reason: reason.slice(0, workerLimits.reasonLengthMax) };
   }
 
-  const heartbeat = startRoot(heartbeatMachine, {
+  const heartbeat: RootActor<typeof heartbeatMachine> = startRoot(heartbeatMachine, {
     id: 'link/heartbeat',
     clock: core.actorClock,
     input: {
@@ -50,13 +53,26 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
         const ownMs = backoffMs(applied === 0 ? failures + 1 : 1, workerLimits.patienceMs, workerLimits.patienceMsMax);
         return ownMs + (crowd ?? 0) * workerLimits.patienceMsPerWorker;
       },
-      send() {
-        told = readiness();
-        send({ type: 'heartbeat', session: id, ...told });
-      },
+      send: beat,
+      startRoutine: rest,
+      stopRoutine: () => core.disarm('heartbeat'),
       silent: hooks.silent,
     },
   });
+
+  function beat(): void {
+    told = readiness();
+    send({ type: 'heartbeat', session: id, ...told });
+  }
+
+  function rest(): void {
+    isOutstanding = false;
+    core.arm('heartbeat', workerLimits.heartbeatMs, () => {
+      isOutstanding = true;
+      beat();
+      core.arm('heartbeat', resendMs(heartbeat.snapshot().context), () => heartbeat.send({ type: 'late' }));
+    });
+  }
 
   function frame(incoming: UpdateFrame): void {
     const { sequence, index } = incoming;
@@ -83,7 +99,9 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
       if (message.session !== id) return;
       if (message.type === 'update') return frame(message);
       crowd = message.workers;
-      if (message.ready === told?.ready && message.reason === told.reason) heartbeat.send({ type: 'answered' });
+      if (message.ready !== told?.ready || message.reason !== told.reason) return;
+      if (heartbeat.snapshot().value !== 'routine') heartbeat.send({ type: 'answered' });
+      else if (isOutstanding) rest();
     },
     readinessChanged() {
       const { ready, reason } = readiness();
@@ -91,6 +109,7 @@ export function startSession(core: Core, member: PeerId, id: string, failures: n
     },
     end() {
       heartbeat.stop();
+      core.disarm('heartbeat');
       core.ports.network.workers?.close(member);
     },
   };
