@@ -72,7 +72,9 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
   const claims = restoredClaims(backup.state, { contents, allowsEmpty: flags.allowEmptyVolumes === true });
   const missing = localVolumes(backup.state)
     .filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
-    .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)));
+    .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)))
+    // Its pods wait, and `shoal volume restore` can fill it from another backup.
+    .filter(({ claim }) => flags.allowEmptyVolumes === true || !lost.includes(`claim ${claim}`));
   if (missing.length > 0 && flags.allowEmptyVolumes !== true) {
     throw new Error(
       `${missing.map(({ claim }) => claim).join(', ')} would start empty; ` +

@@ -34,9 +34,9 @@ export const cases = {
       const version = (n) => ({ metadata: { name: 'hot' }, data: { blob: megabyte(n) } });
       await stage.leader.json('POST', core('configmaps'), version(0));
       for (let n = 1; n <= updates; n++) {
- await stage.leader.json('PUT', core('configmaps/hot'), version(n));
- stage.leader.send('GET', core('configmaps?watch=1&labelSelector=other'), undefined, 600_000).catch(() => {});
-}
+        await stage.leader.json('PUT', core('configmaps/hot'), version(n));
+        stage.leader.send('GET', core('configmaps?watch=1&labelSelector=other'), undefined, 600_000).catch(() => {});
+      }
       await takesWrites(stage);
       return `${updates} updates of 1 MB`;
     },

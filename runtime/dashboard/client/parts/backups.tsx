@@ -26,7 +26,7 @@ export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; 
     <Table columns={['Backups to', 'Last result', 'Taken', 'Last complete', 'Next']}>
       {backups.map(({ owner, schedule, last, running, completeAtMs, nextAtMs }) => (
         <tr key={owner}>
-          <td class="wrap">
+          <td>
             {schedule === null ? (
               `The folder of ${owner}`
             ) : (
@@ -37,7 +37,7 @@ export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; 
               />
             )}
           </td>
-          <td>
+          <td class="wrap">
             {last === null ? (
               'None yet'
             ) : (

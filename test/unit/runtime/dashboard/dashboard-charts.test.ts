@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { containerMachine } from '../../../../actors/agents/pod/container-machine.ts';
 import { podMachine } from '../../../../actors/agents/pod/machine.ts';
+import { taskMachine } from '../../../../actors/agents/volume-tasks/machine.ts';
 import { nodeMachine } from '../../../../actors/leader/node/machine.ts';
 import { createTimeline } from '../../../../actors/member/replication/timeline.ts';
 import { chartOf } from '../../../../actors/node-api/statecharts.ts';
@@ -14,7 +15,7 @@ import { contains, layOut, transitionsIn, triggerOf } from '../../../../runtime/
 const boxesIn = (box) => [box, ...box.children.flatMap(boxesIn)];
 
 test('every state, and every transition to another state, is drawn once and without overlap', () => {
-  for (const machine of [podMachine, containerMachine, nodeMachine(() => {})]) {
+  for (const machine of [podMachine, containerMachine, taskMachine, nodeMachine(() => {})]) {
     const chart = chartOf(machine.root),
       boxes = boxesIn(layOut(chart, () => true));
     assert.is(boxes.filter(({ state }) => !state.path.endsWith('(any)')).length, machine.idMap.size);
