@@ -219,6 +219,11 @@ for (const [what, expected, write] of [
     'Forbidden',
     () => update(volume, 'copies', [copy('a'), { ...copy('b'), inSync: false }]),
   ],
+  [
+    "the use of a volume that it hasn't mounted",
+    'Forbidden',
+    () => update('core/persistentvolumes//other', 'metadata.annotations', { 'shoal.dev/use': '1 1' }),
+  ],
   ["a volume's epoch", 'Forbidden', () => update(volume, 'epoch', 2)],
   ["a volume's attachment", 'Forbidden', () => update(volume, 'attachment.node', 'a')],
   ["another node's retired copy", 'Forbidden', () => update(volume, 'retired', [])],
