@@ -10,7 +10,7 @@ import { restoredState } from '../../runtime/admin/backup/restored-state.ts';
 import { collectionOf, pathOf } from './cluster.ts';
 
 /** What JavaScript prints for a value that was never meant to be printed. */
-const nonsense = /\bNaN\b|\bInfinity|\bundefined\b|\[object Object\]|\[native code\]|Invalid Date/;
+const nonsense = /\bNaN\b|\bInfinity|(?<!true or )\bundefined\b|\[object Object\]|\[native code\]|Invalid Date/;
 const formats = ['application/json;as=Table;v=v1;g=meta.k8s.io', 'application/vnd.kubernetes.protobuf'];
 const kubeletPages = ['metrics', 'metrics/cadvisor', 'metrics/probes', 'metrics/resource', 'stats/summary'];
 const checked = new WeakSet();

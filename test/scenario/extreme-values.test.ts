@@ -103,6 +103,14 @@ test('a pod starts with a variable from a missing label named constructor', () =
   assert.is(read(one).status.phase, 'Running');
 });
 
+test('a mutation with the patch type constructor is refused as invalid', () => {
+  const mutations = [{ patchType: 'constructor', applyConfiguration: { expression: 'Object{}' } }];
+  const body = object('admissionregistration.k8s.io/v1', 'MutatingAdmissionPolicy', 'odd', { spec: { mutations } });
+  const [answer] = bareCluster().send([{ method: 'POST', path: collectionOf(body), body }]);
+  assert.is(answer.status, 422);
+  assert.match(answer.body, 'patchType');
+});
+
 test('a worker reports the status of a pod that got an invalid finalizer from its template', () => {
   const { create, list, pass } = bareCluster();
   const odd = { metadata: { labels, finalizers: ['not valid'] }, spec: podSpec({}, { nodeName: 'peer-2' }) };

@@ -31,7 +31,7 @@ import {
   checkingConditions, matchingPolicies, namespaceWritten, paramsOf, policyResources,
 } from './policies.ts';
 import type { Binding, Condition, Policy, PolicySpec } from './policies.ts';
-import { isObject } from '../../objects/json.ts';
+import { isObject, ownValue } from '../../objects/json.ts';
 import type { Json } from '../../objects/json.ts';
 import type { Sliced } from '../../protocol/computations.ts';
 import { list } from '../../state/query.ts';
@@ -74,7 +74,7 @@ function compiledOf(policy: MutatingPolicy): CompiledPolicy {
     conditions: (spec.matchConditions ?? []).map((each) =>
       ({ ...each, compiled: compileAs(each.expression, conditions, [types.bool]) })),
     mutations: (spec.mutations ?? []).map((each) => {
-      const type = each.patchType ?? '', expression = expressionOf(each), wanted = patchResults[type];
+      const type = each.patchType ?? '', expression = expressionOf(each), wanted = ownValue(patchResults, type);
       return { type, expression,
         compiled: compileAs(expression, asking, wanted === undefined ? [] : [wanted]) };
     }),

@@ -11,7 +11,7 @@ import type { CelType } from '../cel/types.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import { compileVariables, environmentOf } from './expressions.ts';
 import { mutationObject, patchResults } from './patchtypes.ts';
-import { isObject } from '../../objects/json.ts';
+import { isObject, ownValue } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import { eachAt } from '../../objects/fields.ts';
 import { invalid, shortened } from '../resources/validate.ts';
@@ -57,7 +57,7 @@ export function expressionCauses(policy: KubeObject): readonly StatusCause[] {
     check(path, annotation['valueExpression'], [types.string, types.null], asking);
   }
   for (const [at, mutation] of itemsOf(spec['mutations']).entries()) {
-    const type = text(mutation['patchType']), wanted = patchResults[type];
+    const type = text(mutation['patchType']), wanted = ownValue(patchResults, type);
     const field = type === 'JSONPatch' ? 'jsonPatch' : 'applyConfiguration';
     const { expression } = fieldsOf(mutation[field]);
     check(`spec.mutations[${at}].${field}.expression`, expression, wanted === undefined ? []
