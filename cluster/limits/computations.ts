@@ -9,6 +9,8 @@ export const computationLimits = {
   pauseUnits: 5_000,
   /** The value of a subexpression that took this much is kept, so that resuming doesn't compute it again. */
   keptUnitsMin: 64,
+  /** A search for a pattern that may take more steps than this, up to about 50 ms, runs in slices too. */
+  wholeSearchStepsMax: 10_000,
   /** One run of the API may do the same work on several versions of an object: before and after conversions or webhooks. */
   resultsPerKeyMax: 4,
   /** One slice in this many goes to the other requests in turn, and the rest to the oldest. */

@@ -7,6 +7,7 @@
 
 import { RE2JS } from 're2js';
 import { limits } from '../../limits.ts';
+import { computationLimits } from '../../limits/computations.ts';
 import { Fault } from './values.ts';
 import type { Work } from './values.ts';
 
@@ -88,3 +89,6 @@ function compiledOnce(text: string): RE2JS | Fault {
 /** Steps of the machine, at worst, for a text of this size. */
 export const patternWork = (pattern: RE2JS, text: string): number =>
   Math.ceil(pattern.programSize() * (text.length + 1) / 64);
+
+export const isLongSearch = (pattern: RE2JS, text: string): boolean =>
+  patternWork(pattern, text) > computationLimits.wholeSearchStepsMax;

@@ -46,6 +46,8 @@ export class PausingMeter extends Meter {
   #unitsTaken = 0;
   /** Set from a pause until the evaluation is back at that node. */
   #pausedAt: object | null = null;
+  /** The long call that is under way. */
+  #call: Sliced<unknown> | null = null;
 
   constructor(pauseUnits: number = computationLimits.pauseUnits) {
     super();
@@ -87,6 +89,19 @@ export class PausingMeter extends Meter {
     } else if (this.#pausedAt === null && !this.out && this.#units - this.#unitsTaken >= this.#pauseUnits) {
       this.#pausedAt = node;
       throw pause;
+    }
+  }
+
+  inSlices<Result>(begin: () => Sliced<Result>): Result {
+    const call = (this.#call ??= begin());
+    for (;;) {
+      this.reach(call);
+      const step = call.next();
+      if (step.done === true) {
+        this.#call = null;
+        return step.value as Result;
+      }
+      this.#units += step.value;
     }
   }
 

@@ -6,7 +6,8 @@
 
 import { global, method, ofBoth, ofPattern, ofProduct, ofShorter, traversal } from './functions.ts';
 import type { Overload } from './functions.ts';
-import { patternFor, patternWork } from './pattern.ts';
+import { search } from './long-search.ts';
+import { isLongSearch, patternFor, patternWork } from './pattern.ts';
 import {
   duration, durationText, parseDuration, parseTimestamp, timestamp, timestampText,
 } from './time.ts';
@@ -193,7 +194,9 @@ const sizes: readonly (readonly [string, (value: never) => bigint])[] = [
 export function matches(text: string, pattern: string, work: Work): Value | Fault {
   const compiled = patternFor(pattern, work);
   if (isFault(compiled)) return compiled;
-  return work.spend(patternWork(compiled, text)) && compiled.test(text);
+  if (!work.spend(patternWork(compiled, text))) return false;
+  if (work.inSlices === undefined || !isLongSearch(compiled, text)) return compiled.test(text);
+  return work.inSlices(() => search(compiled, text, 0)) !== null;
 }
 
 export const standardFunctions: readonly Overload[] = [

@@ -8,6 +8,7 @@
 
 import { unreachable } from '../../assert.ts';
 import type { CelType } from './types.ts';
+import type { Sliced } from '../../protocol/computations.ts';
 
 export class Uint {
   readonly value: bigint;
@@ -265,7 +266,11 @@ export function keyText(key: Value): string | null {
 // ── equality ─────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Counts what is done; nothing that walks through data goes on when `spend` says no. */
-export interface Work { readonly spend: (steps: number) => boolean }
+export interface Work {
+  readonly spend: (steps: number) => boolean;
+  /** Runs a long call so that the evaluation can pause within it. Absent where nothing pauses. */
+  inSlices?<Result>(begin: () => Sliced<Result>): Result;
+}
 
 /** Values of different types are not equal, but numbers are by what they count. */
 export function equal(a: Value, b: Value, work: Work): boolean {

@@ -7,7 +7,10 @@
 
 import { global, method, ofPattern, ofResult, traversal } from '../functions.ts';
 import type { Overload } from '../functions.ts';
-import { patternFor, patternWork } from '../pattern.ts';
+import type { RE2JS } from 're2js';
+import type { Sliced } from '../../../protocol/computations.ts';
+import { search } from '../long-search.ts';
+import { isLongSearch, patternFor, patternWork } from '../pattern.ts';
 import { codePoints, Fault, isFault, List, textSize } from '../values.ts';
 import type { Value, Work } from '../values.ts';
 
@@ -113,11 +116,26 @@ function findSome(text: string, pattern: string, most: number, work: Work): read
   if (isFault(compiled)) return new Fault(`Illegal regex: ${compiled.message}`);
   const out: string[] = [];
   if (most === 0 || !work.spend(patternWork(compiled, text))) return out;
+  if (work.inSlices !== undefined && isLongSearch(compiled, text)) {
+    return work.inSlices(() => findSomeInSlices(text, compiled, most, work));
+  }
   const matcher = compiled.matcher(text);
   while (out.length < most && matcher.find()) {
     // A search that starts anew may look at all that is left.
     if (!work.spend(patternWork(compiled, '') + (text.length - matcher.start()) / 256)) return out;
     out.push(matcher.group() ?? '');
+  }
+  return out;
+}
+
+function* findSomeInSlices(text: string, pattern: RE2JS, most: number, work: Work): Sliced<readonly string[]> {
+  const out: string[] = [];
+  for (let from = 0; out.length < most;) {
+    const found = yield* search(pattern, text, from);
+    if (found === null || !work.spend(patternWork(pattern, '') + (text.length - found.start) / 256)) break;
+    out.push(text.slice(found.start, found.end));
+    from = found.end > found.start ? found.end : found.end + ((text.codePointAt(found.end) ?? 0) > 0xffff ? 2 : 1);
+    yield 1;
   }
   return out;
 }
