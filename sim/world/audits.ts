@@ -9,6 +9,7 @@ import type { Fault, FaultPlan } from '../faults/plan.ts';
 import { createAppends } from './appends.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
+import { stallsAgents } from '../faults/throws.ts';
 
 /** Returns a function that names what the audits still miss after the faults. */
 export function startAudits(world: World): () => Finding | null {
@@ -84,6 +85,8 @@ export function startAudits(world: World): () => Finding | null {
     for (const machine of world.machines) {
       const { life, name } = machine;
       if (life === null || !nodeOf(machine).isRunning()) continue;
+      if (plan.faults.some((fault) => fault.kind === 'throws' && stallsAgents(fault, machine.number, nowMs())))
+        continue;
       audits.forEach((audit, at) => {
         const drift = audit.drift?.(nodeOf(machine), viewOfState(life.peer.state())),
           key = `${name}/${life.run}/${at}`;

@@ -19,8 +19,6 @@ const units = [...Object.keys(agentList).map((name) => `agents/${name}`), 'agent
 const dir = mkdtempSync(join(tmpdir(), 'shoal-throws-'));
 const throwFile = join(dir, 'unit');
 process.env.SHOAL_THROW_FILE = throwFile;
-// The hook patches a source file.
-process.env.SHOAL_BUNDLE = '0';
 const [node, ...program] = shoalCommand;
 const shoal = [node, '--import', join(import.meta.dirname, 'supervision/inject.ts'), ...program];
 

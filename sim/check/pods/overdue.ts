@@ -12,6 +12,7 @@ import type { Fault } from '../../faults/plan.ts';
 import type { ContainersOracle } from './containers.ts';
 import type { Report } from '../oracle.ts';
 import { isOver } from '../facts/phases.ts';
+import { stallsAgents } from '../../faults/throws.ts';
 
 /** A machine whose peer runs and is caught up. */
 export interface Tended { readonly name: string; readonly number: number; readonly state: State }
@@ -42,6 +43,7 @@ export function createOverdueOracle(
   /** The last time that something kept this machine, or everybody, from doing its work. */
   function disturbed(number: number): boolean {
     const now = nowMs();
+    if (faults.some((fault) => fault.kind === 'throws' && stallsAgents(fault, number, now))) return true;
     return faults.some((fault) => fault.atMs <= now && now < fault.atMs + fault.forMs + settleMs
       && ('peer' in fault ? fault.peer === number : 'peers' in fault ? fault.peers.includes(number) : false));
   }
