@@ -34,7 +34,7 @@ export function drainObstacle(state: State, node: Node): string | null {
     .flatMap((volume) => shortageWithout(state, volume, name) ?? [])
     .sort((a, b) => Number(b.isHopeless) - Number(a.isHopeless));
   if (first === undefined) return null;
-  const more = others.length === 0 ? '' : ` ${others.length} more volumes need the node; see \`shoal volume\`.`;
+  const more = others.length === 0 ? '' : ` Other volumes need the node too; see \`shoal volume\`.`;
   return `${first.message}.${more} To drain anyway and let writes wait, pass --disable-eviction`;
 }
 

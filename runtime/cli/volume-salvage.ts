@@ -58,7 +58,7 @@ function requestFor({ volumes, leftovers = [] }: VolumeList, claim: string, give
   if (node === undefined || volume === undefined) {
     const choices = [
       ...(own?.copies ?? []).map(
-        (copy) => `${copy.node} (${copy.state}${copy.current ? ', has every synced write' : ''})`,
+        (copy) => `${copy.node} (${copy.state}${copy.current && copy.state !== 'InSync' ? ', was in sync' : ''})`,
       ),
       ...leftovers.filter((file) => own === undefined || file.volume === own.name).map(leftoverName),
     ];

@@ -96,7 +96,8 @@ function findSource(state: State, volume: string, node: string, id: string): Sou
 }
 
 function lossOf({ inSync, role }: Copy): string {
-  if (inSync) return 'It has every synced write, unless its disk has damaged them.';
+  if (inSync)
+    return 'It has every synced write that the cluster knows of. After `shoal recover`, it may lack the latest ones.';
   return role === 'idle'
     ? 'It lacks every write since it fell out of sync, and may be damaged if a resync to it was interrupted.'
     : 'It was being resynced, so it may be a mix of old and new blocks.';
