@@ -110,8 +110,8 @@ async function awaitBackup(client: Client, requestedAtMs: number): Promise<void>
     () => statusOf(client),
     (status) => {
       if (status === undefined) throw new Error('the schedule was turned off');
-      const isOver = status.running === null && status.nextAtMs !== requestedAtMs;
-      return isOver && status.last !== null && status.last.finishedAtMs >= requestedAtMs ? status.last : undefined;
+      const isOver = status.running === null && (status.nextAtMs ?? Infinity) > requestedAtMs;
+      return (isOver && status.last) || undefined;
     },
   );
   await show(client);
