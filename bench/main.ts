@@ -20,6 +20,7 @@ import { benchScale, benchSim } from './sim.ts';
 import { benchStartup } from './startup.ts';
 import { benchStates } from './states.ts';
 import { benchVolume } from './volume.ts';
+import { benchVolumeOutages } from './volume-outages.ts';
 import { benchWireguard } from './wireguard.ts';
 
 const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -35,7 +36,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
   growth: benchGrowth, large: benchLarge, volume: benchVolume, wireguard: benchWireguard,
-  scale: benchScale, lab: benchLab,
+  'volume-outages': benchVolumeOutages, scale: benchScale, lab: benchLab,
 };
 /** These are trials now, and still run under their old command. */
 const trials = ['fencing', 'mishaps', 'outages', 'peers', 'restore', 'senders', 'traffic', 'upgrade'];

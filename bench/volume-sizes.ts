@@ -104,7 +104,7 @@ async function measure(root: string, sizeBytes: number): Promise<Map<string, str
     await a.run({ call: 'detach', force: false });
     await a.run({ call: 'mark', mark: 'full' });
     await time('rebuild a copy, at no limit', async () => {
-      await c.run({ call: 'publish', since: null });
+      await c.run({ call: 'publish', since: null, hashes: true });
       await a.run({
         call: 'resync',
         target: await c.target(),
@@ -115,9 +115,10 @@ async function measure(root: string, sizeBytes: number): Promise<Map<string, str
       });
     });
     await time('compare two copies', async () => {
-      await c.run({ call: 'publish', since: null });
-      const { bytes } = await a.run({ call: 'compare', target: await c.target(), key, since: 'full' });
-      if (bytes !== 0) throw new Error(`the rebuilt copy differs in ${bytes} bytes`);
+      await Promise.all([a, c].map(({ run }) => run({ call: 'publish', since: null, hashes: true })));
+      const electorate = { node: 'a', targets: [await c.target()], abstaining: [], key };
+      const { verdict } = await a.run({ call: 'compare', ...electorate, witnesses: [], since: 'full' });
+      if (verdict?.blocks.length !== 0) throw new Error('the rebuilt copy differs');
     });
     return figures.set('longest delay of the event loop, ms', count(delay.max / 1e6));
   } finally {

@@ -49,7 +49,7 @@ const purePackages: Readonly<Record<string, readonly string[]>> = {
 const entries = [
   /^bench\/kubernetes\/worker\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|extremes|differential(\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
-  /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|tasks\/main)\.ts$/,
+  /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,

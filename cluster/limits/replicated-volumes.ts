@@ -25,7 +25,7 @@ export const replicatedLimits = {
   learnerPassesMax: 5,
   /** Passes after the first may go this much faster, so that they gain on the writer. */
   laterPassSpeedup: 4,
-  /** How long a node may take to fence its store or take a mark for a new epoch, during which writes wait. */
+  /** How long a node may take to fence its store or take a mark for a new epoch, unless it reports progress. */
   stepTimeoutMs: 10_000,
   /** The same for a checkpoint, which holds nothing up. It covers a restart of the peer. */
   checkpointTimeoutMs: 60_000,
@@ -33,6 +33,21 @@ export const replicatedLimits = {
   checkpointAttemptsMax: 3,
   /** How long an epoch waits for further copies that are almost ready, which saves the next one. */
   gatherMs: 3_000,
+  /** After an unclean stop, how long an absent in-sync copy is awaited if those present agree, and if they don't. */
+  absentBrieflyMs: 10_000,
+  absentLongMs: 30_000,
+  /** The pause between ticks. Two follow each write, and both must be on disk within five seconds of it. */
+  tickIntervalMs: 1_500,
+  /** How often the copies are compared, and how fast each is read for that. A node takes part in one scrub at a time. */
+  scrubIntervalMs: 7 * 86_400_000,
+  scrubBytesPerSecond: 32 * mebibyte,
+  /** How often a volume looks whether its scrub can start, and the pause after one that has failed. */
+  scrubCheckMs: 600_000,
+  scrubRetryMs: 3_600_000,
+  /** Writes wait about a tenth of a second for each block that is repaired. A copy with more damage is resynced. */
+  repairBlocksMax: 64,
+  /** Progress is reported in steps of this size, each of which is a write to the log. */
+  progressStepPercent: 5,
   /** The pause before a writer or a front is replaced, so that one that keeps dying can't flood the log. */
   replaceAfterMs: 500,
   /** A copy that has failed is tried again after this, doubled for each failure in a row. */

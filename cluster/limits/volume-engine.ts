@@ -6,7 +6,7 @@ export const volumeEngineLimits = {
   portLast: 10_909,
   /** Time for a daemon to open its files and connections. A store that is cut off never answers. */
   startTimeoutMs: 20_000,
-  /** Time for a QMP command. The slowest wait for the disk's outstanding writes. */
+  /** Time for a QMP command, or for the next block of a survey. The slowest wait for the disk's outstanding writes. */
   commandTimeoutMs: 60_000,
   /** Time for a killed daemon to exit. It can't while the kernel holds it in I/O. */
   exitTimeoutMs: 10_000,
@@ -14,7 +14,7 @@ export const volumeEngineLimits = {
   pollMs: 5,
   /** A status waits this long for a store, and then gives what it last knew. */
   statusWaitMs: 200,
-  /** Time for a program that works on a copy's file. The slowest reserves terabytes, or hashes a batch of blocks. */
+  /** Time for a program that works on a copy's file. The slowest reserves terabytes. */
   toolTimeoutMs: 10 * 60_000,
   /** Time for a file system to write out its cache when its peer is removed. */
   writeOutMs: 5_000,
@@ -28,14 +28,20 @@ export const volumeEngineLimits = {
   chunkBytes: 64 * 1024,
   /** Changed ranges this close are copied as one, because a job costs as much as copying the gap. */
   gapBytes: 256 * 1024,
-  /** Bitmaps and allocation maps are read in slices of this size. It bounds the list that the peer parses at once. */
-  sliceBytes: 2 * 2 ** 30,
   /** The most that one job copies. It bounds the copier's memory, and the bursts of a copy whose rate is limited. */
   pieceBytes: 4 * 2 ** 20,
-  /** Copies are compared in blocks of this size. Each costs two processes, and 40 bytes in a list. */
+  /** Copies are compared in blocks of this size. Each takes 40 bytes in a list. */
   hashBlockBytes: 4 * 2 ** 20,
-  /** Blocks hashed by one command, which can't be aborted. */
-  hashBatchBlocks: 16,
+  /** Copies that a node hashes at once. Each takes a process of about 60 MB, and they share the disk. */
+  hashersMax: 4,
+  /** A vote decides each part of this size by itself. It is the block of the file system. */
+  voteBlockBytes: 4_096,
+  /** A copy that is outvoted in more blocks than this takes no part in the vote. Writes would wait half a minute. */
+  outvotedBlocksMax: 256,
+  /** What votes have overwritten is kept for this many of them. */
+  savedVotesMax: 4,
+  /** A transfer shows its progress once it has run for this long. */
+  progressAfterMs: 2_000,
   /** Copies leave this share of the peer's own disk free, below which the kubelet would evict pods. */
   sharedDiskFreeShareMin: 0.1,
   /** Devices that the nbd module creates if Shoal loads it. Further volumes use FUSE. */

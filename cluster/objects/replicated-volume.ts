@@ -15,11 +15,20 @@ export const recordKey = (name: string): ObjectKey => objectKey(volumeRecords, '
 export const storageNodeKey = (node: string): ObjectKey => objectKey(storageNodes, '', node);
 
 /**
- * An epoch goes through these in order. The write set's stores stop serving earlier epochs (`fencing`), are made equal
- * to the primary (`syncing`) and start to track changes (`marking`). Then the write set becomes the in-sync set, and
- * a writer may run (`open`, `checkpointing`). An epoch with too few copies for writes stays `blocked`.
+ * An epoch goes through these in order. The write set's stores stop serving earlier epochs (`fencing`), vote on their
+ * differences if the epoch has a `vote` (`comparing`), are made equal to the primary (`syncing`) and start to track
+ * changes (`marking`). Then the write set becomes the in-sync set, and a writer may run (`open`, `checkpointing`). An
+ * epoch with too few copies for writes stays `blocked`.
  */
-export type EpochPhase = 'blocked' | 'fencing' | 'syncing' | 'marking' | 'open' | 'checkpointing' | 'deleted';
+export type EpochPhase =
+  | 'blocked'
+  | 'fencing'
+  | 'comparing'
+  | 'syncing'
+  | 'marking'
+  | 'open'
+  | 'checkpointing'
+  | 'deleted';
 
 export interface VolumeRecord extends KubeObject {
   /** The size of each copy. */
@@ -50,6 +59,23 @@ export interface VolumeRecord extends KubeObject {
   readonly comparison: Comparison | null;
   /** The copies of a `deleted` record whose files stay, because its PersistentVolume was deleted under `Retain`. */
   readonly retained?: readonly Copy[];
+  /** The last epoch that has opened, or 0. Epochs set it from feature level 4 on, and the fields below wait for it. */
+  readonly openedEpoch?: number;
+  readonly vote?: Vote | null;
+  /** The blocks in which the last comparison found `damaged` copies to differ. */
+  readonly damagedBlocks?: readonly number[];
+  /** When the next scrub is due, by the wall clock. */
+  readonly scrubAtMs?: number;
+  /** Tells of the last vote that the primary won without a majority, until the next scrub. */
+  readonly overruled?: string | null;
+}
+
+/** Before the epoch goes on, its in-sync members give each block the contents that most of them have. */
+export interface Vote {
+  /** Null for all of them, which the members then hash side by side. */
+  readonly blocks: readonly number[] | null;
+  /** Without a majority, the primary wins. */
+  readonly isFinal: boolean;
 }
 
 export interface Copy {
@@ -74,6 +100,11 @@ export interface Copy {
   readonly caughtUp: string | null;
   /** Why it was last set aside, and how often in a row. `waiting` until it may be tried again. */
   readonly fault: { readonly message: string; readonly count: number; readonly waiting: boolean } | null;
+  /**
+   * `damaged`: a vote has yet to repair it. `disputed`: it differs from another, and there is no majority.
+   * `copied`: it was made from a suspect copy, so it has no vote.
+   */
+  readonly suspect?: 'damaged' | 'disputed' | 'copied' | null;
   readonly report: CopyReport | null;
 }
 
@@ -84,6 +115,20 @@ export interface Session {
   readonly resync: number | 'hashes' | 'caughtUp' | 'none';
   /** For a learner, how many resyncs have come before this one. */
   readonly pass: number;
+  /** The learner is not overwritten until the members have been compared, with its hashes to break their ties. */
+  readonly isWitness?: boolean;
+}
+
+/** A counter that the writer sends to every copy's disk after writes. It shows how far a copy has got in an epoch. */
+export interface Tick {
+  readonly epoch: number;
+  readonly count: number;
+}
+
+/** Of a transfer to the node `target`, or else of a survey of the node's own copy. */
+export interface Progress {
+  readonly target: string | null;
+  readonly percent: number;
 }
 
 export interface StoreAddress {
@@ -93,12 +138,18 @@ export interface StoreAddress {
 
 export interface CopyReport {
   /** Null while the store doesn't run. `problem` then says why. */
-  readonly store: { readonly run: string; readonly address: StoreAddress; readonly lastMark: number } | null;
+  readonly store: {
+    readonly run: string;
+    readonly address: StoreAddress;
+    readonly lastMark: number;
+    /** As of the store's start or its last fence. */
+    readonly tick?: Tick;
+  } | null;
   readonly problem: { readonly missing: boolean; readonly message: string } | null;
   /** The export that is served, and whose resync has been prepared. */
   readonly serving: string | null;
   readonly marks: readonly number[];
-  /** The comparison for which it has published hashes. */
+  /** The comparison or vote for which it has published hashes. */
   readonly hashed: string | null;
   /** From the primary: so much has changed since this checkpoint that it wants another. */
   readonly outgrown: number | null;
@@ -106,6 +157,26 @@ export interface CopyReport {
   readonly transfers: readonly Transfer[];
   /** From the primary. */
   readonly compared: readonly (ComparisonResult & { readonly id: string; readonly failure: string | null })[];
+  /** From the primary. */
+  readonly finding?: Finding | null;
+  readonly progress?: readonly Progress[];
+}
+
+/** The outcome of a vote or a comparison. A failure has no `node` if it was only interrupted. */
+export interface Finding {
+  readonly id: string;
+  readonly verdict: Verdict | null;
+  readonly failure: { readonly node: string | null; readonly message: string } | null;
+}
+
+export interface Verdict {
+  /** The nodes whose copies differed from a majority. */
+  readonly outvoted: readonly string[];
+  readonly undecidedBytes: number;
+  /** From a comparison: the blocks that differ. If there are more than a vote repairs, only one more is listed. */
+  readonly blocks: readonly number[];
+  /** From a vote: the directory on the primary's node that has what was overwritten. */
+  readonly savedIn: string | null;
 }
 
 export type Transfer = { readonly node: string; readonly export: string } & (
@@ -135,6 +206,8 @@ export interface AttachmentReport {
   readonly faults: readonly { readonly node: string; readonly message: string }[];
   /** The latest mark after which the writer was flushed. */
   readonly flushed: number;
+  /** The epoch whose writer put the last write on every member's disk, as the file system was unmounted. */
+  readonly cleanEpoch?: number;
 }
 
 /** A check that the in-sync copies equal the primary. Writes go on meanwhile, and what they touch is skipped. */
@@ -145,6 +218,11 @@ export interface Comparison {
   readonly since: number;
   readonly message: string;
   readonly results: readonly ComparisonResult[];
+  /** Unset if a user has asked for it. */
+  readonly origin?: 'scrub' | 'resync';
+  /** The exports of the learners that take part. */
+  readonly witnesses?: readonly string[];
+  readonly verdict?: Verdict;
 }
 
 export interface ComparisonResult {
@@ -220,6 +298,8 @@ export const writeSet = (record: VolumeRecord): readonly Copy[] =>
   record.copies.filter(({ role }) => role === 'member');
 export const inSyncSet = (record: VolumeRecord): readonly Copy[] => record.copies.filter(({ inSync }) => inSync);
 export const isOpen = ({ phase }: VolumeRecord): boolean => phase === 'open' || phase === 'checkpointing';
+export const isChecked = ({ openedEpoch }: VolumeRecord): boolean => openedEpoch !== undefined;
+export const voters = (record: VolumeRecord): readonly Copy[] => writeSet(record).filter(({ inSync }) => inSync);
 
 /** Whether the copy's store has been fenced for its current session, and is ready for it. */
 export const isServing = ({ session, run, report }: Copy): boolean =>
@@ -233,11 +313,29 @@ export const checkpointMark = (mark: number): string => `c${mark}`;
 export const passMark = (session: Session): string => `p${session.export}`;
 
 /** The record with a request for a comparison, whose outcome appears under the same id. */
-export const withComparison = (record: VolumeRecord, id: string): VolumeRecord => ({
+export const withComparison = (record: VolumeRecord, id: string, origin?: Comparison['origin']): VolumeRecord => ({
   ...record,
-  comparison: { id, state: 'requested', since: 0, message: '', results: [] },
+  comparison: { id, state: 'requested', since: 0, message: '', results: [], ...(origin && { origin }) },
 });
+
+export const isComparing = ({ comparison }: VolumeRecord): boolean =>
+  comparison?.state === 'requested' || comparison?.state === 'running';
 
 /** Identifies the running comparison in reports. One that a new epoch interrupts starts over under another name. */
 export const comparisonRun = ({ comparison }: VolumeRecord): string | null =>
   comparison?.state === 'running' ? `${comparison.id}/${comparison.since}` : null;
+
+/** Identifies the vote that the primary should hold now. */
+export const voteId = ({ phase, epoch, vote }: VolumeRecord): string | null =>
+  phase === 'comparing' && vote ? `e${epoch}/${vote.isFinal ? 'final' : 'first'}` : null;
+
+/** The name under which a member should publish the hashes of its copy now, if it should. */
+export function hashRun(record: VolumeRecord, copy: Copy): string | null {
+  const { phase, epoch, vote, copies } = record;
+  if (copy.role !== 'member') return null;
+  if (phase === 'comparing')
+    return vote?.blocks === null && copy.inSync && voters(record).length > 1 ? `e${epoch}` : null;
+  // While writes wait for a learner, the primary hashes its copy at the same time.
+  if (phase === 'blocked') return copies.some(({ session }) => session?.resync === 'hashes') ? `e${epoch}` : null;
+  return comparisonRun(record);
+}

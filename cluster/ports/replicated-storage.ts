@@ -6,7 +6,15 @@
 // only once all of its stores have, and waits for a store that doesn't answer. The front is the block device. While
 // there is no writer it holds I/O, and it sends whatever was unacknowledged to the next one.
 
-import type { CopyFile, StoreAddress } from '../objects/replicated-volume.ts';
+import type {
+  ComparisonResult,
+  CopyFile,
+  Progress,
+  StoreAddress,
+  Tick,
+  Verdict,
+  Vote,
+} from '../objects/replicated-volume.ts';
 import type { VolumeUse } from '../objects/volume-use.ts';
 
 /**
@@ -37,7 +45,7 @@ export type NodeCall =
 
 export type StoreCall =
   /**
-   * Starts a store for this copy, unless it runs. A new store has a new `run`, no export and no marks. A copy that is
+   * Starts a store for this copy, unless it runs on the node's address. A new store has a new `run`, no export and no marks. A copy that is
    * absent, or shorter than when it was last served, fails as `missing`. Only `create` makes one: zeroed, with all of
    * its space reserved, and durable before the reply. It never touches a copy that exists.
    */
@@ -45,8 +53,15 @@ export type StoreCall =
   /**
    * The fence. Ends the previous export with its connections and its publication, so that none of their writes can
    * land after the reply. Then grows the copy to `sizeBytes`, and serves it under this name to holders of the key.
+   * With `ticks` it takes those too.
    */
-  | { readonly call: 'serve'; readonly export: string; readonly key: string; readonly sizeBytes: number }
+  | {
+      readonly call: 'serve';
+      readonly export: string;
+      readonly key: string;
+      readonly sizeBytes: number;
+      readonly ticks?: boolean;
+    }
   /** Starts to track all writes from now on, unless the mark exists. Stores `serial` durably as `lastSerial`. */
   | { readonly call: 'mark'; readonly mark: string; readonly serial?: number }
   | { readonly call: 'unmark'; readonly marks: readonly string[] }
@@ -55,21 +70,54 @@ export type StoreCall =
   /** Stops this copy's store, if it runs, and deletes the copy. The only call that deletes data. */
   | { readonly call: 'delete-copy'; readonly copy: string };
 
-/** These may take long. `serve`, `close-store` and `delete-copy` on the same node abort them, and they then fail. */
+/** These may take long. `serve`, `close-store` and `delete-copy` on the same node abort them, and they then fail as `aborted`. */
 export type TransferCall =
-  /**
-   * Offers other nodes, next to the current export, the ranges that changed since a mark. With null it offers hashes
-   * of the whole copy instead. Replaces the previous publication.
-   */
-  | { readonly call: 'publish'; readonly since: string | null }
+  | PublishCall
   | ResyncCall
-  /**
-   * Replies with `bytes` in which the local copy differs from the target's published hashes, leaving out the ranges
-   * that have changed here since the mark by the time it has finished. Replies with those as `skippedBytes`.
-   */
-  | { readonly call: 'compare'; readonly target: StoreTarget; readonly key: string; readonly since: string }
+  | CompareCall
+  | VoteCall
   /** Succeeds if the store answers a read within `timeoutMs`. Needs no local store. */
   | { readonly call: 'probe'; readonly target: StoreTarget; readonly key: string; readonly timeoutMs: number };
+
+/** Offers other nodes a description of the copy, next to the current export. Aborts and replaces the previous one. */
+export interface PublishCall {
+  readonly call: 'publish';
+  /** Offers the ranges that changed since this mark, which are listed after any hashing. */
+  readonly since: string | null;
+  /** Offers hashes of the whole copy. */
+  readonly hashes: boolean;
+  readonly bytesPerSecond?: number;
+}
+
+export interface Electorate {
+  /** This node's name. */
+  readonly node: string;
+  readonly targets: readonly StoreTarget[];
+  /** The nodes whose copies have no vote. */
+  readonly abstaining: readonly string[];
+  readonly key: string;
+}
+
+/**
+ * Judges the hashes that this store and the others have published, and replies with a `verdict` and `results`. Leaves
+ * out what has changed here since the mark, and the ranges that the others have published. Changes nothing.
+ */
+export interface CompareCall extends Electorate {
+  readonly call: 'compare';
+  readonly witnesses: readonly StoreTarget[];
+  readonly since: string;
+}
+
+/**
+ * Gives the listed blocks, or else those whose published hashes differ, the contents that `decideBlock` picks. Then
+ * flushes every copy, and replies with a `verdict`. No writer may run. What a repair or a win without a majority
+ * overwrites is saved first. `since` is a mark of the local store, if it has run without a break.
+ */
+export interface VoteCall extends Electorate, Vote {
+  readonly call: 'vote';
+  readonly since: string | null;
+  readonly stallMs: number;
+}
 
 /**
  * Copies ranges from the local copy to the target, then flushes both, even if there was nothing to copy. Replies with
@@ -92,7 +140,9 @@ export type ResyncRanges =
   /** That, and the ranges that the target has published. */
   | { readonly kind: 'both'; readonly since: string }
   /** Where the local copy differs from the hashes that the target has published. */
-  | { readonly kind: 'hashes' };
+  | { readonly kind: 'hashes' }
+  /** The same, by the hashes that the local store has published. No writer may have run since. */
+  | { readonly kind: 'published' };
 
 export type WriterCall =
   /** Kills any other writer, and starts one on these stores. It reads from the first. It is never restarted. */
@@ -101,6 +151,7 @@ export type WriterCall =
       readonly epoch: number;
       readonly key: string;
       readonly stores: readonly StoreTarget[];
+      readonly ticks?: boolean;
     }
   /** Kills the writer. The front must see no error. */
   | { readonly call: 'stop-writer' };
@@ -120,8 +171,14 @@ export type DeviceCall =
    */
   | { readonly call: 'flush'; readonly epoch: number }
   /**
+   * Puts this epoch's next tick on the disks of all of its stores, and waits as long as the writer does. A tick that
+   * may not have reached them all is sent again before the next one.
+   */
+  | { readonly call: 'tick'; readonly epoch: number }
+  /**
    * Removes the mount and the front. Without `force` it first writes out and flushes the file system, however long
    * that takes. With it, pending I/O fails at once, as do the other device calls that are under way.
+   * Replies with `cleanEpoch` if one writer has seen the file system through to its last flush.
    */
   | { readonly call: 'detach'; readonly force: boolean };
 
@@ -148,12 +205,20 @@ export interface StoreStatus {
   readonly marks: Readonly<Record<string, number>>;
   /** See the call `mark`. It is 0 for a new copy. */
   readonly lastSerial: number;
+  /** The copy's last tick when the store started or was last fenced. */
+  readonly tick: Tick;
+  /** The node has another address by now. */
+  readonly hasMoved: boolean;
+  /** Of the transfers that have been running for a while. */
+  readonly progress: readonly Progress[];
 }
 
 export interface WriterStatus {
   readonly epoch: number;
   /** For how long requests have been pending without any of them completing. */
   readonly stalledMs: number;
+  /** Changes whenever a write or a flush completes. */
+  readonly writes: number;
   /** The nodes whose stores have answered with an error. */
   readonly failedNodes: readonly string[];
 }
@@ -173,7 +238,9 @@ export interface StorageResult {
   readonly files?: readonly CopyFile[];
   readonly use?: VolumeUse;
   readonly bytes?: number;
-  readonly skippedBytes?: number;
+  readonly verdict?: Verdict;
+  readonly results?: readonly ComparisonResult[];
+  readonly cleanEpoch?: number;
 }
 
 export interface StorageFailure {
@@ -181,7 +248,9 @@ export interface StorageFailure {
   /** Shown to users, so it never holds a key. */
   readonly message: string;
   /** `source`: a transfer could not read the local copy. */
-  readonly reason?: 'missing' | 'busy' | 'source';
+  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted';
+  /** The node whose store has failed a vote or a comparison. */
+  readonly node?: string;
 }
 
 export type StorageReply = (StorageResult & { readonly ok: true }) | StorageFailure;

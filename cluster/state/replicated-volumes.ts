@@ -5,7 +5,7 @@ import { isReadyNode } from '../objects/conditions.ts';
 import { resources } from '../objects/objects.ts';
 import { isRestarting } from '../objects/outages.ts';
 import { isReplicatedVolume, replicatedProvisioner } from '../objects/replicated-class.ts';
-import { recordKey, volumeRecords } from '../objects/replicated-volume.ts';
+import { copyOn, hashRun, recordKey, volumeRecords } from '../objects/replicated-volume.ts';
 import type { Comparison, Copy, VolumeRecord } from '../objects/replicated-volume.ts';
 import { claimKey, claimNamesOf, classKey, classNameOf, volumeKey } from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../objects/storage.ts';
@@ -39,23 +39,42 @@ export interface VolumeHealth {
   readonly sizeBytes: number;
   readonly wantedCopies: number;
   readonly requiredCopies: number;
-  /** Copies that are in sync and within reach. */
+  /** Copies that are in sync, within reach and not suspect. */
   readonly goodCopies: number;
   readonly epoch: number;
   readonly primary: string | null;
   readonly attachedTo: string | null;
   readonly copies: readonly CopyHealth[];
   readonly comparison: Comparison | null;
+  /** What happened to its data that its owner should know. */
+  readonly notice?: string;
 }
 
 export interface CopyHealth {
   readonly node: string;
-  readonly state: 'InSync' | 'Creating' | 'Resyncing' | 'Stale' | 'Offline' | 'Missing' | 'Failed';
+  readonly state:
+    | 'InSync'
+    | 'Suspect'
+    | 'Comparing'
+    | 'Creating'
+    | 'Resyncing'
+    | 'Stale'
+    | 'Offline'
+    | 'Missing'
+    | 'Failed';
   /** It holds every synced write, even if it is out of reach now. */
   readonly current: boolean;
   /** What is wrong with it, if that is known. */
   readonly message: string;
+  /** How far it is with being read for a comparison, or with being resynced. */
+  readonly progress?: { readonly of: 'comparison' | 'resync'; readonly percent: number };
 }
+
+export const suspicions = {
+  damaged: 'it differs from the other copies, and waits for three to be in sync to be repaired; check its disk',
+  disputed: 'the copies differ without a majority, so none is overwritten; pick one with `shoal volume salvage`',
+  copied: 'it was made from a suspect copy',
+} as const;
 
 export const allVolumeHealth = (state: State): readonly VolumeHealth[] =>
   list<VolumeRecord>(state, volumeRecords)
@@ -73,12 +92,14 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
     comparison,
   } = record;
   const reference = get<PersistentVolume>(state, volumeKey(name))?.spec.claimRef;
-  const copies = record.copies.map((copy) => copyHealth(state, copy));
+  const copies = record.copies.map((copy) => ({ ...copyHealth(state, record, copy), ...progressOf(record, copy) }));
   const goodCopies = copies.filter((copy) => copy.state === 'InSync').length;
+  const countOf = (wanted: CopyHealth['state']): number => copies.filter((copy) => copy.state === wanted).length;
+  const working = goodCopies + countOf('Suspect');
   const health =
-    goodCopies === 0
+    working + countOf('Comparing') === 0
       ? 'Unavailable'
-      : goodCopies < requiredCopies
+      : working < requiredCopies
         ? 'Blocked'
         : goodCopies < wantedCopies
           ? 'Degraded'
@@ -96,10 +117,24 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
     attachedTo: record.attachment?.node ?? null,
     copies,
     comparison,
+    ...(record.overruled && { notice: record.overruled }),
   };
 }
 
-function copyHealth(state: State, { node: name, inSync, role, report, fault }: Copy): CopyHealth {
+function progressOf(record: VolumeRecord, copy: Copy): Pick<CopyHealth, 'progress'> {
+  const sent = copyOn(record, record.primary)?.report?.progress?.find(({ target }) => target === copy.node);
+  if (sent !== undefined && copy.session !== null) return { progress: { of: 'resync', percent: sent.percent } };
+  const run = hashRun(record, copy);
+  const read = copy.report?.progress?.find(({ target }) => target === null)?.percent;
+  const percent = run === null ? (copy.session ? read : undefined) : copy.report?.hashed === run ? 100 : (read ?? 0);
+  return percent === undefined ? {} : { progress: { of: 'comparison', percent } };
+}
+
+function copyHealth(
+  state: State,
+  record: VolumeRecord,
+  { node: name, inSync, role, report, fault, suspect }: Copy,
+): CopyHealth {
   const is = (found: CopyHealth['state'], message = ''): CopyHealth => ({
     node: name,
     state: found,
@@ -112,7 +147,10 @@ function copyHealth(state: State, { node: name, inSync, role, report, fault }: C
   if (report === null) return is('Creating');
   if (report.problem !== null) return is(report.problem.missing ? 'Missing' : 'Failed', report.problem.message);
   if (fault?.waiting === true) return is('Failed', fault.message);
-  if (inSync && role === 'member') return is('InSync');
+  if (inSync && role === 'member') {
+    if (record.vote?.blocks === null) return is('Comparing');
+    return suspect ? is('Suspect', suspicions[suspect]) : is('InSync');
+  }
   return is(role === 'idle' ? 'Stale' : 'Resyncing', fault?.message);
 }
 

@@ -9,9 +9,24 @@ const transfer: Shape = (value) =>
   (having({ outcome: oneOf('synced'), bytes: count })(value) ||
     having({ outcome: oneOf('failed'), blame: oneOf('source', 'target', null), message: text })(value));
 
+const finding = having({
+  id: text,
+  verdict: orNull(
+    having({ outvoted: listOf(text), undecidedBytes: count, blocks: listOf(count), savedIn: orNull(text) }),
+  ),
+  failure: orNull(having({ node: orNull(text), message: text })),
+});
+
 export const isCopyReport = orNull(
   having({
-    store: orNull(having({ run: text, address: having({ host: text, port: count }), lastMark: count })),
+    store: orNull(
+      having({
+        run: text,
+        address: having({ host: text, port: count }),
+        lastMark: count,
+        tick: optional(having({ epoch: count, count })),
+      }),
+    ),
     problem: orNull(having({ missing: flag, message: text })),
     serving: orNull(text),
     marks: listOf(count),
@@ -21,6 +36,8 @@ export const isCopyReport = orNull(
     compared: listOf(
       having({ node: text, differingBytes: count, skippedBytes: count, id: text, failure: orNull(text) }),
     ),
+    finding: optional(orNull(finding)),
+    progress: optional(listOf(having({ target: orNull(text), percent: count }))),
   }),
 );
 
@@ -32,6 +49,7 @@ export const isAttachmentReport = orNull(
     needsEpoch: flag,
     faults: listOf(having({ node: text, message: text })),
     flushed: count,
+    cleanEpoch: optional(count),
   }),
 );
 

@@ -54,6 +54,13 @@ export async function list(claim: string | undefined, flags: ListFlags): Promise
   console.log(flags.output === 'json' ? JSON.stringify(shown, null, 2) : page(shown));
 }
 
+function copyText({ node, state, progress }: VolumeSummary['copies'][number]): string {
+  const isBeside = progress?.of === 'comparison' && state !== 'Comparing';
+  const work = progress === undefined ? '' : `${isBeside ? 'comparing ' : ''}${progress.percent}%`;
+  const words = [state === 'InSync' ? '' : state, work].filter((word) => word !== '');
+  return words.length === 0 ? node : `${node} (${words.join(isBeside ? ', ' : ' ')})`;
+}
+
 export function leftoverTable(files: readonly Leftover[], volumes: readonly VolumeSummary[]): string {
   const rows = files.map((file) => [
     leftoverName(file),
@@ -77,7 +84,7 @@ function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
     volume.health,
     `${volume.goodCopies}/${volume.wantedCopies}`,
     volume.attachedTo ?? '-',
-    volume.copies.map(({ node, state }) => (state === 'InSync' ? node : `${node} (${state})`)).join(', ') || '-',
+    volume.copies.map(copyText).join(', ') || '-',
   ]);
   return [
     rows.length === 0
@@ -88,6 +95,7 @@ function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
         .filter(({ message }) => message !== '')
         .map(({ node, message }) => `- ${claim ?? name}, copy on ${node}: ${message}`),
     ),
+    ...sorted.flatMap(({ claim, name, notice }) => (notice === undefined ? [] : `- ${claim ?? name}: ${notice}`)),
     ...tasks.map(({ action, claim, phase, node, message }) =>
       action === 'replace'
         ? `- ${claimText(claim)}: a restore in place is ${phase}`
@@ -99,9 +107,10 @@ function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
 
 export async function compare(claim: string, flags: CompareFlags): Promise<void> {
   const client = openClient(flags),
-    { name, type, goodCopies } = volumeOf(await listVolumes(client), claim, flags);
+    { name, type, copies: known } = volumeOf(await listVolumes(client), claim, flags);
   if (type === 'local') throw new Error(`${claim} is a local claim, which has only one copy`);
-  if (goodCopies < 2) throw new Error(`${claim} has fewer than two good copies; see \`shoal volume\``);
+  if (known.filter(({ state }) => state === 'InSync' || state === 'Suspect').length < 2)
+    throw new Error(`${claim} has fewer than two good copies; see \`shoal volume\``);
   const { id } = await client.json<{ id: string }>('POST', `${volumesPath}/compare`, { volume: name });
   const { comparison, primary, copies } = await watchVolumes(client, (found) => {
     const volume = volumeOf(found, name, flags),
@@ -123,11 +132,16 @@ export async function compare(claim: string, flags: CompareFlags): Promise<void>
     });
   console.log(
     flags.output === 'json'
-      ? JSON.stringify({ volume: name, primary, results: comparison.results }, null, 2)
+      ? JSON.stringify({ volume: name, primary, results: comparison.results, verdict: comparison.verdict }, null, 2)
       : table(['COPY', `COMPARED WITH ${primary}`, 'SKIPPED (WRITTEN MEANWHILE)'], rows),
   );
-  if (comparison.results.some(({ differingBytes }) => differingBytes > 0))
-    throw new Error('the copies differ; see docs/replicated-volumes.md');
+  if (comparison.results.every(({ differingBytes }) => differingBytes === 0)) return;
+  const { outvoted = [], undecidedBytes = 0 } = comparison.verdict ?? {};
+  throw new Error(
+    outvoted.length > 0 && undecidedBytes === 0
+      ? `the copies differ: the others outvote that on ${outvoted.join(' and ')}, which is being repaired; check its disk`
+      : 'the copies differ; see `shoal volume` and docs/replicated-volumes.md',
+  );
 }
 
 const steps: Partial<Record<TaskPhase, string>> = {

@@ -115,6 +115,7 @@ export const oracles = {
   'synced-writes-survive': 'a replicated volume keeps every synced write, and a mount reads what it has written',
   'promotes-in-sync-only': 'a copy counts as in sync, or becomes the primary, only if its disk holds every synced write',
   'copies-are-equal': 'writes resume only on enough copies, which a resync has made equal',
+  'good-copies-win': 'a damaged block never overwrites a good copy while another good one is at hand',
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
   'mounts-as-told': 'a container mounts what its pod asks for, and the files follow their sources',

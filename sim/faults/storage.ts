@@ -2,8 +2,9 @@
 
 /**
  * `store`, `writer`, `front`: that process of each replicated volume is killed. `reset`: all of them are, and unflushed
- * writes are lost; `reset-all`: on every node. `lost-copy`: the files of copies that can be spared vanish. The others
- * last: stores answer with errors (`bad-disk`), not at all (`paused`), or only to their own node (`isolated`).
+ * writes are lost; `reset-all`: on every node. `lost-copy`: the files of copies that can be spared vanish. `damage`: a
+ * block of a copy rots. `rollback`: every node is reset, and this one's copies are put back by some seconds;
+ * `rollback-others`: those of all other nodes are. The others last: stores answer with errors (`bad-disk`), not at all (`paused`), or only to their own node (`isolated`).
  */
 export const storageHarms = [
   'store',
@@ -15,8 +16,11 @@ export const storageHarms = [
   'bad-disk',
   'paused',
   'isolated',
+  'damage',
+  'rollback',
+  'rollback-others',
 ] as const;
-export const volumeSteps = ['fencing', 'syncing', 'marking', 'checkpointing', 'learning'] as const;
+export const volumeSteps = ['fencing', 'comparing', 'syncing', 'marking', 'checkpointing', 'learning'] as const;
 
 /** With `during`, it waits until a volume reaches that step. */
 export interface StorageFault {

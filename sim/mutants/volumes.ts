@@ -5,6 +5,7 @@ import type { Draw, Mutant } from './mutant.ts';
 const leader = 'actors/leader/controllers/volume/replicated',
   agent = 'actors/agents/replicated';
 const draw: Draw = { peers: 3, classes: ['replicas', 'power', 'outage'], users: ['keeper'], chaosOnly: true };
+const storageOnly: Draw = { ...draw, classes: ['replicas'] };
 
 export const volumeMutants: readonly Mutant[] = [
   {
@@ -21,7 +22,9 @@ export const volumeMutants: readonly Mutant[] = [
     oracle: 'copies-are-equal',
     draw,
     what: 'a new epoch leaves the writes that reached only some of the in-sync copies',
-    edits: [{ file: `${leader}/epochs.ts`, find: '(copy.inSync && record.identical)', replace: 'copy.inSync' }],
+    edits: [
+      { file: `${leader}/epochs.ts`, find: 'copy.inSync && (record.identical ||', replace: 'copy.inSync && (true ||' },
+    ],
   },
   {
     name: 'learner-joins-unsynced',
@@ -51,10 +54,37 @@ export const volumeMutants: readonly Mutant[] = [
       },
       {
         file: `${leader}/epochs.ts`,
-        find: 'primary.restarted,\n    -members.size,',
-        replace: '!primary.restarted, -members.size,',
+        find: 'primary.restarted,\n    members.size < record.requiredCopies,\n    vote?.blocks === null,',
+        replace: '!primary.restarted,',
       },
     ],
+  },
+  {
+    name: 'rollback-goes-unnoticed',
+    area: 'controllers',
+    oracle: 'synced-writes-survive',
+    draw: storageOnly,
+    what: 'two copies that were rolled back together outvote the current one',
+    edits: [
+      { file: `${leader}/votes.ts`, find: 'ticksOf(copy) < newest - 1', replace: 'false' },
+      { file: `${leader}/reports.ts`, find: 'store.lastMark < record.checkpoint &&', replace: 'false &&' },
+    ],
+  },
+  {
+    name: 'primary-wins-every-vote',
+    area: 'controllers',
+    oracle: 'good-copies-win',
+    draw: storageOnly,
+    what: "a vote spreads the primary's damage to the majority",
+    edits: [{ file: 'cluster/objects/volume-votes.ts', find: 'if (isRecent ||', replace: 'if (true ||' }],
+  },
+  {
+    name: 'learner-has-no-say',
+    area: 'controllers',
+    oracle: 'good-copies-win',
+    draw: storageOnly,
+    what: "a returning copy gets the primary's damage, although a second good copy is in sync",
+    edits: [{ file: `${leader}/learners.ts`, find: 'writeSet(record).length > 1', replace: 'false' }],
   },
   {
     name: 'formats-each-attachment',

@@ -1,6 +1,9 @@
 // A user of replicated volumes: a StatefulSet and a Deployment whose pods write all the time, and are restarted,
-// rolled out and given more space.
+// rolled out and given more space. It also has copies compared.
 
+import { volumeRecords } from '../../cluster/objects/replicated-volume.ts';
+import { list } from '../../cluster/state/query.ts';
+import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type { World } from '../world/world.ts';
 import type { UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
@@ -49,6 +52,10 @@ export function startKeeper(client: UserClient, world: World, options: UserOptio
     repeat(10_000, 60_000, () =>
       pick(random, [
         () => remove(path('pods/db-0')),
+        () =>
+          post(`${volumesPath}/compare`, {
+            volume: list(world.checker.history.state, volumeRecords)[0]?.metadata.name,
+          }),
         () =>
           patch(path('deployments/files', 'apps/v1'), {
             spec: { template: { metadata: { annotations: { round: String(random.below(3)) } } } },

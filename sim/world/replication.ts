@@ -3,7 +3,7 @@
 import { splitKey } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/objects/commands.ts';
-import { volumeRecords } from '../../cluster/objects/replicated-volume.ts';
+import { isChecked, isOpen, volumeRecords } from '../../cluster/objects/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../cluster/objects/replicated-volume.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';
@@ -16,6 +16,7 @@ import type { SimScheduler } from '../ports/heap.ts';
 import { createSimEngine } from '../ports/replicated/engine.ts';
 import type { SimEngine } from '../ports/replicated/engine.ts';
 import type { StorageFabric } from '../ports/replicated/network.ts';
+import { coldBlock } from '../ports/replicated/store.ts';
 import type { CopyFile } from '../ports/replicated/store.ts';
 
 export interface SimReplication {
@@ -38,6 +39,8 @@ export interface ReplicationWorld {
   state(): State;
 }
 
+const rollbackMs = 7_000;
+
 export function createReplication({ seed, scheduler, report, passes, state }: ReplicationWorld): SimReplication {
   const nodes = new Map<string, { readonly id: PeerId; readonly engine: SimEngine }>();
   const fileOf = (volume: string, { node, id }: Copy): CopyFile | undefined =>
@@ -46,12 +49,14 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
     random = createRandom(hash32(seed, 0x7265706c));
   /** The faults that wait for a volume to reach a step. */
   const lurking = new Set<(record: VolumeRecord) => void>();
-  let writeUntilMs = 0;
+  let writeUntilMs = 0,
+    damages = 0;
   const fabric: StorageFabric = {
     random,
     nowMs: scheduler.nowMs,
     later: (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work),
     host: (name) => nodes.get(name)?.engine,
+    overwrites: (...write) => check.overwrites(state(), ...write),
     passes(from, to) {
       const a = nodes.get(from)?.id,
         b = nodes.get(to)?.id;
@@ -75,6 +80,13 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
       case 'lost-copy':
         loseCopies(engine);
         break;
+      case 'damage':
+        damage(engine);
+        break;
+      case 'rollback':
+      case 'rollback-others':
+        rollBack((node) => (node === engine.name) === (harm === 'rollback'));
+        break;
       default:
         engine.faults[harm] += 1;
         return () => {
@@ -82,6 +94,41 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
         };
     }
     return () => {};
+  }
+
+  const checkedRecords = (): readonly VolumeRecord[] => list<VolumeRecord>(state(), volumeRecords).filter(isChecked);
+
+  /** Only where a majority can tell: among three good copies, in a block that none has seen written lately. */
+  function damage(engine: SimEngine): void {
+    for (const record of checkedRecords()) {
+      const { name } = record.metadata;
+      const isGood = (copy: Copy): boolean =>
+        copy.inSync &&
+        copy.role === 'member' &&
+        fileOf(name, copy)?.durable[coldBlock] === 1 &&
+        [...(fabric.host(copy.node)?.stores.get(name)?.marks.values() ?? [])].every((blocks) => !blocks.has(coldBlock));
+      const file = engine.stores.get(name)?.file;
+      if (file === undefined || !isOpen(record) || record.copies.length < 3 || !record.copies.every(isGood)) continue;
+      damages += 1;
+      file.blocks[coldBlock] = file.durable[coldBlock] = -damages;
+    }
+  }
+
+  /** Leaves out the copies that ticks can't give away, because the writer or its peer has been down meanwhile. */
+  function rollBack(isChosen: (node: string) => boolean): void {
+    const snapshots = checkedRecords().flatMap(({ metadata, copies }) =>
+      copies
+        .flatMap((copy) => (isChosen(copy.node) && fileOf(metadata.name, copy)) || [])
+        .map((file) => ({ file, old: { ...file, blocks: [...file.durable], durable: [...file.durable] } })),
+    );
+    fabric.later(rollbackMs, () => {
+      for (const node of nodes.values()) node.engine.powerOff();
+      for (const { file, old } of snapshots) {
+        const lostTicks = file.tick.count - (file.tick.epoch === old.tick.epoch ? old.tick.count : 0);
+        if (lostTicks >= 3 && old.tick !== file.tick)
+          Object.assign(file, old, { sizeBytes: file.sizeBytes, isRolledBack: true });
+      }
+    });
   }
 
   /** Only copies that can be spared, whichever epoch opens next. */

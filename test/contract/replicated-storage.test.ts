@@ -67,13 +67,14 @@ const pathOn = async (node, name) => join((await node.status()).front.path, name
 
 async function fence(members) {
   [epoch, key] = [epoch + 1, randomBytes(32).toString('hex')];
-  await Promise.all(members.map((node) => node.must('serve', { export: `e${epoch}`, key, sizeBytes })));
+  await Promise.all(members.map((node) => node.must('serve', { export: `e${epoch}`, key, sizeBytes, ticks: true })));
 }
 
 async function startWriter(members) {
   await members[0].must('start-writer', {
     epoch,
     key,
+    ticks: true,
     stores: await Promise.all(members.map((node) => node.target())),
   });
 }
@@ -87,6 +88,22 @@ async function resync(source, target, ranges, fields) {
     stallMs: patienceMs,
     ...fields,
   });
+}
+
+async function damage(node, offset, text = 'damage') {
+  const file = await open(node.file, 'r+');
+  await file.write(text, offset);
+  await file.sync().finally(() => file.close());
+}
+
+async function electorate(primary, others) {
+  await Promise.all([primary, ...others].map((node) => node.must('publish', { since: null, hashes: true })));
+  return { node: primary.name, targets: await Promise.all(others.map((node) => node.target())), abstaining: [], key };
+}
+
+async function vote(primary, others, fields) {
+  const rules = { blocks: null, since: null, isFinal: false, stallMs: patienceMs, ...fields };
+  return (await primary.must('vote', { ...(await electorate(primary, others)), ...rules })).verdict;
 }
 
 async function attach(node, attachment, grow = false) {
@@ -161,6 +178,20 @@ step('it lists its copies, and measures a file system only while that is mounted
   assert.not.ok((await a.call('measure', { attachment: 'other' })).ok);
 });
 
+step('ticks reach every copy, and a fence shows the last one', async () => {
+  const [a] = nodes,
+    ticked = epoch;
+  for (let count = 0; count < 2; count += 1) await a.must('tick', { epoch });
+  const { writes } = (await a.status()).writer;
+  await writeSynced(await pathOn(a, 'counted'), 'counted');
+  assert.is.not((await a.status()).writer.writes, writes);
+  await fence(nodes);
+  for (const node of nodes) assert.equal((await node.status()).store.tick, { epoch: ticked, count: 2 });
+  const held = a.call('tick', { epoch: ticked });
+  await startWriter(nodes);
+  assert.not.ok((await held).ok, 'a fenced writer gets no tick through');
+});
+
 step('a restarted peer finds its daemons', async () => {
   const before = await nodes[0].status();
   nodes[0] = nodeIn('a');
@@ -203,7 +234,7 @@ step('writers are replaced and flushed under load without an error or a differen
   isDone = true;
   await load;
   assert.match((await a.call('flush', { epoch: epoch - 1 })).message, 'is gone');
-  await a.must('detach', { force: false });
+  assert.is((await a.must('detach', { force: false })).cleanEpoch, epoch);
   assert.ok(areEqual(a, b) && areEqual(a, c));
   await attach(a, 'second');
   assert.ok(data.equals(await readFile(await pathOn(a, 'load'))));
@@ -236,7 +267,7 @@ step('a killed front fails for good, and marks find what a returning copy lacks'
   assert.not.ok(existsSync(path));
   await fence(nodes);
   assert.not.ok(areEqual(a, c));
-  await c.must('publish', { since: 'c1' });
+  await c.must('publish', { since: 'c1', hashes: false });
   const { bytes, message } = await resync(a, c, { kind: 'both', since: 'c1' });
   assert.ok(bytes >= mebibyte && bytes < sizeBytes / 4, message);
   assert.ok(areEqual(a, c));
@@ -247,20 +278,36 @@ step('a restarted store has a new run and no marks, and hashes find its differen
     before = (await c.status()).store;
   c.signalStore('SIGKILL');
   await until('its end', async () => (await c.status()).store === null, patienceMs);
-  const file = await open(c.file, 'r+');
-  await file.write('damage', sizeBytes - 100);
-  await file.sync().finally(() => file.close());
+  await damage(c, sizeBytes - 100);
   await c.must('open-store', { copy: 'c', sizeBytes, create: true });
   const { store } = await c.status();
   assert.equal([store.run === before.run, store.export, store.marks, store.lastSerial], [false, null, {}, 7]);
   await fence(nodes);
   await a.must('mark', { mark: 'c2' });
   await a.must('unmark', { marks: ['c1'] });
-  await c.must('publish', { since: null });
-  const { bytes, skippedBytes } = await a.must('compare', { target: await c.target(), key, since: 'c2' });
-  assert.equal([bytes, skippedBytes], [4 * mebibyte, 0]);
+  const { results } = await a.must('compare', { ...(await electorate(a, [c])), witnesses: [], since: 'c2' });
+  assert.equal(results, [{ node: 'c', differingBytes: 4 * mebibyte, skippedBytes: 0 }]);
   assert.is((await resync(a, c, { kind: 'hashes' }, { bytesPerSecond: 100 * mebibyte })).bytes, 4 * mebibyte);
   assert.ok(areEqual(a, c));
+});
+
+step('a vote repairs each part of a block by its own majority', async () => {
+  const [a, b, c] = nodes,
+    original = readFileSync(a.file);
+  await damage(a, sizeBytes - 100);
+  await damage(b, sizeBytes - 10_000);
+  assert.equal(await vote(a, [b, c]), { outvoted: ['a', 'b'], undecidedBytes: 0, blocks: [], savedIn: null });
+  for (const { name, file } of nodes) assert.ok(original.equals(readFileSync(file)), `${name} is repaired`);
+});
+
+step('without a majority nothing is overwritten until the vote is final, and then it is saved', async () => {
+  const [a, b] = nodes;
+  await damage(b, sizeBytes - 100, 'minority');
+  assert.is((await vote(a, [b])).undecidedBytes, 4_096);
+  assert.not.ok(areEqual(a, b));
+  const { savedIn } = await vote(a, [b], { isFinal: true });
+  assert.ok(areEqual(a, b));
+  assert.ok(readFileSync(join(savedIn, `b-at-${sizeBytes - 4 * mebibyte}`)).includes('minority'));
 });
 
 step('another node mounts it at a larger size', async () => {

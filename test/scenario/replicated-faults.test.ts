@@ -89,6 +89,7 @@ test('a killed store or writer is replaced under a new epoch, and the pod runs o
     scene.writes(15_000);
     assert.ok(scene.record().epoch > epoch);
     scene.healthy();
+    scene.writes();
   }
   assert.equal(scene.running(), before);
 });
@@ -109,6 +110,16 @@ for (const [peer, harm] of [
     scene.healthy();
   });
 }
+
+test('a copy follows its node to a new address', () => {
+  const scene = database(),
+    hostOf = () => scene.record().copies.find(({ node }) => node === 'peer-3').report.store?.address.host,
+    before = hostOf();
+  scene.strike({ kind: 'move', peer: 3, forMs: 1_000 });
+  scene.until('a new address', () => ![before, undefined].includes(hostOf()), 60_000);
+  scene.writes();
+  scene.healthy();
+});
 
 test('a copy whose disk fails is dropped', () => {
   const scene = database();

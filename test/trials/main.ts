@@ -24,8 +24,8 @@ function summary(name) {
 }
 
 function run(name) {
-  if (wanted === undefined && name === 'upgrade' && process.env.SHOAL_PREVIOUS === undefined) {
-    return 'SKIP upgrade: set SHOAL_PREVIOUS to a checkout of the release to upgrade from';
+  if (wanted === undefined && name.startsWith('upgrade') && process.env.SHOAL_PREVIOUS === undefined) {
+    return `SKIP ${name}: set SHOAL_PREVIOUS to a checkout of the release to upgrade from`;
   }
   console.log(`\n── ${name}: ${summary(name)}`);
   const startMs = performance.now();

@@ -1,6 +1,7 @@
 // PostgreSQL commits rows to a replicated volume through 30 seeded faults, and none may be lost. The faults are kills,
-// cuts, pauses, full disks, power cuts that drop unsynced blocks, and second faults during a resync. At the end
-// pg_amcheck must be clean and the copies equal. Needs root, QEMU and PostgreSQL; takes a SEED and a number of FAULTS.
+// cuts, pauses, full disks, power cuts that drop unsynced blocks, second faults during a resync, rollbacks, damaged
+// blocks, rolling reboots, new addresses and updates. At the end pg_amcheck must be clean and the copies equal.
+// Needs root, QEMU and PostgreSQL; takes a SEED, a number of FAULTS and how many of them to SKIP.
 
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
@@ -9,46 +10,46 @@ import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
 import { printLogs } from '../e2e/host-cluster.ts';
 import { mountDisk } from './hosts/disks.ts';
-import { startDatabaseCluster } from './volumes/database.ts';
+import { writeColdFile } from './volumes/damage.ts';
+import { expectRows, startDatabaseCluster } from './volumes/database.ts';
 import { createFaults } from './volumes/faults.ts';
 
-const [seed = 1, faultCount = 30] = process.argv.slice(2).map(Number),
+const [seed = 1, faultCount = 30, skipped = 0] = process.argv.slice(2).map(Number),
   patienceMs = 300_000;
 
 const disks = new Map();
 const cluster = await startDatabaseCluster((peer) => disks.set(peer, mountDisk(peer, '2G')));
 try {
-  const database = await cluster.addDatabase('db', 'replicated', '512Mi');
+  const database = await cluster.addDatabase('db', 'replicated', '512Mi', 'Deployment');
   await database.sql('create extension amcheck; create table rows (id int primary key, filler text)');
+  await writeColdFile(cluster, database);
   const load = database.commitRows();
   for (const [index, fault] of createFaults(
     { cluster, database, load, disks, patienceMs },
     seed,
     faultCount,
   ).entries()) {
+    if (index < skipped) continue;
     await settle(database, load);
     const startMs = performance.now(),
       what = await fault();
     await settle(database, load);
-    const acknowledged = [...load.acknowledged];
-    const stored = new Set(
-      (await until('the rows', () => database.sql('select id from rows'), patienceMs)).split('\n').map(Number),
-    );
-    const lost = acknowledged.filter((id) => !stored.has(id));
-    assert(lost.length === 0, `${what}: lost ${lost.length} of ${acknowledged.length} rows`);
+    const kept = await expectRows(database, load, what);
     console.log(
-      `${index + 1}. ${what}: all ${acknowledged.length} rows kept, healthy after ${Math.round((performance.now() - startMs) / 1000)} s`,
+      `${index + 1}. ${what}: all ${kept} rows kept, healthy after ${Math.round((performance.now() - startMs) / 1000)} s`,
     );
   }
   await load.stop();
   await database.client('pg_amcheck', '--heapallindexed', '--parent-check');
   await database.stop();
   await expectEqualCopies();
-  console.log(`seed ${seed}: no row lost in ${faultCount} faults, pg_amcheck is clean, and the three copies are equal`);
+  console.log(
+    `seed ${seed}: no row lost in ${faultCount - skipped} faults, pg_amcheck is clean, and the three copies are equal`,
+  );
 } catch (error) {
   printLogs(cluster.peers);
   console.log(JSON.stringify(await cluster.volumes().catch(String), null, 1));
-  console.log(await cluster.peer(1).kubectl('describe', 'pod', 'db-0').catch(String));
+  console.log(await cluster.peer(1).kubectl('describe', 'pod,pvc').catch(String));
   throw error;
 } finally {
   await cluster.close();

@@ -2,9 +2,9 @@
 // file system.
 
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
-import { hasMark, isOpen, writeSet } from '../../../cluster/objects/replicated-volume.ts';
+import { hasMark, isChecked, isOpen, writeSet } from '../../../cluster/objects/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import type { DeviceCall, StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
+import type { DeviceCall, StoreTarget, WriterStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { attachmentHere, emptyMemory, targetOf } from './view.ts';
 import type { DeviceMemory, Memory, Task, View } from './view.ts';
 
@@ -50,7 +50,8 @@ export function withObservations(view: View): Memory {
   let known = memory.writer.epoch === record.epoch ? memory.writer : { ...emptyMemory.writer, epoch: record.epoch };
   for (const node of writer?.epoch === record.epoch ? writer.failedNodes : [])
     known = withWriterFault(known, node, 'it answered with an I/O error');
-  return { ...memory, device, writer: known };
+  const ticks = memory.writer.epoch === record.epoch ? memory.ticks : emptyMemory.ticks;
+  return { ...memory, device, writer: known, ticks };
 }
 
 const withWriterFault = (known: Memory['writer'], node: string, message: string): Memory['writer'] =>
@@ -66,7 +67,7 @@ function writerTasks(
   const { epoch, key, mark } = record,
     members = writeSet(record);
   if (!isOpen(record) || (front === null && attachment.pods.length === 0)) return [];
-  const reader = members.some((copy) => copy.node === node) ? node : record.primary;
+  const reader = members.some((copy) => copy.node === node && !copy.suspect) ? node : record.primary;
   const stores = members
     .flatMap((copy) => targetOf(copy) ?? [])
     .sort((a, b) => Number(b.node === reader) - Number(a.node === reader));
@@ -76,7 +77,7 @@ function writerTasks(
     return [
       {
         key: 'writer',
-        command: { call: 'start-writer', epoch, key, stores },
+        command: { call: 'start-writer', epoch, key, stores, ticks: isChecked(record) },
         done: (now) => ({ ...now, writerEpoch: Math.max(now.writerEpoch, epoch) }),
       },
     ];
@@ -104,7 +105,25 @@ function writerTasks(
   };
   const isFlushDue =
     record.phase === 'checkpointing' && memory.writer.flushed < mark && members.every((copy) => hasMark(copy, mark));
-  return [...(isFlushDue ? [flush] : []), ...(writer.stalledMs >= replicatedLimits.stallMs ? stores.map(probe) : [])];
+  return [
+    ...(isFlushDue ? [flush] : []),
+    ...(isChecked(record) ? tickTasks(memory, writer) : []),
+    ...(writer.stalledMs >= replicatedLimits.stallMs ? stores.map(probe) : []),
+  ];
+}
+
+/** Two ticks follow every write, so that a copy which has lost it is further behind than a power cut can explain. */
+function tickTasks({ ticks }: Memory, { epoch, writes }: WriterStatus): readonly Task[] {
+  const owed = writes === ticks.writes ? ticks.owed : 2;
+  if (owed === 0) return [];
+  return [
+    {
+      key: `tick ${epoch}`,
+      command: { call: 'tick', epoch },
+      intervalMs: replicatedLimits.tickIntervalMs,
+      done: (now, { ok }) => (ok && now.writer.epoch === epoch ? { ...now, ticks: { writes, owed: owed - 1 } } : now),
+    },
+  ];
 }
 
 function deviceTasks(
@@ -121,7 +140,10 @@ function deviceTasks(
           ? now
           : {
               ...now,
-              device: { ...now.device, ...(reply.ok ? { message: '', ...learned } : { message: reply.message }) },
+              device: {
+                ...now.device,
+                ...(reply.ok ? { message: '', cleanEpoch: reply.cleanEpoch, ...learned } : { message: reply.message }),
+              },
             },
     },
   ];

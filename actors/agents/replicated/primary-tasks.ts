@@ -1,17 +1,20 @@
-// Decides what the node of a volume's primary does for the other copies: resync them and compare them.
+// Decides what the node of a volume's primary does for the other copies: resync them, compare them and hold votes.
 
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import {
   checkpointMark,
   comparisonRun,
+  hashRun,
   isOpen,
   isServing,
   passMark,
+  voteId,
+  voters,
 } from '../../../cluster/objects/replicated-volume.ts';
-import type { Copy, Session, Transfer, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import type { ResyncRanges, StorageReply, StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
+import type { Copy, Finding, Session, Transfer, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import type { Electorate, ResyncRanges, StorageReply, StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
 import { isPrepared } from './store-tasks.ts';
-import { copyHere, targetOf } from './view.ts';
+import { copyHere, haveHashed, targetOf } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 
 export function primaryTasks(view: View): readonly Task[] {
@@ -19,17 +22,27 @@ export function primaryTasks(view: View): readonly Task[] {
     own = copyHere(view);
   // Until its own store is fenced, an old writer may still change it.
   if (record?.primary !== node || own === undefined || !isPrepared(view, own)) return [];
-  return record.copies.flatMap((copy) => {
+  const resyncs = record.copies.flatMap((copy) => {
     const target = targetOf(copy);
     if (copy === own || target === null || !isServing(copy)) return [];
-    return [...resyncTasks(view, record, copy, target), ...compareTasks(view, record, copy, target)];
+    return resyncTasks(view, record, own, copy, target);
   });
+  return [...resyncs, ...compareTasks(view, record, own), ...voteTasks(view, record, own)];
 }
 
 /** A session gets one resync. If that fails, its writes may still land, so the leader must name another. */
-function resyncTasks({ memory, status }: View, record: VolumeRecord, copy: Copy, target: StoreTarget): readonly Task[] {
+function resyncTasks(
+  { memory, status }: View,
+  record: VolumeRecord,
+  own: Copy,
+  copy: Copy,
+  target: StoreTarget,
+): readonly Task[] {
   const { session, role } = copy;
   if (session === null || session.resync === 'none' || (role === 'member' && record.phase !== 'syncing')) return [];
+  if (session.isWitness === true) return [];
+  const ownHashes = record.phase === 'blocked' && session.resync === 'hashes' ? hashRun(record, own) : null;
+  if (ownHashes !== null && memory.hashed !== ownHashes) return [];
   if (memory.transfers.some((each) => each.node === target.node && each.export === target.export)) return [];
   const key = `resync ${target.node} ${target.export}`;
   const done = (now: Memory, reply: StorageReply): Memory => ({
@@ -48,13 +61,8 @@ function resyncTasks({ memory, status }: View, record: VolumeRecord, copy: Copy,
   const { rebuildBytesPerSecond, laterPassSpeedup, resyncStallMs: stallMs } = replicatedLimits;
   // While writes wait, the resync competes with nothing.
   const bytesPerSecond = isOpen(record) ? rebuildBytesPerSecond * (session.pass > 0 ? laterPassSpeedup : 1) : null;
-  return [
-    {
-      key,
-      done,
-      command: { call: 'resync', target, key: record.key, ranges: rangesOf(copy, session), bytesPerSecond, stallMs },
-    },
-  ];
+  const ranges: ResyncRanges = ownHashes === null ? rangesOf(copy, session) : { kind: 'published' };
+  return [{ key, done, command: { call: 'resync', target, key: record.key, ranges, bytesPerSecond, stallMs } }];
 }
 
 function rangesOf({ caughtUp }: Copy, { resync }: Session): ResyncRanges {
@@ -73,25 +81,64 @@ function transferOf({ node, export: name }: StoreTarget, reply: StorageReply): T
   };
 }
 
-function compareTasks({ memory }: View, record: VolumeRecord, copy: Copy, target: StoreTarget): readonly Task[] {
+function compareTasks({ node, memory }: View, record: VolumeRecord, own: Copy): readonly Task[] {
   const id = comparisonRun(record),
-    { node } = target;
-  if (id === null || copy.role !== 'member' || copy.report?.hashed !== id) return [];
-  if (memory.compared.some((each) => each.id === id && each.node === node)) return [];
+    { since = 0, witnesses: exports = [] } = record.comparison ?? {};
+  const electorate = electorateOf(record, own);
+  const witnesses = record.copies.filter(({ session }) => exports.includes(session?.export ?? ''));
+  if (id === null || electorate === null || memory.compared.some((each) => each.id === id)) return [];
+  if (!haveHashed(record, voters(record)) || !witnesses.every(isServing)) return [];
   return [
     {
-      key: `compare ${node} ${id}`,
-      command: { call: 'compare', target, key: record.key, since: checkpointMark(record.comparison?.since ?? 0) },
+      key: `compare ${id}`,
+      command: {
+        call: 'compare',
+        ...electorate,
+        witnesses: witnesses.flatMap((copy) => targetOf(copy) ?? []),
+        since: checkpointMark(since),
+      },
       done(now, reply) {
-        const { bytes = 0, skippedBytes = 0 } = reply.ok ? reply : {};
+        const failure = reply.ok ? null : `${reply.node ?? node}: ${reply.message}`;
+        const unknown = electorate.targets.map((each) => ({ node: each.node, differingBytes: 0, skippedBytes: 0 }));
+        const results = (reply.ok && reply.results) || unknown;
         return {
           ...now,
-          compared: [
-            ...now.compared,
-            { id, node, differingBytes: bytes, skippedBytes, failure: reply.ok ? null : reply.message },
-          ],
+          compared: [...now.compared, ...results.map((result) => ({ ...result, id, failure }))],
+          // A comparison that was cut short must not replace the finding of the vote that followed it.
+          finding: reply.ok ? (now.finding ?? findingOf(id, node, reply)) : now.finding,
         };
       },
     },
   ];
+}
+
+/** A vote is held once. If that fails, its writes may still land, so the leader must start another epoch. */
+function voteTasks({ node, memory }: View, record: VolumeRecord, own: Copy): readonly Task[] {
+  const id = voteId(record),
+    electorate = electorateOf(record, own);
+  if (id === null || !record.vote || electorate === null || memory.finding?.id === id) return [];
+  if (!haveHashed(record, voters(record))) return [];
+  const since = own.base === null ? null : checkpointMark(own.base);
+  return [
+    {
+      key: 'vote',
+      command: { call: 'vote', ...electorate, ...record.vote, since, stallMs: replicatedLimits.resyncStallMs },
+      done: (now, reply) => ({ ...now, finding: findingOf(id, node, reply) }),
+    },
+  ];
+}
+
+/** Null if the primary is alone, or a store has just stopped. */
+function electorateOf(record: VolumeRecord, own: Copy): Electorate | null {
+  const others = voters(record).filter((copy) => copy !== own);
+  const targets = others.flatMap((copy) => targetOf(copy) ?? []);
+  if (targets.length === 0 || targets.length < others.length) return null;
+  const abstaining = record.copies.filter(({ suspect }) => suspect === 'copied').map(({ node }) => node);
+  return { node: own.node, targets, abstaining, key: record.key };
+}
+
+function findingOf(id: string, self: string, reply: StorageReply): Finding {
+  if (reply.ok) return { id, verdict: reply.verdict ?? null, failure: null };
+  const node = reply.reason === 'aborted' ? null : (reply.node ?? self);
+  return { id, verdict: null, failure: { node, message: reply.message } };
 }

@@ -1,7 +1,14 @@
 // What a node writes into the record of a replicated volume: its own reports, and nothing else.
 
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
-import { checkpointMark, comparisonRun, copyOn, isOpen } from '../../../cluster/objects/replicated-volume.ts';
+import {
+  checkpointMark,
+  comparisonRun,
+  copyOn,
+  isChecked,
+  isOpen,
+  voteId,
+} from '../../../cluster/objects/replicated-volume.ts';
 import type { AttachmentReport, Copy, CopyReport, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { isPrepared, neededMarks } from './store-tasks.ts';
 import { attachmentHere } from './view.ts';
@@ -27,12 +34,13 @@ export function withoutOutdated(memory: Memory, record: VolumeRecord | null): Me
     ...memory,
     transfers: memory.transfers.filter((each) => copyOn(record, each.node)?.session?.export === each.export),
     compared: memory.compared.filter(({ id }) => id === comparisonRun(record)),
+    finding: [comparisonRun(record), voteId(record)].includes(memory.finding?.id ?? '') ? memory.finding : null,
   };
 }
 
 function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | null {
   const {
-    memory: { problem, hashed, transfers, compared },
+    memory: { problem, hashed, transfers, compared, finding },
     status,
   } = view;
   const store = status.store?.copy === copy.id ? status.store : null;
@@ -53,8 +61,18 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     record.primary === copy.node &&
     isOpen(record) &&
     (store?.marks[checkpointMark(record.checkpoint)] ?? 0) >= replicatedLimits.checkpointBytes;
+  const step = replicatedLimits.progressStepPercent;
+  const progress = (store?.progress ?? []).map((each) => ({
+    ...each,
+    percent: Math.floor(each.percent / step) * step,
+  }));
   return {
-    store: store && { run: store.run, address: store.address, lastMark: store.lastSerial },
+    store: store && {
+      run: store.run,
+      address: store.address,
+      lastMark: store.lastSerial,
+      ...(isChecked(record) && { tick: store.tick }),
+    },
     problem: isCurrent ? { missing: problem.missing, message: problem.message } : null,
     serving: isPrepared(view, copy) ? (store?.export ?? null) : (copy.report?.serving ?? null),
     marks: isSame ? known : held,
@@ -62,6 +80,7 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     outgrown: isOutgrown ? record.checkpoint : (copy.report?.outgrown ?? null),
     transfers: transfers.length > 0 ? transfers : (copy.report?.transfers ?? []),
     compared,
+    ...(isChecked(record) && { finding, progress }),
   };
 }
 
@@ -84,5 +103,9 @@ function attachmentReport(
   // A new epoch alone is not worth a write, which would only delay those that the epoch waits for.
   const known = record.attachment?.report,
     hasNews = report.needsEpoch || faults.length > 0 || flushed > 0;
-  return known && known.epoch !== epoch && !hasNews ? { ...known, state, message } : report;
+  const { cleanEpoch } = device;
+  return {
+    ...(known && known.epoch !== epoch && !hasNews ? { ...known, state, message } : report),
+    ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),
+  };
 }

@@ -1,8 +1,15 @@
 // Decides what to do next for a node's copy of a replicated volume.
 
-import { checkpointMark, comparisonRun, passMark } from '../../../cluster/objects/replicated-volume.ts';
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
+import {
+  checkpointMark,
+  comparisonRun,
+  hashRun,
+  isChecked,
+  passMark,
+} from '../../../cluster/objects/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import type { StoreCall, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
+import type { PublishCall, StoreCall, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
 import { copyHere } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 
@@ -26,7 +33,8 @@ export function storeTasks(view: View): readonly Task[] {
   }
   if (store !== null && store.copy !== copy?.id) return [{ key: 'store', command: { call: 'close-store' } }];
   if (record === null || copy === undefined) return [];
-  if (store === null) {
+  // The old address may still work, so a member keeps it until it fails.
+  if (store === null || (store.hasMoved && (copy.role !== 'member' || copy.fault !== null))) {
     // The leader learns of a copy's first run before anything is written to it.
     return [
       reported('store', null, {
@@ -47,6 +55,7 @@ export function storeTasks(view: View): readonly Task[] {
         export: session.export,
         key: record.key,
         sizeBytes: record.sizeBytes,
+        ticks: isChecked(record),
       }),
     ];
   }
@@ -72,6 +81,7 @@ function reported(
     done(memory, reply) {
       if (reply.ok)
         return { ...memory, ...learned, problem: memory.problem?.export === session ? null : memory.problem };
+      if (reply.reason === 'aborted') return memory;
       return { ...memory, problem: { export: session, missing: reply.reason === 'missing', message: reply.message } };
     },
   };
@@ -106,14 +116,20 @@ export function neededMarks({ copies, mark, checkpoint, comparison }: VolumeReco
 
 function publishTasks(view: View, record: VolumeRecord, copy: Copy): readonly Task[] {
   const { session } = copy,
-    run = comparisonRun(record);
+    run = hashRun(record, copy);
   if (session === null) return [];
   if (!isPrepared(view, copy)) {
     const since = typeof session.resync === 'number' ? checkpointMark(session.resync) : null;
-    return [
-      reported(`publish ${session.export}`, session.export, { call: 'publish', since }, { published: session.export }),
-    ];
+    const command = { call: 'publish', since, hashes: since === null } as const;
+    return [reported(`publish ${session.export}`, session.export, command, { published: session.export })];
   }
-  if (run === null || view.memory.hashed === run || copy.role !== 'member' || copy.node === record.primary) return [];
-  return [reported(`publish ${session.export}`, session.export, { call: 'publish', since: null }, { hashed: run })];
+  if (run === null || view.memory.hashed === run) return [];
+  const comparison = run === comparisonRun(record) ? record.comparison : null;
+  const command: PublishCall = {
+    call: 'publish',
+    hashes: true,
+    since: comparison && checkpointMark(comparison.since),
+    ...(comparison?.origin === 'scrub' && { bytesPerSecond: replicatedLimits.scrubBytesPerSecond }),
+  };
+  return [reported(`hash ${run}`, session.export, command, { hashed: run })];
 }

@@ -1,11 +1,12 @@
 // What a node knows about one replicated volume: its record, what the engine runs, and what the agent remembers.
 
-import { copyOn, isOpen } from '../../../cluster/objects/replicated-volume.ts';
+import { copyOn, hashRun, isOpen, voteId, voters } from '../../../cluster/objects/replicated-volume.ts';
 import type {
   Attachment,
   AttachmentReport,
   Copy,
   CopyReport,
+  Finding,
   Transfer,
   VolumeRecord,
 } from '../../../cluster/objects/replicated-volume.ts';
@@ -33,9 +34,12 @@ export interface Memory {
   readonly hashed: string | null;
   readonly transfers: readonly Transfer[];
   readonly compared: CopyReport['compared'];
+  readonly finding: Finding | null;
   /** The latest epoch for which a writer may have been started. An epoch never gets a second one. */
   readonly writerEpoch: number;
   readonly writer: Pick<AttachmentReport, 'epoch' | 'faults' | 'flushed'> & { readonly failedFlushes: number };
+  /** The count of writes at which the last tick was sent, and how many more must follow those writes. */
+  readonly ticks: { readonly writes: number; readonly owed: number };
   readonly device: DeviceMemory;
 }
 
@@ -47,6 +51,7 @@ export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message'
   readonly isCleared: boolean;
   /** Their containers have ended since the attachment lost its last pod. */
   readonly isVacated: boolean;
+  readonly cleanEpoch?: number | undefined;
 }
 
 /** Tasks with different keys run side by side. */
@@ -79,6 +84,10 @@ export function targetOf({ node, session, report }: Copy): StoreTarget | null {
   return session === null || !report?.store ? null : { node, address: report.store.address, export: session.export };
 }
 
+/** Whether each of these members has published the hashes that are asked of it, if any are. */
+export const haveHashed = (record: VolumeRecord, members: readonly Copy[]): boolean =>
+  members.every((copy) => [null, copy.report?.hashed].includes(hashRun(record, copy)));
+
 export const emptyMemory: Memory = {
   deleted: null,
   problem: null,
@@ -86,14 +95,16 @@ export const emptyMemory: Memory = {
   hashed: null,
   transfers: [],
   compared: [],
+  finding: null,
+  ticks: { writes: -1, owed: 0 },
   writerEpoch: 0,
   writer: { epoch: 0, faults: [], flushed: 0, failedFlushes: 0 },
   device: { attachment: '', state: 'attaching', message: '', pods: [], isCleared: false, isVacated: false },
 };
 
 /**
- * The memory of an agent that has just started. Its last run may have begun a writer or a resync that it never
- * reported. Their writes may still be on their way, so neither is begun again under the same name.
+ * The memory of an agent that has just started. Its last run may have begun a writer, a vote or a resync that it never
+ * reported. Their writes may still be on their way, so none is begun again under the same name.
  */
 export function inheritedMemory(record: VolumeRecord, node: string): Memory {
   const own = copyOn(record, node)?.report,
@@ -117,6 +128,7 @@ export function inheritedMemory(record: VolumeRecord, node: string): Memory {
     published: own?.serving ?? null,
     hashed: own?.hashed ?? null,
     compared: own?.compared ?? [],
+    finding: inheritedFinding(record, node),
     writerEpoch: attachment !== null && isOpen(record) ? record.epoch : 0,
     ...(attachment &&
       seen && {
@@ -130,4 +142,12 @@ export function inheritedMemory(record: VolumeRecord, node: string): Memory {
         },
       }),
   };
+}
+
+function inheritedFinding(record: VolumeRecord, node: string): Finding | null {
+  const id = voteId(record),
+    reported = copyOn(record, node)?.report?.finding ?? null;
+  if (id === null || record.primary !== node || reported?.id === id) return reported;
+  const mayHaveBegun = voters(record).length > 1 && haveHashed(record, voters(record));
+  return mayHaveBegun ? { id, verdict: null, failure: { node: null, message: 'the peer restarted' } } : null;
 }

@@ -35,14 +35,15 @@ export function jobOf(state: State, task: Task, node: string): Job | null {
 export function hasLostCopy(state: State, task: Task, node: string): boolean {
   if (task.action !== 'backup' || task.node !== node || task.phase !== 'running') return false;
   const record = recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '');
-  return record !== null && copyOn(record, node)?.inSync !== true;
+  const copy = record && copyOn(record, node);
+  return record !== null && (copy?.inSync !== true || Boolean(copy.suspect));
 }
 
 /** While an epoch starts, even a copy that is in sync may be overwritten by the primary, in no particular order. */
 function copyJob(state: State, { metadata: { name } }: PersistentVolume, node: string): Job | null {
   const record = recordOf(state, name),
     copy = record && copyOn(record, node);
-  if (record === null || copy?.inSync !== true || !copy.report?.store) return null;
+  if (record === null || copy?.inSync !== true || copy.suspect || !copy.report?.store) return null;
   const isSettled = record.phase === 'blocked' || (['open', 'checkpointing'].includes(record.phase) && isServing(copy));
   return isSettled ? { kind: 'replicated', handle: name, tenure: `${record.epoch}/${copy.run}` } : null;
 }

@@ -5,7 +5,7 @@ import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { createOp, deleteOp, keyOf, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { volumeRecords, withComparison } from '../../../cluster/objects/replicated-volume.ts';
+import { isComparing, volumeRecords, withComparison } from '../../../cluster/objects/replicated-volume.ts';
 import { finished, isFinished, isSwap, taskKey, volumeTasks } from '../../../cluster/objects/volume-task.ts';
 import type { Task, VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
@@ -124,7 +124,8 @@ function compare(core: Core, name: string): Decision {
   const record = recordOf(core.state, name);
   if (record === null) return { response: failure(404, 'NotFound', `there is no replicated volume "${name}"`) };
   const { comparison } = record;
-  if (comparison?.state === 'requested' || comparison?.state === 'running')
+  // A scrub is slow on purpose, so it gives way.
+  if (comparison !== null && isComparing(record) && comparison.origin !== 'scrub')
     return { response: json({ id: comparison.id }) };
   const id = uuid(core.random);
   return { ops: [updateOp(volumeRecords, record, withComparison(record, id))], response: json({ id }) };

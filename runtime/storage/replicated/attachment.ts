@@ -23,7 +23,7 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
     [failedNode] = failedNodes(paths);
   const failure =
     front.failure ??
-    (!isAlive(front)
+    (!isAlive(front) && phase !== 'removing'
       ? 'the process that serves its block device has ended'
       : failedNode !== undefined
         ? `the disk of its copy on ${failedNode} returned an I/O error`
@@ -57,7 +57,7 @@ export async function mount(paths: VolumePaths, grow: boolean): Promise<void> {
   const { device, attachment, phase } = requireDevice(paths),
     where = attachmentPaths(paths, attachment);
   if (phase === 'mounted') return;
-  if (phase === 'unmounting') throw new Error('the volume is being detached');
+  if (phase === 'unmounting' || phase === 'removing') throw new Error('the volume is being detached');
   await unmountWithin(where.mount);
   await mountFilesystem(device, where, grow);
   updateRecord<Front>(frontDaemon(paths), { phase: 'mounted' });
@@ -69,15 +69,20 @@ export async function syncMount(paths: VolumePaths): Promise<void> {
   if (path !== null) await patientTool('sync', '--file-system', path);
 }
 
-/** Writes out the file system first, unless the front has failed. */
-export async function detach(paths: VolumePaths): Promise<void> {
-  if (frontStatus(paths)?.failure === null) {
+/** Writes out the file system first, unless the front has failed. Resolves to whether it has done so. */
+export async function detach(paths: VolumePaths): Promise<boolean> {
+  let isWrittenOut = false;
+  if (frontStatus(paths)?.failure === null && recordedFront(paths)?.phase !== 'removing') {
     const { device, attachment } = requireDevice(paths),
       where = attachmentPaths(paths, attachment);
     updateRecord<Front>(frontDaemon(paths), { phase: 'unmounting' });
-    if (optionsOf(where.mount) !== null) await writeOut(device, where.mount);
+    isWrittenOut = optionsOf(where.mount) !== null;
+    if (isWrittenOut) await writeOut(device, where.mount);
+    // From here on, the end of the front is no failure.
+    updateRecord<Front>(frontDaemon(paths), { phase: 'removing' });
   }
   await removeFront(paths);
+  return isWrittenOut;
 }
 
 /** Fails all pending I/O at once. */

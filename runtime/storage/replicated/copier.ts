@@ -17,6 +17,7 @@ import { cut } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { requireStore } from './store.ts';
 import { readOnlyFile } from './survey.ts';
+import type { Work } from './transfer-list.ts';
 import { tool } from './tools.ts';
 
 /** A node's name may be too long for the path of a socket. */
@@ -28,7 +29,7 @@ export async function copyRanges(
   target: Remote,
   ranges: readonly Range[],
   { target: { node }, bytesPerSecond, stallMs }: ResyncCall,
-  signal: AbortSignal,
+  { signal, advance }: Work,
 ): Promise<void> {
   const daemon = daemonOf(paths, node),
     source = readOnlyFile(requireStore(paths));
@@ -57,7 +58,9 @@ export async function copyRanges(
     );
     await awaitMonitor(daemon);
     await withMonitor(daemon, async (monitor) => {
-      for (const piece of ranges.flatMap((range) => cut(range, volumeEngineLimits.pieceBytes))) {
+      const pieces = ranges.flatMap((range) => cut(range, volumeEngineLimits.pieceBytes));
+      for (const [index, piece] of pieces.entries()) {
+        advance(index, pieces.length);
         const dueMs = performance.now() + (bytesPerSecond === null ? 0 : (1_000 * piece.length) / bytesPerSecond);
         timer.refresh();
         await copyPiece(monitor, piece, source);

@@ -1,11 +1,13 @@
 // The file that holds a copy, and the record beside it. All of their space is reserved, so that a disk that fills up
 // later can't fail a write to either.
 
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { Tick } from '../../../cluster/objects/replicated-volume.ts';
 import { runTool } from '../../host/command.ts';
 import { requireDisk } from '../volumes/disks.ts';
 import { EngineError } from './failure.ts';
-import { tool } from './tools.ts';
+import { flushPaths, tool } from './tools.ts';
 
 export interface CopyState {
   /** A file that is shorter than this has lost data. */
@@ -14,6 +16,49 @@ export interface CopyState {
 }
 
 const stateFile = (file: string): string => file.replace(/img$/, 'state');
+export const savedDirectory = (file: string): string => file.replace(/img$/, 'saved');
+
+/** The record's first line is the `CopyState`. Its second, which the store writes, is the last tick. */
+const stateBytes = 64,
+  tickBytes = 512;
+export const tickLine = ({ epoch, count }: Tick): string => `${`${epoch} ${count}`.padEnd(tickBytes - 1)}\n`;
+export const noTick: Tick = { epoch: 0, count: 0 };
+
+/** The options with which a store opens the tick's line. */
+export const tickImage = (file: string): object => ({
+  driver: 'raw',
+  offset: stateBytes,
+  size: tickBytes,
+  file: { driver: 'file', filename: stateFile(file) },
+});
+
+export async function readTick(file: string): Promise<Tick> {
+  const [, epoch, count] = /\n(\d+) (\d+)$/.exec(await tool('cat', stateFile(file))) ?? [];
+  return count === undefined ? noTick : { epoch: Number(epoch), count: Number(count) };
+}
+
+/** Release 0.3.0 can't read a record that has this line. */
+export async function addTickLine(file: string): Promise<void> {
+  if (((await sizeOf(stateFile(file))) ?? 0) >= stateBytes + tickBytes) return;
+  const script = `printf "%-${tickBytes - 1}s\\n" "0 0" | dd of="$0" bs=${stateBytes} seek=1 conv=notrunc,fsync status=none`;
+  await tool('sh', '-c', script, stateFile(file));
+}
+
+/** Durably copies a block into the directory of one vote, and removes the directories of the oldest votes. */
+export async function saveBlock(source: string, target: string): Promise<void> {
+  const vote = dirname(target),
+    saved = dirname(vote);
+  await tool('mkdir', '--parents', '--mode=700', saved, vote);
+  const votes = (await tool('ls', '-t', saved)).split('\n').map((name) => join(saved, name));
+  await tool(
+    'rm',
+    '--force',
+    '--recursive',
+    ...votes.filter((each) => each !== vote).slice(volumeEngineLimits.savedVotesMax - 1),
+  );
+  await tool('cp', source, target);
+  await flushPaths([target, vote, saved, dirname(saved)]);
+}
 
 /** Fails as `missing` only if the disk is there and answers, so that a sick disk never looks like an empty one. */
 export async function openCopy(home: string, file: string, createBytes: number | null): Promise<CopyState> {
@@ -22,7 +67,7 @@ export async function openCopy(home: string, file: string, createBytes: number |
   const sizeBytes = await sizeOf(file);
   if (sizeBytes === null) throw new EngineError('missing', `the copy ${file} is missing`);
   const text = (await sizeOf(stateFile(file))) === null ? '' : await tool('cat', stateFile(file));
-  const [, servedBytes, lastSerial] = /^(\d+) (\d+)$/.exec(text) ?? [];
+  const [, servedBytes, lastSerial] = /^(\d+) (\d+) *(?:\n|$)/.exec(text) ?? [];
   if (lastSerial === undefined) throw new EngineError('missing', `${stateFile(file)} is missing or damaged`);
   if (sizeBytes < Number(servedBytes)) {
     throw new EngineError('missing', `the copy ${file} has ${sizeBytes} of its ${servedBytes} bytes`);
@@ -49,13 +94,13 @@ async function createCopy(file: string, sizeBytes: number): Promise<void> {
     await tool('install', '--mode=600', '/dev/null', draft);
     await tool('fallocate', '--length', String(sizeBytes), draft);
     await writeState(file, { sizeBytes, lastSerial: 0 });
-    await tool('sync', draft, dirname(file));
+    await flushPaths([draft, dirname(file)]);
     await tool('mv', '--no-clobber', draft, file);
   } catch (error) {
     await runTool('rm', ['--force', draft]);
     throw error;
   }
-  await tool('sync', dirname(file), dirname(dirname(file)));
+  await flushPaths([dirname(file), dirname(dirname(file))]);
 }
 
 /** Leaves the file's length alone, which a failure halfway would otherwise change. */
@@ -66,7 +111,7 @@ export async function reserve(file: string, sizeBytes: number): Promise<void> {
 export async function deleteCopy(home: string, file: string): Promise<void> {
   // Otherwise the copy would count as deleted, and stay on the absent disk.
   await requireDiskOf(home, file);
-  await tool('rm', '--force', file, `${file}~`, stateFile(file));
+  await tool('rm', '--force', '--recursive', file, `${file}~`, stateFile(file), savedDirectory(file));
 }
 
 /** `volumes` may be a link to another disk. */

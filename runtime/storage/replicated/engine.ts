@@ -50,7 +50,7 @@ export function openEngine(dir: string, host: () => string, changed: (volume: st
         (error: Error): StorageReply => ({
           ok: false,
           message: error.message,
-          ...(error instanceof EngineError && { reason: error.reason }),
+          ...(error instanceof EngineError && error.details),
         }),
       ),
     close() {

@@ -3,10 +3,10 @@
 import type { StorageFailure } from '../../../cluster/ports/replicated-storage.ts';
 
 export class EngineError extends Error {
-  readonly reason: NonNullable<StorageFailure['reason']>;
+  readonly details: Pick<StorageFailure, 'reason' | 'node'>;
 
-  constructor(reason: NonNullable<StorageFailure['reason']>, message: string) {
+  constructor(reason: NonNullable<StorageFailure['reason']> | null, message: string, node?: string) {
     super(message);
-    this.reason = reason;
+    this.details = { ...(reason !== null && { reason }), ...(node !== undefined && { node }) };
   }
 }

@@ -4,7 +4,7 @@ import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { launchNow } from '../../host/launcher.ts';
 import { poll } from './daemon.ts';
 import type { AttachmentPaths } from './paths.ts';
-import { patientTool, timerMsMax } from './tools.ts';
+import { flushPaths, patientTool, timerMsMax } from './tools.ts';
 
 /** The log allows this only before any pod has had the volume. Even then, a device with any signature is left alone. */
 export async function formatIfBlank(device: string): Promise<void> {
@@ -15,7 +15,7 @@ export async function formatIfBlank(device: string): Promise<void> {
     // A new copy reads as zeros. e2fsprogs knows the first option since 1.47.
     await mkfs('assume_storage_prezeroed=1').catch(() => mkfs('lazy_journal_init=1'));
   } else if (type !== 'ext4') throw notExt4(type);
-  await patientTool('sync', device);
+  await flushPaths([device], timerMsMax);
 }
 
 export async function mountFilesystem(device: string, { mount, data }: AttachmentPaths, grow: boolean): Promise<void> {
@@ -67,7 +67,7 @@ async function growOffline(device: string): Promise<void> {
 export async function writeOut(device: string, mount: string): Promise<void> {
   await patientTool('sync', '--file-system', mount);
   await patientTool('mount', '-o', 'remount,ro', mount);
-  await patientTool('sync', device);
+  await flushPaths([device], timerMsMax);
 }
 
 async function signatureOf(device: string): Promise<string | null> {
@@ -76,7 +76,7 @@ async function signatureOf(device: string): Promise<string | null> {
   if (code !== 2 || stderr !== '')
     throw new Error(`can't examine ${device}: ${stderr || `blkid exited with code ${code}`}`);
   // blkid gives the same answer for a device that it can't read.
-  await patientTool('dd', `if=${device}`, 'of=/dev/null', 'bs=1M', 'count=1', 'iflag=direct', 'status=none');
+  await patientTool('qemu-io', '-r', '-U', '-f', 'raw', '--nocache', '-c', 'read 0 1M', device);
   return null;
 }
 

@@ -15,7 +15,7 @@ import { writerSocket } from './writer.ts';
 
 export interface Front {
   readonly attachment: string;
-  readonly phase: 'starting' | 'started' | 'mounted' | 'unmounting';
+  readonly phase: 'starting' | 'started' | 'mounted' | 'unmounting' | 'removing';
   /** Its name in /dev. */
   readonly device: string | null;
   readonly failure: string | null;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 import type { VolumePaths } from './paths.ts';
+import type { Range } from './ranges.ts';
 import { toolWithin } from './tools.ts';
 
 export interface Remote extends Pick<StoreTarget, 'address' | 'export'> {
@@ -29,6 +30,17 @@ export const imageArguments = (remote: Remote, options: object = {}): string[] =
 /** Runs one command of qemu-io, such as `flush`. */
 export async function request(remote: Remote, command: string, timeoutMs: number): Promise<void> {
   await toolWithin(timeoutMs, 'qemu-io', '-c', command, ...imageArguments(remote));
+}
+
+export async function readRange(
+  remote: Remote,
+  { start, length }: Range,
+  path: string,
+  timeoutMs: number,
+): Promise<void> {
+  const range = { driver: 'raw', offset: start, size: length, file: nbdOptions(remote) };
+  const image = [...tlsArguments(remote.keys, 'client'), `json:${JSON.stringify(range)}`];
+  await toolWithin(timeoutMs, 'qemu-img', 'convert', '-O', 'raw', ...image, path);
 }
 
 /** `key` is in hexadecimal. A server reads the file at each handshake, so this also revokes its former key. */

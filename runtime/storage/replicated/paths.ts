@@ -1,7 +1,8 @@
 // Where the engine of replicated volumes keeps its files. In the peer's directory:
 //
 //     volumes/VOLUME.COPY.img          a copy
-//     volumes/VOLUME.COPY.state        its size and serial number
+//     volumes/VOLUME.COPY.state        its size, its serial number and its last tick
+//     volumes/VOLUME.COPY.saved/       the blocks that votes on this node have overwritten, by epoch
 //     attachments/VOLUME.ID/disk       the mount point of the FUSE export, where there is no /dev/nbd
 //     attachments/VOLUME.ID/mount      the mount point of the file system; pods get its `data` directory
 //

@@ -2,13 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Hashes } from '../../../cluster/objects/volume-votes.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 import { imageArguments } from './nbd.ts';
 import type { Remote } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
 import type { Range } from './ranges.ts';
 import { publicationExport } from './store.ts';
-import type { Hashes } from './survey.ts';
 import { toolWithin } from './tools.ts';
 
 export interface Publication {
@@ -27,19 +27,25 @@ export function writePublication({ run }: VolumePaths, publication: Publication)
   return path;
 }
 
-export async function fetchPublication<Part extends 'ranges' | 'hashes'>(
-  target: Remote,
-  part: Part,
-  sizeBytes: number,
-  timeoutMs: number,
-): Promise<NonNullable<Publication[Part]>> {
+export const ownPublication = ({ run }: VolumePaths): Publication => read(join(run, 'published'));
+
+export async function fetchPublication(target: Remote, sizeBytes: number, timeoutMs: number): Promise<Publication> {
   const path = join(target.keys, 'published'),
     image = imageArguments({ ...target, export: publicationExport(target.export) });
   await toolWithin(timeoutMs, 'qemu-img', 'convert', '-O', 'raw', ...image, path);
-  const publication = JSON.parse(readFileSync(path, 'utf8')) as Publication,
-    found = publication[part];
-  if (found === undefined) throw new Error(`the other copy has published no ${part}`);
+  const publication = read(path);
   if (publication.sizeBytes !== sizeBytes)
     throw new Error(`the other copy has ${publication.sizeBytes} bytes, and this one ${sizeBytes}`);
+  return publication;
+}
+
+export function partOf<Part extends 'ranges' | 'hashes'>(
+  publication: Publication,
+  part: Part,
+): NonNullable<Publication[Part]> {
+  const found = publication[part];
+  if (found === undefined) throw new Error(`a copy has published no ${part}`);
   return found;
 }
+
+const read = (path: string): Publication => JSON.parse(readFileSync(path, 'utf8')) as Publication;

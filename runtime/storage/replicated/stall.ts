@@ -48,3 +48,9 @@ export function createStallMeter(flush: () => Promise<void>): (device: string) =
     );
   };
 }
+
+/** Counts flushes too, where the kernel does. */
+export function completedWrites(device: string): number {
+  const counters = readText(`/sys/block/${device}/stat`).trim().split(/\s+/).map(Number);
+  return (counters[4] ?? 0) + (counters[15] ?? 0);
+}

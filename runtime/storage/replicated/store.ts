@@ -6,9 +6,10 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { Tick } from '../../../cluster/objects/replicated-volume.ts';
 import type { StoreCall, StoreStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
-import { openCopy, reserve, writeState } from './copy-file.ts';
+import { addTickLine, openCopy, readTick, reserve, tickImage, writeState } from './copy-file.ts';
 import type { CopyState } from './copy-file.ts';
 import {
   awaitMonitor,
@@ -26,7 +27,7 @@ import type { Remote } from './nbd.ts';
 import { copyFile, safeName } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import type { Monitor } from './qmp.ts';
-import { tool } from './tools.ts';
+import { flushPaths } from './tools.ts';
 
 export interface Store extends CopyState {
   readonly copy: string;
@@ -38,6 +39,8 @@ export interface Store extends CopyState {
   readonly export: string | null;
   readonly marks: readonly string[];
   readonly isStarted: boolean;
+  /** Unset if release 0.3.0 has started the store. */
+  readonly tick?: Tick;
 }
 
 type Call<Name> = Extract<StoreCall, { call: Name }>;
@@ -63,6 +66,12 @@ export const ownExport = (paths: VolumePaths, name: string): Remote => ({
   keys: keysOf(paths),
 });
 
+export function servedExport(paths: VolumePaths): Remote {
+  const name = requireStore(paths).export;
+  if (name === null) throw new Error('the store of this copy serves no export');
+  return ownExport(paths, name);
+}
+
 export async function openStore(
   paths: VolumePaths,
   host: string,
@@ -74,6 +83,7 @@ export async function openStore(
   if (running?.copy === copy && running.address.host === host) return;
   await closeStore(paths);
   const state = await openCopy(paths.home, file, create ? sizeBytes : null);
+  const tick = await readTick(file);
   writeKey(keysOf(paths), randomBytes(32).toString('hex'));
   writeDhParameters(keysOf(paths));
   async function start(isDirect: boolean): Promise<void> {
@@ -96,6 +106,7 @@ export async function openStore(
     ]);
     const store = {
       ...state,
+      tick,
       copy,
       file,
       isDirect,
@@ -119,7 +130,7 @@ export async function openStore(
 export const closeStore = (paths: VolumePaths): Promise<void> => removeDaemon(daemonOf(paths));
 
 /** Resolves once no write to an earlier export can reach the copy any more. */
-export async function serve(paths: VolumePaths, { export: name, key, sizeBytes }: Call<'serve'>): Promise<void> {
+export async function serve(paths: VolumePaths, { export: name, key, sizeBytes, ticks }: Call<'serve'>): Promise<void> {
   const daemon = daemonOf(paths),
     store = requireStore(paths);
   if (store.export === name) return;
@@ -131,13 +142,31 @@ export async function serve(paths: VolumePaths, { export: name, key, sizeBytes }
     if (store.sizeBytes < sizeBytes) {
       await reserve(store.file, sizeBytes);
       await monitor.execute('block_resize', { 'node-name': 'disk', size: sizeBytes });
-      await tool('sync', store.file);
+      await flushPaths([store.file]);
       await writeState(store.file, { ...store, sizeBytes });
       updateRecord<Store>(daemon, { sizeBytes });
     }
     await monitor.execute('block-export-add', { type: 'nbd', id: 'volume', name, 'node-name': 'disk', writable: true });
+    if (ticks === true) await serveTicks(monitor, store.file, name);
   });
-  updateRecord<Store>(daemon, { export: name });
+  updateRecord<Store>(daemon, { export: name, tick: await readTick(store.file) });
+}
+
+export const ticksExport = (name: string): string => `${name}.ticks`;
+
+async function serveTicks(monitor: Monitor, file: string, name: string): Promise<void> {
+  const node = { 'node-name': 'ticks' };
+  if (!(await nodesOf(monitor)).some((each) => each['node-name'] === 'ticks')) {
+    await addTickLine(file);
+    await monitor.execute('blockdev-add', { ...node, ...tickImage(file) });
+  }
+  await monitor.execute('block-export-add', {
+    ...node,
+    type: 'nbd',
+    id: 'ticks',
+    name: ticksExport(name),
+    writable: true,
+  });
 }
 
 export async function addMark(paths: VolumePaths, { mark, serial }: Call<'mark'>): Promise<void> {

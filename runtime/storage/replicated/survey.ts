@@ -1,54 +1,78 @@
 // Describes this node's copy without its data: by the ranges that changed since a mark, or by hashes of its blocks.
 
 import { createHash } from 'node:crypto';
+import { extname, join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { Hashes } from '../../../cluster/objects/volume-votes.ts';
 import { EngineError } from './failure.ts';
+import type { HasherOptions } from './hasher-main.ts';
+import { linesOf } from './lines.ts';
 import { imageArguments } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
-import { blockRange, blocksOf, bytesIn, cut, merged } from './ranges.ts';
+import { blockRange, blocksOf, merged } from './ranges.ts';
 import type { Range } from './ranges.ts';
-import { exportMark, requireStore } from './store.ts';
+import { changedBytes, exportMark, requireStore } from './store.ts';
 import type { Store } from './store.ts';
-import { tool } from './tools.ts';
-
-/** By the number of a block. Blocks of zeros are left out. */
-export type Hashes = Readonly<Record<number, string>>;
+import type { Work } from './transfer-list.ts';
 
 interface Extent extends Range {
   readonly data: boolean;
   readonly zero: boolean;
 }
 
-const { gapBytes, hashBlockBytes, hashBatchBlocks, sliceBytes } = volumeEngineLimits;
+const { hashBlockBytes, hashersMax } = volumeEngineLimits;
+const hasher = join(import.meta.dirname, `hasher-main${extname(import.meta.filename)}`);
+const hashDigits = 32;
 
-export async function changedRanges(paths: VolumePaths, mark: string, signal: AbortSignal): Promise<Range[]> {
+export async function changedRanges(paths: VolumePaths, mark: string, { signal }: Work): Promise<Range[]> {
   const { sizeBytes } = requireStore(paths);
+  if ((await changedBytes(paths)).get(mark) === 0) return [];
   const image = imageArguments(await exportMark(paths, mark), { 'x-dirty-bitmap': `qemu:dirty-bitmap:${mark}` });
   // The bitmap takes the place of the allocation map, and shows its set bits as holes.
   return mapImage(image, sizeBytes, ({ data }) => !data, signal);
 }
 
 /** Reads only what was ever written, so an empty copy takes no time. */
-export async function hashCopy(paths: VolumePaths, signal: AbortSignal): Promise<Hashes> {
+export async function hashCopy(paths: VolumePaths, work: Work, bytesPerSecond: number | null = null): Promise<Hashes> {
   const store = requireStore(paths),
-    hashes: Record<number, string> = {};
-  const written = await mapImage(
-    [`json:${JSON.stringify(readOnlyFile(store))}`],
-    store.sizeBytes,
-    ({ zero }) => !zero,
-    signal,
-  );
-  const blocks = [...blocksOf(written, hashBlockBytes)];
-  for (let next = 0; next < blocks.length; next += hashBatchBlocks) {
-    signal.throwIfAborted();
-    const batch = blocks.slice(next, next + hashBatchBlocks),
-      lines = await hashBlocks(store, batch);
-    for (const [index, block] of batch.entries()) {
-      const hash = lines[index] ?? '';
-      if (hash !== hashOfZeros(blockRange(block, hashBlockBytes, store.sizeBytes).length)) hashes[block] = hash;
+    { file, isDirect, sizeBytes } = store;
+  const hashes: Record<number, string> = {};
+  await takeTurn();
+  try {
+    const image = [`json:${JSON.stringify(readOnlyFile(store))}`];
+    const blocks = [...blocksOf(await mapImage(image, sizeBytes, ({ zero }) => !zero, work.signal), hashBlockBytes)];
+    if (blocks.length === 0) return hashes;
+    const options: HasherOptions = { file, isDirect, sizeBytes, blockBytes: hashBlockBytes, bytesPerSecond };
+    const command = [process.execPath, '--no-warnings', hasher, JSON.stringify(options)];
+    let done = 0;
+    for await (const line of linesOf(command, work.signal, JSON.stringify(blocks))) {
+      const block = blocks[done] ?? 0,
+        hash = line.slice(0, hashDigits);
+      if (hash !== hashOfZeros(blockRange(block, hashBlockBytes, sizeBytes).length)) hashes[block] = hash;
+      done += 1;
+      work.advance(done, blocks.length);
     }
+    if (done !== blocks.length) throw new Error(`only ${done} of ${blocks.length} blocks were hashed`);
+    return hashes;
+  } catch (error) {
+    throw new EngineError('source', `can't read ${file}: ${(error as Error).message}`);
+  } finally {
+    endTurn();
   }
-  return hashes;
+}
+
+/** The first `hashersMax` run, and the rest wait. Each transfer takes one turn. */
+const turns: (() => void)[] = [];
+
+function takeTurn(): Promise<void> {
+  return new Promise((resolve) => {
+    if (turns.push(resolve) <= hashersMax) resolve();
+  });
+}
+
+function endTurn(): void {
+  turns.shift();
+  turns[hashersMax - 1]?.();
 }
 
 /** The options with which another QEMU program reads the copy beside its store. */
@@ -57,46 +81,23 @@ export const readOnlyFile = ({ file, isDirect }: Store): object => ({
   file: { driver: 'file', filename: file, locking: 'off', cache: { direct: isDirect } },
 });
 
+/** One program walks the whole image, in steps as large as its extents, and prints one extent on each line. */
 async function mapImage(
   image: string[],
   sizeBytes: number,
   isWanted: (extent: Extent) => boolean,
   signal: AbortSignal,
 ): Promise<Range[]> {
-  const found: Range[][] = [];
-  for (const { start, length } of cut({ start: 0, length: sizeBytes }, sliceBytes)) {
-    signal.throwIfAborted();
-    const text = await tool(
-      'qemu-img',
-      'map',
-      '--output=json',
-      `--start-offset=${start}`,
-      `--max-length=${length}`,
-      ...image,
-    );
-    const extents = JSON.parse(text) as Extent[];
-    if (bytesIn(extents) !== length) throw new EngineError('source', 'the copy is shorter than the volume');
-    found.push(merged(extents.filter(isWanted), gapBytes));
+  const found: Range[] = [];
+  let mappedBytes = 0;
+  for await (const line of linesOf(['qemu-img', 'map', '--output=json', ...image], signal)) {
+    const extent = JSON.parse(/\{.*\}/.exec(line)?.[0] ?? '{"length": 0}') as Extent;
+    mappedBytes += extent.length;
+    if (extent.length > 0 && isWanted(extent)) found.push({ start: extent.start, length: extent.length });
   }
-  return found.flat();
-}
-
-const hashDigits = 32;
-
-/** The shell has no pipefail, so a failed read prints a line of its own. */
-const hashScript =
-  'file=$0 size=$1 flags=$2; shift 2; exec 3>&1; for block; do ' +
-  '{ dd if="$file" bs="$size" skip="$block" count=1 iflag="$flags" status=none 2>&3 || echo failed >&3; } | b2sum; done';
-
-async function hashBlocks({ file, isDirect }: Store, blocks: readonly number[]): Promise<string[]> {
-  const flags = isDirect ? 'fullblock,direct' : 'fullblock';
-  const lines = (await tool('sh', '-c', hashScript, file, String(hashBlockBytes), flags, ...blocks.map(String))).split(
-    '\n',
-  );
-  const problem = lines.find((line) => !/^[0-9a-f]{128} /.test(line));
-  if (problem !== undefined || lines.length !== blocks.length)
-    throw new EngineError('source', `can't read ${file}: ${problem}`);
-  return lines.map((line) => line.slice(0, hashDigits));
+  if (mappedBytes !== sizeBytes)
+    throw new EngineError('source', `the copy has ${mappedBytes} of its ${sizeBytes} bytes`);
+  return merged(found, 0);
 }
 
 let zeros = { length: -1, hash: '' };

@@ -53,3 +53,13 @@ export async function toolWithin(timeoutMs: number, program: string, ...args: st
   );
   throw new Error(`${reason.startsWith(program) ? '' : `${program}: `}${reason.replace(/\s+/g, ' ').slice(0, 400)}`);
 }
+
+const flushScript = `const fs = require('fs');
+try { for (const path of process.argv.slice(1)) fs.fsyncSync(fs.openSync(path, 'r')); }
+catch ({ message }) { console.error(message); process.exitCode = 1; }`.replaceAll('\n', ' ');
+
+/** Flushes files, directories or devices. The `sync` of uutils would flush the whole host instead, and hide errors. */
+export const flushPaths = (
+  paths: readonly string[],
+  timeoutMs: number = volumeEngineLimits.toolTimeoutMs,
+): Promise<string> => toolWithin(timeoutMs, process.execPath, '--eval', flushScript, ...paths);

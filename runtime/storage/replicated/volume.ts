@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { unreachable } from '../../../cluster/assert.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type {
+  PublishCall,
   StorageResult,
   StoreStatus,
   VolumeCommand,
@@ -12,13 +13,13 @@ import type {
 } from '../../../cluster/ports/replicated-storage.ts';
 import { attach, detach, format, frontStatus, killFront, mount, syncMount } from './attachment.ts';
 import { removeCopiers } from './copier.ts';
-import { deleteCopy } from './copy-file.ts';
+import { deleteCopy, noTick } from './copy-file.ts';
 import { EngineError } from './failure.ts';
 import { recordedFront } from './front.ts';
 import { copyFile, namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { writePublication } from './publication.ts';
-import { createStallMeter } from './stall.ts';
+import { completedWrites, createStallMeter } from './stall.ts';
 import {
   addMark,
   changedBytes,
@@ -28,10 +29,14 @@ import {
   requireStore,
   runningStore,
   serve,
+  servedExport,
   servePublication,
 } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
-import { compare, probe, resync } from './transfers.ts';
+import { createTransferList } from './transfer-list.ts';
+import type { Work } from './transfer-list.ts';
+import { probe, resync } from './transfers.ts';
+import { compare, vote } from './votes.ts';
 import {
   abortStart,
   drainWriter,
@@ -41,6 +46,7 @@ import {
   runningWriter,
   startWriter,
   suspendWriter,
+  tickWriter,
 } from './writer.ts';
 
 export interface Volume {
@@ -54,47 +60,27 @@ export interface Volume {
 export function openVolume(paths: VolumePaths, host: () => string): Volume {
   const storeLane = createLane(),
     writerLane = createLane(),
-    deviceLane = createLane();
-  const transfers = new Map<string, { readonly abort: AbortController; readonly ended: Promise<unknown> }>();
-  const storeStatus = createStoreWatch(paths),
+    deviceLane = createLane(),
+    tickLane = createLane();
+  const transfers = createTransferList();
+  const storeStatus = createStoreWatch(paths, host, transfers.progress),
     writerStatus = createWriterWatch(paths);
   let calls = 0;
 
-  /** Aborts the transfer of the same name, and starts when that has ended. */
-  function transfer<Result>(name: string, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    const previous = transfers.get(name),
-      abort = new AbortController(),
-      { signal } = abort;
-    previous?.abort.abort(new Error('a newer transfer has replaced this one'));
-    const result = Promise.resolve(previous?.ended)
-      .then(() => work(signal))
-      .finally(() => signal.throwIfAborted());
-    const ended = result
-      .catch(() => undefined)
-      .then(() => transfers.get(name)?.abort === abort && transfers.delete(name));
-    transfers.set(name, { abort, ended });
-    return result;
-  }
-
-  function abortTransfers(): void {
-    for (const { abort } of transfers.values())
-      abort.abort(new Error('the transfer was interrupted by a change of its store'));
-  }
-
   async function endTransfers(): Promise<void> {
-    abortTransfers();
+    transfers.abort();
     await removeCopiers(paths);
   }
 
-  async function publish(since: string | null, signal: AbortSignal): Promise<void> {
-    const { export: name, sizeBytes } = await storeLane(async () => requireStore(paths));
-    if (name === null) throw new Error('the store of this copy serves no export');
-    const found =
-      since === null
-        ? { hashes: await hashCopy(paths, signal) }
-        : { ranges: await changedRanges(paths, since, signal) };
+  async function publish({ since, hashes, bytesPerSecond }: PublishCall, work: Work): Promise<void> {
+    const { export: name } = await storeLane(async () => servedExport(paths));
+    const { sizeBytes } = requireStore(paths);
+    const found = {
+      ...(hashes && { hashes: await hashCopy(paths, work, bytesPerSecond) }),
+      ...(since !== null && { ranges: await changedRanges(paths, since, work) }),
+    };
     await storeLane(() => {
-      signal.throwIfAborted();
+      work.signal.throwIfAborted();
       return servePublication(paths, name, writePublication(paths, { sizeBytes, ...found }));
     });
   }
@@ -144,11 +130,13 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
           await deleteCopy(paths.home, copyFile(paths, command.copy));
         });
       case 'publish':
-        return transfer('publish', (signal) => publish(command.since, signal));
+        return transfers.run('publish', null, (work) => publish(command, work));
       case 'resync':
-        return transfer(`resync ${command.target.node}`, (signal) => resync(paths, command, signal));
+        return transfers.run('resync', command.target.node, (work) => resync(paths, command, work));
       case 'compare':
-        return transfer(`compare ${command.target.node}`, (signal) => compare(paths, command, signal));
+        return transfers.run('compare', null, (work) => compare(paths, command, work));
+      case 'vote':
+        return transfers.run('vote', null, (work) => vote(paths, command, work));
       case 'probe':
         return probe(paths, command);
       case 'start-writer':
@@ -170,12 +158,17 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return deviceLane(() => syncMount(paths));
       case 'flush':
         return flush(command.epoch);
+      case 'tick':
+        return tickLane(() => tickWriter(paths, command.epoch));
       case 'detach': {
         const kill = (): Promise<void> => (command.force ? killFront(paths) : Promise.resolve());
         // The first ends the calls in the lane. The second is for a front that one of them has started meanwhile.
         kill().catch(() => undefined);
-        await deviceLane(() => kill().then(() => detach(paths)));
-        return writerLane(removeUnneededWriters);
+        const epoch = runningWriter(paths)?.epoch;
+        const isWrittenOut = await deviceLane(() => kill().then(() => detach(paths)));
+        const isClean = isWrittenOut && runningWriter(paths)?.epoch === epoch && failedNodes(paths).length === 0;
+        await writerLane(removeUnneededWriters);
+        return isClean && epoch !== undefined ? { cleanEpoch: epoch } : {};
       }
       default:
         return unreachable(command);
@@ -189,7 +182,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         calls -= 1;
       });
     },
-    close: abortTransfers,
+    close: transfers.abort,
     removeIfUnused() {
       if (calls > 0 || namesIn(paths.run).some((name) => name.endsWith('.json'))) return false;
       rmSync(paths.run, { recursive: true, force: true });
@@ -215,7 +208,11 @@ function createLane(): <Result>(work: () => Promise<Result>) => Promise<Result> 
 }
 
 /** A store that doesn't answer keeps the sizes of its marks as they were last seen. */
-function createStoreWatch(paths: VolumePaths): () => Promise<StoreStatus | null> {
+function createStoreWatch(
+  paths: VolumePaths,
+  host: () => string,
+  progress: () => StoreStatus['progress'],
+): () => Promise<StoreStatus | null> {
   let sizes = new Map<string, number>(),
     asking: Promise<unknown> | null = null;
   return async () => {
@@ -240,6 +237,9 @@ function createStoreWatch(paths: VolumePaths): () => Promise<StoreStatus | null>
       run,
       address,
       lastSerial,
+      tick: store.tick ?? noTick,
+      hasMoved: address.host !== host(),
+      progress: progress(),
       export: store.export,
       marks: Object.fromEntries(store.marks.map((mark) => [mark, sizes.get(mark) ?? 0])),
     };
@@ -257,6 +257,7 @@ function createWriterWatch(paths: VolumePaths): () => WriterStatus | null {
     return {
       epoch,
       stalledMs: device === null ? 0 : meter.stalledMs(device),
+      writes: device === null ? 0 : completedWrites(device),
       failedNodes: failedNodes(paths, [writer]),
     };
   };

@@ -6,7 +6,7 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import type { WriterCall } from '../../../cluster/ports/replicated-storage.ts';
+import type { StoreTarget, WriterCall } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive, send } from '../../host/proc.ts';
 import type { ProcessIdentity } from '../../host/proc.ts';
 import {
@@ -25,12 +25,16 @@ import { nbdOptions, tlsArguments, writeKey } from './nbd.ts';
 import { namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { parse } from './qmp.ts';
+import { ticksExport } from './store.ts';
+import { sendTick, tickExport } from './tick.ts';
 import { patientTool, tool } from './tools.ts';
 
 interface Details {
   readonly epoch: number;
   readonly phase: 'starting' | 'writing' | 'suspended';
   readonly nodes: readonly string[];
+  /** The last tick that all stores have acknowledged. */
+  readonly ticks?: number;
 }
 
 type Writer = Details & ProcessIdentity;
@@ -56,7 +60,7 @@ export function failedNodes(paths: VolumePaths, writers: readonly Writer[] = wri
 /** `beforeRemoval` is the last chance to read the errors of the writers that this one replaces. */
 export async function startWriter(
   paths: VolumePaths,
-  { epoch, key, stores }: Extract<WriterCall, { call: 'start-writer' }>,
+  { epoch, key, stores, ticks }: Extract<WriterCall, { call: 'start-writer' }>,
   beforeRemoval: () => void,
 ): Promise<void> {
   const daemon = daemonOf(paths, epoch),
@@ -69,30 +73,17 @@ export async function startWriter(
     suspendWriter(paths);
     await removeWriter(daemon);
     writeKey(keys, key);
-    const children = stores.map((store, index) => ({
-      ...nbdOptions(store),
-      'node-name': `store${index}`,
-      'reconnect-delay': volumeEngineLimits.reconnectSeconds,
-    }));
-    const quorum = {
-      driver: 'quorum',
-      'node-name': 'all',
-      'vote-threshold': children.length,
-      'read-pattern': 'fifo',
-      children,
-    };
+    const tickStores = stores.map((store) => ({ ...store, export: ticksExport(store.export) }));
     await tool('mkfifo', '--mode=600', `${daemon}.events.in`);
     writeFileSync(`${daemon}.events.out`, '', { mode: 0o600 });
     startDaemon(
       daemon,
       storageDaemon(daemon, [
         ...tlsArguments(keys, 'client'),
-        '--blockdev',
-        JSON.stringify(quorum),
         '--nbd-server',
         `addr.type=unix,addr.path=${daemon}.sock`,
-        '--export',
-        'nbd,id=v,name=v,node-name=all,writable=on',
+        ...exportOf('v', 'store', stores),
+        ...(ticks === true ? exportOf(tickExport, 'tick', tickStores) : []),
         '--chardev',
         `pipe,id=events,path=${daemon}.events`,
         '--monitor',
@@ -113,6 +104,37 @@ export async function startWriter(
       .filter((old) => old.epoch !== epoch)
       .map((old) => removeWriter(daemonOf(paths, old.epoch))),
   );
+}
+
+/** The arguments for an export whose writes go to all of these stores. Errors name a store by `prefix` and its index. */
+function exportOf(name: string, prefix: string, stores: readonly StoreTarget[]): string[] {
+  const children = stores.map((store, index) => ({
+    ...nbdOptions(store),
+    'node-name': `${prefix}${index}`,
+    'reconnect-delay': volumeEngineLimits.reconnectSeconds,
+  }));
+  const quorum = {
+    driver: 'quorum',
+    'node-name': name,
+    'vote-threshold': children.length,
+    'read-pattern': 'fifo',
+    children,
+  };
+  return [
+    '--blockdev',
+    JSON.stringify(quorum),
+    '--export',
+    `nbd,id=${name},name=${name},node-name=${name},writable=on`,
+  ];
+}
+
+/** Ticks must not overlap. One that fails is not counted, so the next call sends it again. */
+export async function tickWriter(paths: VolumePaths, epoch: number): Promise<void> {
+  const writer = runningWriter(paths);
+  if (writer?.epoch !== epoch) throw new Error(`the writer of epoch ${epoch} is gone`);
+  const count = (writer.ticks ?? 0) + 1;
+  await sendTick(writerSocket(paths), { epoch, count });
+  updateRecord<Details>(daemonOf(paths, epoch), { ticks: count });
 }
 
 /** From now on no write is sent or acknowledged, and the front holds them all. */

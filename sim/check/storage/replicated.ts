@@ -3,12 +3,12 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
-import { recordKey, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import { recordKey, volumeRecords, voters, writeSet } from '../../../cluster/objects/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { DiskWitness } from '../../ports/replicated/file-system.ts';
-import { allBlocks } from '../../ports/replicated/store.ts';
+import { allBlocks, coldBlock, isDamage } from '../../ports/replicated/store.ts';
 import type { CopyFile } from '../../ports/replicated/store.ts';
 import type { Report } from '../oracle.ts';
 
@@ -16,6 +16,7 @@ export interface ReplicationCheck {
   /** For a front that has just started. */
   witness(node: string, volume: string, attachment: string): DiskWitness;
   deletes(state: State, node: string, volume: string, copy: string): void;
+  overwrites(state: State, volume: string, file: CopyFile, block: number, value: number): void;
   committed(changes: readonly Change[]): void;
   /** How many writes to the volume have been acknowledged. */
   acknowledged(volume: string): number;
@@ -43,7 +44,7 @@ export function createReplicationCheck(
     const ledger = ledgers.get(volume) ?? {
       lastValue: 1,
       acknowledged: 0,
-      floor: allBlocks.map(() => 0),
+      floor: allBlocks.map((block) => (block === coldBlock ? -Infinity : 0)),
       written: allBlocks.map(() => new Set<number>()),
       owner: null,
     };
@@ -55,7 +56,7 @@ export function createReplicationCheck(
     const ledger = ledgerOf(volume),
       where = `${attachment} on ${node}`;
     /** By block: the last value that this attachment found or had acknowledged. */
-    let known = allBlocks.map(() => 0);
+    let known = allBlocks.map((block) => (block === coldBlock ? -Infinity : 0));
     const own: DiskWitness = {
       formats() {
         if (ledger.owner !== null)
@@ -65,6 +66,7 @@ export function createReplicationCheck(
         for (const block of allBlocks) {
           const found = blocks[block] ?? 0,
             floor = ledger.floor[block] ?? 0;
+          if (block === coldBlock) continue;
           if (block === 0 ? found > 0 : found === floor || (found > floor && ledger.written[block]?.has(found)))
             continue;
           report(
@@ -72,8 +74,9 @@ export function createReplicationCheck(
             `${where} found write ${found} in block ${block} of volume ${volume}, but write ${floor} was synced or read there`,
           );
         }
-        known = [...blocks];
-        ledger.floor.splice(0, blocks.length, ...blocks);
+        // A read can't tell damage, so the cold block is judged only as it is copied.
+        known = blocks.with(coldBlock, -Infinity);
+        ledger.floor.splice(0, blocks.length, ...known);
         Object.assign(ledger, { written: allBlocks.map(() => new Set<number>()), owner: { witness: own, where } });
       },
       writes(block) {
@@ -119,6 +122,18 @@ export function createReplicationCheck(
     return own;
   }
 
+  /** If every in-sync copy at hand had been rolled back, nothing could tell, and the volume goes on from what they have. */
+  function endRollback(record: VolumeRecord): void {
+    const { name } = record.metadata;
+    const filesOf = (copies: readonly Copy[]): CopyFile[] => copies.flatMap((copy) => fileOf(name, copy) ?? []);
+    const sources = filesOf(voters(record));
+    if (sources.some(({ isRolledBack }) => isRolledBack) && sources.every(({ isRolledBack }) => isRolledBack)) {
+      const ledger = ledgerOf(name);
+      ledger.floor.splice(0, coldBlock, ...(sources[0]?.durable.slice(0, coldBlock) ?? []));
+    }
+    for (const file of filesOf(writeSet(record))) file.isRolledBack = false;
+  }
+
   function checkRecord(record: VolumeRecord, before: VolumeRecord | null): void {
     const {
         metadata: { name },
@@ -126,7 +141,10 @@ export function createReplicationCheck(
         primary,
       } = record,
       { floor } = ledgerOf(name);
+    const hasOpened = record.phase === 'open' && before?.phase === 'marking';
+    if (hasOpened) endRollback(before);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
+      if (fileOf(name, copy)?.isRolledBack === true) continue;
       const durable = fileOf(name, copy)?.durable,
         block = allBlocks.find((each) => (durable?.[each] ?? Infinity) < (floor[each] ?? 0));
       if (block === undefined) continue;
@@ -136,11 +154,11 @@ export function createReplicationCheck(
           `in epoch ${epoch}, but block ${block} holds write ${durable?.[block]} instead of the synced write ${floor[block]}`,
       );
     }
-    if (record.phase !== 'open' || before?.phase !== 'marking') return;
+    if (!hasOpened) return;
     const members = record.copies.filter(({ role }) => role === 'member');
     const contents = members
       .flatMap((copy) => fileOf(name, copy) ?? [])
-      .flatMap(({ blocks, durable }) => [blocks.join(), durable.join()]);
+      .flatMap(({ blocks, durable }) => [blocks, durable].map((values) => values.slice(0, coldBlock).join()));
     // A single copy is not resynced, and so not flushed either.
     if (members.length > 1 && new Set(contents).size > 1)
       report(
@@ -162,6 +180,18 @@ export function createReplicationCheck(
       if (get<VolumeRecord>(state, recordKey(volume))?.copies.some((copy) => copy.id === id)) {
         report('volumes-are-kept', `${node} deleted its copy of volume ${volume}, which the cluster still counts on`);
       }
+    },
+    overwrites(state, volume, file, block, value) {
+      const record = get<VolumeRecord>(state, recordKey(volume));
+      const isGood = (other: CopyFile | undefined): boolean => (other?.blocks[block] ?? 0) > 0;
+      if (record === null || !isDamage(value) || !isGood(file)) return;
+      const seconder = voters(record).find((copy) => fileOf(volume, copy) !== file && isGood(fileOf(volume, copy)));
+      const damaged = voters(record).filter((copy) => isDamage(fileOf(volume, copy)?.blocks[block]));
+      if (seconder === undefined || damaged.length > 1) return;
+      report(
+        'good-copies-win',
+        `damage to block ${block} of volume ${volume} reached a good copy, although the one on ${seconder.node} agreed with that`,
+      );
     },
     committed(changes) {
       for (const { key, type, object, previous } of changes) {

@@ -1,6 +1,7 @@
 // The simulated writer and front of a replicated volume on one node. The writer sends each write and flush to all of
 // its stores, separately. The front keeps a request until a writer has answered it.
 
+import type { Tick } from '../../../cluster/objects/replicated-volume.ts';
 import type { StoreTarget, WriterStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { sendRequest } from './network.ts';
 import type { StorageFabric, StorageHost } from './network.ts';
@@ -10,6 +11,7 @@ import type { Store } from './store.ts';
 export type DiskRequest =
   | { readonly type: 'write'; readonly block: number; readonly value: number }
   | { readonly type: 'flush' }
+  | { readonly type: 'tick'; readonly tick: Tick }
   | { readonly type: 'read' };
 
 /** A read gives all blocks. Null is an I/O error. */
@@ -20,6 +22,7 @@ export interface Writer {
   submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
   /** Waits for the writes under way, then flushes. */
   drain(done: (ok: boolean) => void): void;
+  tick(done: (ok: boolean) => void): void;
   status(): WriterStatus;
   kill(): void;
 }
@@ -40,15 +43,20 @@ export function startWriter(
     failedNodes = new Set<string>();
   const drains = new Set<{ readonly awaited: Set<object>; readonly done: (ok: boolean) => void }>();
   let isAlive = true,
-    progressMs = 0;
+    progressMs = 0,
+    writes = 0,
+    ticks = 0;
+  const ticking = new Set<(ok: boolean) => void>();
 
   function submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void {
     const token = {},
       targets = request.type === 'read' ? stores.slice(0, 1) : stores;
     let open = targets.length,
       answer: DiskAnswer = [];
+    // Ticks don't pass through the device.
+    const isTick = request.type === 'tick';
     if (pending.size === 0) progressMs = fabric.nowMs();
-    pending.add(token);
+    if (!isTick) pending.add(token);
     for (const target of targets) {
       sendRequest(fabric, {
         from,
@@ -58,10 +66,12 @@ export function startWriter(
         isWanted: () => isAlive,
         perform: (store) => perform(store, request),
         done(result) {
-          if (result === 'error') failedNodes.add(target.node);
+          if (result === 'error' && !isTick) failedNodes.add(target.node);
           if (answer !== null) answer = result === 'error' ? null : result;
           open -= 1;
           if (open > 0) return;
+          if (isTick) return done(answer);
+          if (request.type !== 'read') writes += 1;
           pending.delete(token);
           progressMs = fabric.nowMs();
           for (const { awaited } of drains) if (awaited.delete(token) && awaited.size === 0) finishDrains();
@@ -85,21 +95,34 @@ export function startWriter(
       drains.add({ awaited: new Set(pending), done });
       if (pending.size === 0) finishDrains();
     },
+    tick(done) {
+      if (ticking.size > 0) return done(false);
+      ticking.add(done);
+      submit({ type: 'tick', tick: { epoch, count: ticks + 1 } }, (answer) => {
+        ticking.delete(done);
+        if (answer !== null) ticks += 1;
+        done(answer !== null);
+      });
+    },
     status: () => ({
       epoch,
+      writes,
       stalledMs: pending.size === 0 ? 0 : Math.floor(fabric.nowMs() - progressMs),
       failedNodes: [...failedNodes].sort(),
     }),
     kill() {
       isAlive = false;
       for (const { done } of drains) done(false);
+      for (const done of ticking) done(false);
       drains.clear();
+      ticking.clear();
     },
   };
 }
 
 function perform(store: Store, request: DiskRequest): readonly number[] {
   if (request.type === 'write') writeBlock(store, request.block, request.value);
+  else if (request.type === 'tick') store.file.tick = request.tick;
   else if (request.type === 'flush') flushFile(store.file);
   return [...store.file.blocks];
 }

@@ -91,6 +91,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       case 'publish':
       case 'resync':
       case 'compare':
+      case 'vote':
       case 'probe':
         return transfer({ fabric, host: engine, volume: call.volume, reply }, call);
       case 'start-writer':
@@ -124,10 +125,13 @@ export function createSimEngine(options: EngineOptions): SimEngine {
           : {
               copy: store.copy,
               run: store.run,
-              address: { host: options.hostIP(), port: store.port },
+              address: { host: store.host, port: store.port },
               export: store.export,
               marks: Object.fromEntries([...store.marks].map(([mark, blocks]) => [mark, blocks.size * blockBytes])),
               lastSerial: store.file.lastSerial,
+              tick: store.tick,
+              hasMoved: store.host !== options.hostIP(),
+              progress: [],
             },
       writer: writers.get(volume)?.status() ?? null,
       front: front === undefined ? null : { attachment: front.attachment, path: front.path, failure: front.failure },
@@ -136,7 +140,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
 
   function storeCall(volume: string, call: StoreCall): StorageReply {
     const store = stores.get(volume);
-    if (call.call === 'open-store') return store?.copy === call.copy ? ok : openStore(volume, call);
+    if (call.call === 'open-store')
+      return store?.copy === call.copy && store.host === options.hostIP() ? ok : openStore(volume, call);
     if (call.call === 'close-store' || call.call === 'delete-copy') {
       if (call.call === 'close-store' || store?.copy === call.copy) stores.delete(volume);
       if (call.call === 'delete-copy' && files.delete(`${volume}/${call.copy}`)) options.deletes(volume, call.copy);
@@ -146,7 +151,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     if (call.call === 'serve') {
       if (call.sizeBytes - store.file.sizeBytes > freeBytes()) return failure('no space left on device');
       store.file.sizeBytes = Math.max(store.file.sizeBytes, call.sizeBytes);
-      if (store.export !== call.export) Object.assign(store, { export: call.export, key: call.key, published: null });
+      if (store.export !== call.export)
+        Object.assign(store, { export: call.export, key: call.key, published: null, tick: store.file.tick });
     } else if (call.call === 'unmark') {
       for (const mark of call.marks) store.marks.delete(mark);
     } else if (!store.marks.has(call.mark)) {
@@ -171,7 +177,9 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       copy,
       file,
       run: fabric.random.u32().toString(16),
+      host: options.hostIP(),
       port: 10_809,
+      tick: file.tick,
       export: null,
       key: '',
       marks: new Map(),
@@ -188,8 +196,9 @@ export function createSimEngine(options: EngineOptions): SimEngine {
   function deviceCall(volume: string, call: DeviceCall, reply: Reply): void {
     const device = devices.get(volume),
       writer = writers.get(volume);
-    if (call.call === 'flush') {
+    if (call.call === 'flush' || call.call === 'tick') {
       if (writer?.epoch !== call.epoch) return reply(failure('the writer is gone'));
+      if (call.call === 'tick') return writer.tick((isStored) => reply(isStored ? ok : failure('the tick has failed')));
       if (fabric.random.chance(1, 4)) return reply({ ok: false, reason: 'busy', message: 'the device is never idle' });
       return writer.drain((isFlushed) => reply(isFlushed ? ok : failure('the writer has failed')));
     }
@@ -211,7 +220,12 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       reply(result);
     };
     if (call.force) remove(ok);
-    else fileSystem.sync(remove);
+    else {
+      const isClean = (): boolean => writer === writers.get(volume) && writer?.status().failedNodes.length === 0;
+      fileSystem.sync((result) =>
+        remove(result.ok && writer && isClean() ? { ok: true, cleanEpoch: writer.epoch } : result),
+      );
+    }
   }
 
   function newDevice(volume: string, attachment: string): Device {
@@ -225,6 +239,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     name,
     files,
     stores,
+    hostIP: options.hostIP,
     faults: { 'bad-disk': 0, paused: 0, isolated: 0 },
     isInstalled: true,
     use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },

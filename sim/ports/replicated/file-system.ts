@@ -4,7 +4,7 @@
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
 import type { Front } from './device.ts';
 import type { StorageFabric } from './network.ts';
-import { blockCount } from './store.ts';
+import { coldBlock } from './store.ts';
 
 /** Hears what one attachment asks of its disk and what it is told, in order to judge that. */
 export interface DiskWitness {
@@ -68,7 +68,7 @@ export function createFileSystem(
     if (pauseMs === null || front.failure !== null) return;
     fabric.later(pauseMs, burst);
     if (!program.isRunning() || busy.size > 3) return;
-    for (let count = random.between(1, 2); count > 0; count -= 1) write(random.between(1, blockCount - 1));
+    for (let count = random.between(1, 2); count > 0; count -= 1) write(random.between(1, coldBlock - 1));
     if (!random.chance(1, 4)) return;
     const read = witness.reads();
     front.submit({ type: 'read' }, (blocks) => blocks !== null && read(blocks));
@@ -78,9 +78,11 @@ export function createFileSystem(
     // Unlike the real engine, it doesn't look for a file system first: the protocol must not rely on that.
     format(reply) {
       witness.formats();
-      front.submit({ type: 'write', block: 0, value: superblock }, (answer) =>
-        answer === null ? reply(ioError) : flush(reply),
-      );
+      const fill = (block: number, next: () => void): void =>
+        front.submit({ type: 'write', block, value: superblock }, (answer) =>
+          answer === null ? reply(ioError) : next(),
+        );
+      fill(coldBlock, () => fill(0, () => flush(reply)));
     },
     mount(path, reply) {
       if (front.path !== null) return reply({ ok: true });

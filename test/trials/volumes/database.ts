@@ -11,13 +11,16 @@ import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts'
 import { removePods } from '../../../runtime/admin/remove-pods.ts';
 import { engineProblem } from '../../../runtime/storage/replicated/tools.ts';
 import { until } from '../../e2e/cluster.ts';
+import type { Output } from '../../e2e/cluster.ts';
 import { shoalCommand, startHostCluster } from '../../e2e/host-cluster.ts';
 import type { HostCluster, HostPeer } from '../../e2e/host-cluster.ts';
 import { killProcessesOf } from './power.ts';
 
 export interface DatabaseCluster extends HostCluster {
   volumes(): Promise<VolumeHealth[]>;
-  addDatabase(name: string, storageClassName: string, storage: string): Promise<Database>;
+  addDatabase(name: string, storageClassName: string, storage: string, kind?: Options['kind']): Promise<Database>;
+  /** Runs a command of `shoal` against the first peer. */
+  shoal(...args: string[]): Promise<Output>;
 }
 
 export interface Database {
@@ -41,6 +44,7 @@ interface Options {
   readonly storageClassName: string;
   readonly storage: string;
   readonly port: number;
+  readonly kind: 'StatefulSet' | 'Deployment';
 }
 
 const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '',
@@ -79,8 +83,9 @@ export async function startDatabaseCluster(
   return {
     ...cluster,
     volumes,
-    addDatabase: (name, storageClassName, storage) =>
-      addDatabase({ ...cluster, volumes }, { name, storageClassName, storage, port: (port += 1) }),
+    shoal: (...args) => cluster.peer(1).run([...shoalCommand, ...args, '--kubeconfig', cluster.peer(1).kubeconfig]),
+    addDatabase: (name, storageClassName, storage, kind = 'StatefulSet') =>
+      addDatabase({ ...cluster, volumes }, { name, storageClassName, storage, kind, port: (port += 1) }),
     async close() {
       for (const peer of peers) await killProcessesOf(peer);
       for (const { kubeconfig } of peers) await removePods(dirname(kubeconfig), console.log).catch(console.log);
@@ -89,7 +94,10 @@ export async function startDatabaseCluster(
   };
 }
 
-async function addDatabase(cluster: Omit<DatabaseCluster, 'addDatabase'>, options: Options): Promise<Database> {
+async function addDatabase(
+  cluster: Omit<DatabaseCluster, 'addDatabase' | 'shoal'>,
+  options: Options,
+): Promise<Database> {
   const { name, port } = options,
     { peers, router } = cluster;
   const command = (program: string, args: string[]): string[] => [
@@ -108,15 +116,26 @@ async function addDatabase(cluster: Omit<DatabaseCluster, 'addDatabase'>, option
     '--dbname=keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=4000',
   ];
   const sql = (text: string): Promise<string> => client('psql', ...psql, '--command', text);
-  await cluster.peer(1).apply(statefulSet(options));
+  await cluster.peer(1).apply(...workload(options));
   await until(`database ${name}`, () => sql('select 1'), patienceMs);
   return {
     client,
     sql,
     volume: async () => (await cluster.volumes()).find(({ claim }) => claim === `default/data-${name}-0`),
     commitRows: () => commitRows(() => router.spawn(command('psql', psql))),
-    stop: () => cluster.peer(1).kubectl('delete', 'statefulset', name, '--cascade=foreground'),
+    stop: () => cluster.peer(1).kubectl('delete', options.kind, name, '--cascade=foreground'),
   };
+}
+
+/** Throws if a committed row is missing. Returns how many there are. */
+export async function expectRows({ sql }: Database, load: Load, after: string): Promise<number> {
+  const acknowledged = [...load.acknowledged];
+  const stored = new Set(
+    (await until('the rows', () => sql('select id from rows'), patienceMs)).split('\n').map(Number),
+  );
+  const lost = acknowledged.filter((id) => !stored.has(id));
+  if (lost.length > 0) throw new Error(`${after}: lost ${lost.length} of ${acknowledged.length} rows`);
+  return acknowledged.length;
 }
 
 /** Commits numbered rows, one at a time, on whichever host answers. */
@@ -157,7 +176,7 @@ function commitRows(connect: () => ChildProcess): Load {
   };
 }
 
-function statefulSet({ name, storageClassName, storage, port }: Options): object {
+function workload({ name, storageClassName, storage, port, kind }: Options): object[] {
   const labels = { app: name };
   // Test hosts share their process ids, so a lock file may name a process of another host.
   const script = `cd /data; [ -d main ] || { rm -rf new; initdb --no-sync -k -U postgres --no-locale new
@@ -173,19 +192,22 @@ function statefulSet({ name, storageClassName, storage, port }: Options): object
     env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
-  return {
+  const claim = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+  const owner = (volumes: object[], more: object = {}): object => ({
     apiVersion: 'apps/v1',
-    kind: 'StatefulSet',
+    kind,
     metadata: { name },
     spec: {
       selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers: [container] } },
-      volumeClaimTemplates: [
-        {
-          metadata: { name: 'data' },
-          spec: { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
-        },
-      ],
+      template: { metadata: { labels }, spec: { containers: [container], volumes } },
+      ...more,
     },
-  };
+  });
+  if (kind === 'StatefulSet')
+    return [owner([], { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] })];
+  const claimName = `data-${name}-0`;
+  return [
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: claimName }, spec: claim },
+    owner([{ name: 'data', persistentVolumeClaim: { claimName } }]),
+  ];
 }

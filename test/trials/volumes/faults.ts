@@ -5,14 +5,16 @@ import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createHash } from 'node:crypto';
+import { assert } from '../../../cluster/assert.ts';
 import { send } from '../../../runtime/host/proc.ts';
-import { stopReplicatedVolumes } from '../../../runtime/storage/replicated.ts';
 import { runDirectory } from '../../../runtime/storage/replicated/paths.ts';
 import { until } from '../../e2e/cluster.ts';
-import { killProcessesOf, processesOf } from './power.ts';
+import { damage, isRepaired } from './damage.ts';
+import { forgetVolumes, killProcessesOf, processesOf } from './power.ts';
 
 /** Every kind occurs before any is repeated, in an order and on hosts that the seed decides. */
-export function createFaults({ cluster: { peers }, database, load, disks, patienceMs }, seed, count) {
+export function createFaults({ cluster, database, load, disks, patienceMs }, seed, count) {
+  const { peers } = cluster;
   let draws = 0;
   const random = () =>
     createHash('sha256')
@@ -35,14 +37,13 @@ export function createFaults({ cluster: { peers }, database, load, disks, patien
     for (const peer of hosts) disks.get(peer).cutPower();
     await Promise.all(hosts.map(killProcessesOf));
   }
-  async function powerOn(hosts) {
+  async function powerOn(hosts, beforeStart) {
     for (const peer of hosts) {
-      // What a reboot does to mounts, loop devices and /run.
-      await stopReplicatedVolumes(homeOf(peer), () => undefined);
-      rmSync(runDirectory(homeOf(peer)), { recursive: true, force: true });
+      await forgetVolumes(peer);
       await until(`the disk of ${peer.name}`, () => disks.get(peer).powerOn() ?? true, 30_000);
       peer.heal();
     }
+    beforeStart?.();
     await Promise.all(hosts.map((peer) => peer.start()));
   }
   async function whileOff(hosts, meanwhile) {
@@ -88,8 +89,71 @@ export function createFaults({ cluster: { peers }, database, load, disks, patien
     }
     await strike();
   }
+  /** Puts these hosts' copies back by seven seconds, while all hosts are off. */
+  async function rollBack(victims) {
+    const snapshotOf = (peer) => join(peer.dir, 'snapshot');
+    for (const peer of victims) signal(peer, 'store', 'SIGSTOP');
+    for (const peer of victims)
+      execFileSync('cp', ['-a', '--sparse=always', join(homeOf(peer), 'volumes'), snapshotOf(peer)]);
+    for (const peer of victims) signal(peer, 'store', 'SIGCONT');
+    await goesOn();
+    await sleep(7_000);
+    await powerOff(peers);
+    await powerOn(peers, () => {
+      for (const peer of victims) {
+        execFileSync('cp', ['-a', '--no-target-directory', snapshotOf(peer), join(homeOf(peer), 'volumes')]);
+        execFileSync('sync', ['--file-system', homeOf(peer)]);
+        rmSync(snapshotOf(peer), { recursive: true });
+      }
+    });
+  }
+  async function whileDamaged(peer, meanwhile) {
+    damage(peer);
+    await meanwhile();
+    await until('the repair', () => peers.every(isRepaired), patienceMs);
+  }
+  /** Goes on as soon as a node is ready, whether or not its copy has caught up. */
+  async function rebootInTurn() {
+    for (const peer of peers) {
+      await whileOff([peer], () => undefined);
+      await until(`${peer.name} to be ready`, () => peer.kubectl('get', '--raw', '/readyz'), patienceMs);
+    }
+  }
+  async function readdress(peer, address) {
+    const gateway = peer.ip.replace(/\d+$/, '254');
+    await peer.stop();
+    await peer.ok(
+      ['ip', '-batch', '-'],
+      `address flush dev eth0\naddress add ${address}/24 dev eth0\nroute add default via ${gateway}\n`,
+    );
+    await peer.start();
+    const hasMoved = () => records(peer, 'store').some((path) => readFileSync(path, 'utf8').includes(`"${address}"`));
+    await until('the store to move', hasMoved, patienceMs);
+    await goesOn();
+    await until('its copy', async () => (await database.volume()).health === 'Healthy', patienceMs);
+  }
+  async function update() {
+    await peers[0].kubectl('rollout', 'restart', 'deployment/db');
+    await peers[0].kubectl('rollout', 'status', 'deployment/db', `--timeout=${patienceMs}ms`);
+  }
 
   const kinds = {
+    "the primary's copy is rolled back": ({ primary }) => rollBack([primary]),
+    'two copies are rolled back': ({ replica }) => rollBack(peers.filter((peer) => peer !== replica)),
+    "the primary's copy is damaged, and all hosts lose power": ({ primary }) =>
+      whileDamaged(primary, () => whileOff(peers, () => undefined)),
+    "the primary's copy is damaged, and a replica reboots": ({ primary, replica }) =>
+      whileDamaged(primary, () => whileOff([replica], () => undefined)),
+    'a copy is damaged, and the copies are compared': () =>
+      whileDamaged(pick(peers), () =>
+        cluster
+          .shoal('volume', 'compare', 'data-db-0')
+          .then(({ stderr }) => assert(stderr.includes('is being repaired'), stderr)),
+      ),
+    'the hosts reboot in turn': rebootInTurn,
+    "a replica's address changes": ({ replica }) =>
+      readdress(replica, replica.ip.replace(/\d+$/, '99')).then(() => readdress(replica, replica.ip)),
+    'the database is updated': update,
     'the writer is killed': async ({ user }) => signal(user, 'writer-*', 'SIGKILL'),
     'the front is killed': async ({ user }) => signal(user, 'front', 'SIGKILL'),
     "a replica's store is killed": async ({ replica }) => signal(replica, 'store', 'SIGKILL'),

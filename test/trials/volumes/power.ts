@@ -1,8 +1,11 @@
-// The processes of one test host: everything in its network namespace.
+// The processes of one test host, which are everything in its network namespace, and what a reboot leaves of it.
 
 import { execFileSync } from 'node:child_process';
-import { basename, dirname } from 'node:path';
+import { globSync, rmSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { send } from '../../../runtime/host/proc.ts';
+import { stopReplicatedVolumes } from '../../../runtime/storage/replicated.ts';
+import { runDirectory } from '../../../runtime/storage/replicated/paths.ts';
 import { until } from '../../e2e/cluster.ts';
 import type { HostPeer } from '../../e2e/host-cluster.ts';
 
@@ -21,3 +24,11 @@ export async function killProcessesOf(peer: HostPeer): Promise<void> {
   );
   await peer.stop('SIGKILL');
 }
+
+/** What a reboot does to mounts, loop devices and /run. */
+export async function forgetVolumes({ kubeconfig }: HostPeer): Promise<void> {
+  await stopReplicatedVolumes(dirname(kubeconfig), () => undefined);
+  rmSync(runDirectory(dirname(kubeconfig)), { recursive: true, force: true });
+}
+
+export const copiesOn = ({ kubeconfig }: HostPeer): string[] => globSync(join(dirname(kubeconfig), 'volumes', '*.img'));

@@ -8,6 +8,8 @@ const longCalls: readonly StorageCall['call'][] = [
   'publish',
   'resync',
   'compare',
+  'vote',
+  'tick',
   'start-front',
   'format',
   'mount',

@@ -1,30 +1,122 @@
-// Runs a requested comparison of a volume's copies. It starts at a checkpoint, so that little has to be skipped.
+// Compares a volume's copies while it is in use: on request, at intervals (the scrub), and before a copy is resynced
+// from the whole of the primary. A comparison starts at a checkpoint, so that little has to be skipped. It only marks
+// copies as suspect; the vote of a later epoch repairs them.
 
-import { comparisonRun, copyOn, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import {
+  comparisonRun,
+  copyOn,
+  isChecked,
+  isComparing,
+  isOpen,
+  withComparison,
+  writeSet,
+} from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Comparison, Copy, Verdict, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { withCopies } from './facts.ts';
+import type { VolumeFacts } from './facts.ts';
+import { withFault } from './reports.ts';
+
+export function requestComparison(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  if (!facts.checksCopies) facts.reviewAfter(replicatedLimits.provisionRetryMs);
+  if (!isChecked(record) || !isOpen(record)) return record;
+  const { scrubAtMs, comparison, serial } = record;
+  const members = writeSet(record);
+  const request = (origin: NonNullable<Comparison['origin']>): VolumeRecord =>
+    withComparison({ ...record, serial: serial + 1 }, `${origin}-${serial + 1}`, origin);
+  if (scrubAtMs === undefined) return { ...record, scrubAtMs: facts.wallMs + replicatedLimits.scrubIntervalMs };
+  // A scrub is slow on purpose, so a resync doesn't wait for one.
+  const isFree = !isComparing(record) || comparison?.origin === 'scrub';
+  const isWitnessUnheard = record.copies.some((copy) => isWitness(copy) && !hasTestified(record, copy));
+  if (isFree && isWitnessUnheard && !members.some(isDamaged)) return request('resync');
+  if (isComparing(record) || members.length < 2) return record;
+  if (facts.wallMs >= scrubAtMs && !members.some(({ node }) => facts.isScrubbing(node))) return request('scrub');
+  facts.reviewAfter(replicatedLimits.scrubCheckMs);
+  return record;
+}
 
 export function startComparison(record: VolumeRecord): VolumeRecord {
   const { comparison, checkpoint } = record;
   if (comparison?.state !== 'requested') return record;
-  return { ...record, comparison: { ...comparison, state: 'running', since: checkpoint } };
+  const witnesses = record.copies.filter(isWitness).map(({ session }) => session?.export ?? '');
+  return {
+    ...record,
+    comparison: { ...comparison, state: 'running', since: checkpoint, ...(isChecked(record) && { witnesses }) },
+  };
 }
 
-export function finishComparison(record: VolumeRecord): VolumeRecord {
+export function finishComparison(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { comparison } = record;
-  if (comparison?.state === 'requested' && record.phase === 'blocked') {
-    return {
-      ...record,
-      comparison: { ...comparison, state: 'failed', message: 'too few copies are in sync and within reach' },
-    };
-  }
+  if (comparison?.state === 'requested' && record.phase === 'blocked')
+    return failed(record, comparison, 'too few copies are in sync and within reach', facts);
   if (comparison?.state !== 'running') return record;
-  const reported =
-    copyOn(record, record.primary)?.report?.compared.filter(({ id }) => id === comparisonRun(record)) ?? [];
+  const { compared = [], finding } = copyOn(record, record.primary)?.report ?? {};
+  const reported = compared.filter(({ id }) => id === comparisonRun(record));
   if (reported.length < writeSet(record).length - 1) return record;
-  const failed = reported.find(({ failure }) => failure !== null);
-  if (failed !== undefined) {
-    return { ...record, comparison: { ...comparison, state: 'failed', message: `${failed.node}: ${failed.failure}` } };
-  }
+  const { failure } = reported.find((each) => each.failure !== null) ?? {};
+  if (failure) return failed(record, comparison, failure, facts);
   const results = reported.map(({ node, differingBytes, skippedBytes }) => ({ node, differingBytes, skippedBytes }));
-  return { ...record, comparison: { ...comparison, state: 'done', results } };
+  const verdict = finding?.id === comparisonRun(record) ? finding.verdict : null;
+  if (!verdict) return { ...record, comparison: { ...comparison, state: 'done', results } };
+  return {
+    ...withVerdict(record, verdict),
+    comparison: { ...comparison, state: 'done', results, verdict },
+    scrubAtMs: facts.wallMs + replicatedLimits.scrubIntervalMs,
+    ...(comparison.origin !== 'resync' && { overruled: null }),
+  };
 }
+
+function failed(record: VolumeRecord, comparison: Comparison, message: string, facts: VolumeFacts): VolumeRecord {
+  const waited = (copy: Copy): boolean => isWitness(copy) && isListed(comparison, copy);
+  return {
+    ...withCopies(record, (copy) => (waited(copy) ? withFault(copy, `it could not be compared: ${message}`) : copy)),
+    comparison: { ...comparison, state: 'failed', message },
+    ...(comparison.origin === 'scrub' && { scrubAtMs: facts.wallMs + replicatedLimits.scrubRetryMs }),
+  };
+}
+
+function withVerdict(record: VolumeRecord, { outvoted, undecidedBytes, blocks }: Verdict): VolumeRecord {
+  const members = writeSet(record);
+  const isWidespread = blocks.length > replicatedLimits.repairBlocksMax;
+  const hasSoundMember = undecidedBytes === 0 && members.some(({ node }) => !outvoted.includes(node));
+  // Blocks are large, so a closer look may find a majority for each of their parts.
+  const mayBeRepaired = !isWidespread && (undecidedBytes === 0 || canOutvote(members));
+  const next = withCopies(record, (copy): Copy => {
+    if (copy.role !== 'member') return copy;
+    if (undecidedBytes === 0 && !outvoted.includes(copy.node)) return { ...copy, suspect: null };
+    // Writes would wait too long for a repair, so the copy is resynced in the background instead.
+    if (isWidespread && hasSoundMember)
+      return { ...copy, suspect: 'damaged', inSync: false, session: null, base: null };
+    if (copy.suspect === 'copied') return copy;
+    return { ...copy, suspect: mayBeRepaired ? 'damaged' : 'disputed' };
+  });
+  return { ...next, damagedBlocks: mayBeRepaired ? blocks : [] };
+}
+
+/** Lets a learner be overwritten once it has had its say, and the primary is the best source. */
+export function releaseWitnesses(record: VolumeRecord): VolumeRecord {
+  const members = writeSet(record);
+  if (hasBetterSource(record)) return record;
+  return withCopies(record, (copy) =>
+    copy.session?.isWitness === true && (hasTestified(record, copy) || members.some(isDamaged))
+      ? { ...copy, session: { ...copy.session, isWitness: false } }
+      : copy,
+  );
+}
+
+export const hasBetterSource = (record: VolumeRecord): boolean =>
+  Boolean(copyOn(record, record.primary)?.suspect) && writeSet(record).some(({ suspect }) => !suspect);
+
+/** Whether a vote among these copies should repair the blocks that a comparison has found. */
+export const canRepair = ({ damagedBlocks = [] }: VolumeRecord, copies: readonly Copy[]): boolean =>
+  damagedBlocks.length > 0 && copies.some(isDamaged) && canOutvote(copies);
+
+const canOutvote = (copies: readonly Copy[]): boolean =>
+  copies.filter(({ inSync, suspect }) => inSync && suspect !== 'copied').length >= 3;
+
+const isDamaged = ({ suspect }: Copy): boolean => suspect === 'damaged';
+const isWitness = ({ session }: Copy): boolean => session?.isWitness === true;
+const isListed = ({ witnesses = [] }: Comparison, { session }: Copy): boolean =>
+  witnesses.includes(session?.export ?? '');
+const hasTestified = ({ comparison }: VolumeRecord, copy: Copy): boolean =>
+  comparison?.state === 'done' && isListed(comparison, copy);

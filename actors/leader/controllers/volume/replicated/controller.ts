@@ -34,7 +34,9 @@ import {
 } from '../../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
+import { featureLevels } from '../../../../../cluster/release.ts';
 import { isLeased } from '../../../../../cluster/state/fencing.ts';
+import { levelOf } from '../../../../../cluster/state/level.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { PeerServices } from '../../../../core/services.ts';
@@ -44,7 +46,7 @@ import { keysOfAll, writeOne } from '../../steps.ts';
 import { changeNotes, standingNotes } from './events.ts';
 import type { VolumeFacts } from './facts.ts';
 import { reviewVolume } from './machine.ts';
-import { candidatesFor, claimOf, nodeFacts, rebuildsOn, usersOf } from './observe.ts';
+import { candidatesFor, claimOf, isScrubbing, nodeFacts, rebuildsOn, usersOf } from './observe.ts';
 import { reviewRetention } from './retention.ts';
 
 export function createReplicatedVolumeController(services: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
@@ -150,7 +152,7 @@ function volumeOf(state: State, name: string): PersistentVolume | null {
 function factsOf(
   state: State,
   record: VolumeRecord,
-  { newUid, suffix }: ReconcileContext,
+  { newUid, suffix, nowWallMs }: ReconcileContext,
   timing: Pick<VolumeFacts, 'hasWaited' | 'reviewAfter'>,
 ): VolumeFacts {
   const { name } = record.metadata,
@@ -160,6 +162,8 @@ function factsOf(
   return {
     ...timing,
     suffix,
+    checksCopies: levelOf(state) >= featureLevels.checkedCopies,
+    wallMs: nowWallMs,
     redundancy:
       typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,
     requestedBytes: claim === null ? 0 : copySize(requestedSize(claim)),
@@ -170,6 +174,7 @@ function factsOf(
     candidates: () => candidatesFor(state, volume?.spec.nodeAffinity?.required),
     isLeased: (node) => isLeased(state, name, node),
     rebuildsOn: (node) => rebuildsOn(state, node, name),
+    isScrubbing: (node) => isScrubbing(state, node),
     newKey: () => bytesToHex(newSecret(newUid)),
   };
 }

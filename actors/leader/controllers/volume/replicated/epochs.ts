@@ -4,15 +4,18 @@
 // primary ends the old writer's acknowledgements, and a copy that equals the fenced primary has them all.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { hasMark, inSyncSet, isOpen, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { hasMark, inSyncSet, isChecked, isOpen, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Copy, Session, VolumeRecord, Vote } from '../../../../../cluster/objects/replicated-volume.ts';
+import { canRepair, hasBetterSource } from './comparison.ts';
 import { hasSoundLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { isUnverified } from './votes.ts';
 
 export interface EpochPlan {
   readonly primary: Copy | null;
   /** By node, with the primary. Empty without one. */
   readonly members: ReadonlyMap<string, Session['resync']>;
+  readonly vote: Vote | null;
 }
 
 export const allowsWrites = (record: VolumeRecord, { members }: EpochPlan): boolean =>
@@ -47,7 +50,11 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     const isSame = members.length === plan.members.size && members.every(({ node }) => plan.members.has(node));
     // An epoch can't open without the peers of its members, nor get a writer without that of its attachment.
     const involved = [...members, ...(record.attachment === null ? [] : [record.attachment])];
-    if (isSame || involved.some(({ node }) => presenceOf(node) === 'restarting')) return false;
+    const mendsCopies =
+      plan.vote !== null ||
+      (hasBetterSource(record) && !plan.primary?.suspect) ||
+      (facts.checksCopies && !isChecked(record));
+    if ((isSame && !mendsCopies) || involved.some(({ node }) => presenceOf(node) === 'restarting')) return false;
   }
   const isComing = ({ node, report, role, session }: Copy): boolean =>
     presenceOf(node) === 'up' &&
@@ -56,40 +63,72 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
   return !record.copies.some(isComing) || facts.hasWaited(`epoch ${record.epoch} gathers`, replicatedLimits.gatherMs);
 }
 
-export function planEpoch(record: VolumeRecord, facts: VolumeFacts): EpochPlan {
+/** Whether an in-sync copy has appeared that should take part in the vote. One that keeps failing doesn't hold it up. */
+export const hasLateVoter = (record: VolumeRecord, plan: EpochPlan): boolean =>
+  record.vote?.blocks === null &&
+  inSyncSet(record).some(
+    ({ node, role, fault }) => role !== 'member' && plan.members.has(node) && (fault?.count ?? 0) < 2,
+  );
+
+/** `before` is the record as the review found it. */
+export function planEpoch(before: VolumeRecord, record: VolumeRecord, facts: VolumeFacts): EpochPlan {
   const usable = withoutSurplus(
     record,
     record.copies.filter((copy) => isUsable(copy, facts)),
     facts,
   );
+  const isClean = isOpen(before) && before.attachment?.report?.cleanEpoch === before.epoch;
   const plans = usable
     .filter(({ inSync }) => inSync)
-    .map((primary) => ({
-      primary,
-      members: new Map(
-        usable.flatMap((copy) => {
-          const resync = quickResync(record, primary, copy);
-          return resync === null ? [] : [[copy.node, resync] as const];
-        }),
-      ),
-    }));
+    .map((primary) => ({ ...planWith(record, primary, usable, { isClean, mayVote: facts.checksCopies }), primary }));
   // If the others keep failing, the primary may be the one that is cut off, so each gets its turn.
   const isStuck =
     !isOpen(record) && !hasSoundLearner(record) && inSyncSet(record).some(({ fault }) => (fault?.count ?? 0) >= 2);
   const failures = record.copies.reduce((sum, { fault }) => sum + (fault?.count ?? 0), 0);
-  const turn = isStuck ? plans[Math.floor(failures / 2) % plans.length]?.primary.node : record.primary;
-  const [best] = rankedBy(plans, ({ primary, members }) => [
+  const turn = plans[Math.floor(failures / 2) % plans.length]?.primary;
+  const [best] = rankedBy(plans, ({ primary, members, vote }) => [
     primary.restarted,
+    members.size < record.requiredCopies,
+    vote?.blocks === null,
+    hasBetterSource(record) && Boolean(primary.suspect),
     -members.size,
-    primary.node !== turn,
+    isStuck && primary !== turn,
+    isUnverified(record, primary),
+    Boolean(primary.suspect),
+    primary.node !== record.primary,
     primary.node !== record.attachment?.node,
   ]);
-  return best ?? { primary: null, members: new Map() };
+  return best ?? { primary: null, members: new Map(), vote: null };
+}
+
+/** `isClean`: the file system has just been unmounted, with its last write on every member's disk. */
+function planWith(
+  record: VolumeRecord,
+  primary: Copy,
+  usable: readonly Copy[],
+  { isClean, mayVote }: { readonly isClean: boolean; readonly mayVote: boolean },
+): EpochPlan {
+  const members = new Map<string, Session['resync']>();
+  for (const copy of usable) {
+    const isEqual = copy.inSync && (record.identical || (isClean && copy.base !== null && primary.base !== null));
+    const resync = copy === primary || isEqual ? 'none' : quickResync(record, primary, copy);
+    if (resync !== null) members.set(copy.node, resync);
+  }
+  const inSync = usable.filter((copy) => copy.inSync);
+  const isShort = members.size < record.requiredCopies && inSync.some(({ node }) => !members.has(node));
+  if (mayVote && (isShort || isUnverified(record, primary))) {
+    for (const { node } of inSync) members.set(node, 'none');
+    return { primary, members, vote: { blocks: null, isFinal: false } };
+  }
+  const repairs = canRepair(
+    record,
+    inSync.filter(({ node }) => members.has(node)),
+  );
+  return { primary, members, vote: repairs ? { blocks: record.damagedBlocks ?? [], isFinal: false } : null };
 }
 
 /** How the copy can be made equal to the primary while writes wait; null if it has to learn in the background first. */
 function quickResync(record: VolumeRecord, primary: Copy, copy: Copy): Session['resync'] | null {
-  if (copy === primary || (copy.inSync && record.identical)) return 'none';
   const isReady = copy.role === 'learner' ? copy.session === null : copy.role === 'member';
   if (isReady && copy.caughtUp !== null && primary.node === record.primary) return 'caughtUp';
   return copy.inSync ? sharedCheckpoint(primary, copy) : null;
@@ -103,8 +142,9 @@ export const sharedCheckpoint = (primary: Copy, copy: Copy): number | null =>
 function withoutSurplus(record: VolumeRecord, usable: readonly Copy[], facts: VolumeFacts): readonly Copy[] {
   const inSync = usable.filter((copy) => copy.inSync);
   if (!isOpen(record) || inSync.length <= record.wantedCopies) return usable;
-  const kept = rankedBy(inSync, ({ node, fault, restarted }) => [
+  const kept = rankedBy(inSync, ({ node, fault, restarted, suspect }) => [
     restarted,
+    Boolean(suspect),
     facts.node(node).isHandingOver,
     fault?.count ?? 0,
     node !== record.attachment?.node,
@@ -136,6 +176,7 @@ export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeF
     key: facts.newKey(),
     primary,
     attachment,
+    ...(facts.checksCopies && { openedEpoch: record.openedEpoch ?? 0, vote: isWritable ? plan.vote : null }),
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,
   };
 }
@@ -156,5 +197,5 @@ export function openEpoch(record: VolumeRecord): VolumeRecord {
   const next = withCopies(withCheckpoint(record), (copy) =>
     copy.role === 'member' ? { ...copy, inSync: true, restarted: false, caughtUp: null } : { ...copy, inSync: false },
   );
-  return { ...next, identical: record.attachment === null };
+  return { ...next, identical: record.attachment === null, ...(isChecked(record) && { openedEpoch: record.epoch }) };
 }

@@ -1,26 +1,52 @@
 // The events that tell a claim's owner what happens to its replicated volume.
 
 import { redundancyOf, minCopiesAnnotation } from '../../../../../cluster/objects/replicated-class.ts';
-import { copyOn, inSyncSet } from '../../../../../cluster/objects/replicated-volume.ts';
+import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { PersistentVolume } from '../../../../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../../../../cluster/objects/types.ts';
+import { suspicions } from '../../../../../cluster/state/replicated-volumes.ts';
 import type { Note } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';
 import { warningOf } from '../../steps.ts';
 import { nodesTooFull } from './attachment.ts';
 import { isUsable } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { outcomeOfVote } from './votes.ts';
 
 export function changeNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
   if (before.checkpoint === 0 || before.phase === 'deleted') return [];
-  return after.copies.flatMap(({ node, inSync, fault }): Note | readonly Note[] => {
+  const { overruled } = after;
+  return [
+    ...copyNotes(subject, before, after),
+    ...suspicionNotes(subject, before, after),
+    ...(overruled && overruled !== before.overruled ? [warningOf(subject, 'CopyOverruled', overruled)] : []),
+  ];
+}
+
+function suspicionNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
+  const verdict = after.vote ? null : outcomeOfVote(before)?.verdict;
+  const saved = verdict?.savedIn ? `. What it held is saved on node ${before.primary} in ${verdict.savedIn}` : '';
+  return after.copies.flatMap(({ node, suspect }): Note | readonly Note[] => {
+    if (suspect && suspect !== copyOn(before, node)?.suspect)
+      return warningOf(subject, 'CopySuspect', `The copy on node ${node} is suspect: ${suspicions[suspect]}`);
+    if (verdict?.outvoted.includes(node) !== true) return [];
+    return noteOf(subject, 'CopyRepaired', `The copy on node ${node} was made equal to the others${saved}`);
+  });
+}
+
+function copyNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
+  return after.copies.flatMap(({ node, inSync, fault, suspect }): Note | readonly Note[] => {
     const old = copyOn(before, node);
     if (old === undefined) return noteOf(subject, 'RebuildingCopy', `Building a copy on node ${node}`);
     if (fault?.waiting === true && fault.count !== old.fault?.count) {
       return warningOf(subject, 'CopyFailed', `The copy on node ${node} failed: ${fault.message}`);
     }
     if (inSync === old.inSync) return [];
+    if (!inSync && !isOpen(after) && !suspect) {
+      const message = `The copy on node ${node} is behind the others, as after a rollback of its disk`;
+      return warningOf(subject, 'CopyRolledBack', message);
+    }
     return inSync
       ? noteOf(subject, 'CopyInSync', `The copy on node ${node} is in sync`)
       : warningOf(subject, 'CopyOutOfSync', `Writes go on without the copy on node ${node}`);

@@ -5,6 +5,9 @@ import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicat
 
 export interface VolumeFacts {
   readonly redundancy: Redundancy;
+  /** The cluster's feature level allows ticks, votes and scrubs. */
+  readonly checksCopies: boolean;
+  readonly wallMs: number;
   readonly requestedBytes: number;
   /** Its claim is gone, and its reclaim policy is Delete. */
   readonly isDeleted: boolean;
@@ -19,6 +22,8 @@ export interface VolumeFacts {
   isLeased(node: string): boolean;
   /** The background resyncs of other volumes that the node sends or receives. */
   rebuildsOn(node: string): number;
+  /** Whether a scrub reads a copy on the node. */
+  isScrubbing(node: string): boolean;
   /** Whether every review has asked for this label for so long. If not, there is another review when that is due. */
   hasWaited(label: string, ms: number): boolean;
   reviewAfter(ms: number): void;

@@ -2,7 +2,7 @@
 // until little enough is left for a new epoch to copy.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, isOpen, passMark } from '../../../../../cluster/objects/replicated-volume.ts';
+import { copyOn, isChecked, isOpen, passMark, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { sharedCheckpoint } from './epochs.ts';
 import { isUsable, withCopies } from './facts.ts';
@@ -26,6 +26,7 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
     isNamed ||= !isReady;
     return {
       ...copy,
+      ...(isChecked(record) && { suspect: suspicionAfter(record, copy) }),
       caughtUp: passMark(copy.session),
       session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass),
     };
@@ -33,19 +34,30 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
   return isNamed ? { ...next, serial } : next;
 }
 
+/** A resync by hashes replaces all that the copy had, whether good or bad, by what the primary has. */
+function suspicionAfter(record: VolumeRecord, { session, suspect = null }: Copy): NonNullable<Copy['suspect']> | null {
+  if (session?.resync !== 'hashes') return suspect;
+  return copyOn(record, record.primary)?.suspect ? 'copied' : null;
+}
+
 export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const primary = copyOn(record, record.primary);
   if (primary === undefined || !isUsable(primary, facts) || !(isOpen(record) || record.phase === 'blocked'))
     return record;
   const serial = record.serial + 1;
+  // An in-sync copy keeps its contents for the vote.
+  const mayLearn = ({ role, inSync }: Copy): boolean => role === 'idle' && !(inSync && isChecked(record));
   const starting = record.copies.filter(
-    (copy) => copy.role === 'idle' && isUsable(copy, facts) && hasTurn(record, primary, copy, facts),
+    (copy) => mayLearn(copy) && isUsable(copy, facts) && hasTurn(record, primary, copy, facts),
   );
   if (starting.length === 0) return record;
   const next = withCopies(record, (copy) => {
     if (!starting.includes(copy)) return copy;
     const resync = copy.caughtUp === null ? (sharedCheckpoint(primary, copy) ?? 'hashes') : 'caughtUp';
-    return { ...copy, role: 'learner', session: sessionOf(record, copy, serial, resync, 0) };
+    // Otherwise a damaged block of the primary would reach the learner, and outvote the good one.
+    const isWitness = isChecked(record) && resync === 'hashes' && writeSet(record).length > 1;
+    const session = { ...sessionOf(record, copy, serial, resync, 0), ...(isWitness && { isWitness }) };
+    return { ...copy, role: 'learner', session };
   });
   return { ...next, serial };
 }

@@ -1,7 +1,7 @@
 // The protocol of a replicated volume. Its state is the record's `phase`, so a new leader goes on where the last one
 // stopped. Each review takes at most one transition, and its result is written only if the record is unchanged.
 //
-//     blocked ⇄ fencing → syncing → marking → open ⇄ checkpointing
+//     blocked ⇄ fencing → (comparing) → syncing → marking → open ⇄ checkpointing
 //
 // From every state, a failure or a better choice of copies starts a new epoch.
 
@@ -10,9 +10,10 @@ import { replicatedLimits } from '../../../../../cluster/limits/replicated-volum
 import { copyOn, hasMark, isServing, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, EpochPhase, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { reviewAttachment } from './attachment.ts';
-import { finishComparison, startComparison } from './comparison.ts';
+import { finishComparison, releaseWitnesses, requestComparison, startComparison } from './comparison.ts';
 import {
   allowsWrites,
+  hasLateVoter,
   isBroken,
   isImprovement,
   openEpoch,
@@ -27,17 +28,28 @@ import type { VolumeFacts } from './facts.ts';
 import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
 import { absorbReports, transferTo, withFault } from './reports.ts';
+import { absenceOf, closeVote, isDeadlocked, isVoteOver, withFinalVote } from './votes.ts';
+import type { Absence } from './votes.ts';
 
 /** What the record should become. */
 export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   if (before.phase === 'deleted') return withoutDeparted(before, facts);
-  const steps = [absorbReports, withTimeouts, advanceLearners, reviewAttachment, reviewPlacement, withoutDeparted];
+  const steps = [
+    absorbReports,
+    withTimeouts,
+    finishComparison,
+    advanceLearners,
+    reviewAttachment,
+    reviewPlacement,
+    withoutDeparted,
+  ];
   const record = steps.reduce((current, step) => step(current, facts), before);
-  const context = { before, record, facts, plan: planEpoch(record, facts) };
+  const context = { before, record, facts, plan: planEpoch(before, record, facts), absence: absenceOf(record, facts) };
   const [next] = transition(volumeMachine, volumeMachine.resolveState({ value: before.phase, context }), {
     type: 'review',
   });
-  return finishComparison(startLearners({ ...next.context.record, phase: next.value as EpochPhase }, facts));
+  const reviewed = { ...next.context.record, phase: next.value as EpochPhase };
+  return requestComparison(releaseWitnesses(startLearners(reviewed, facts)), facts);
 }
 
 interface Review {
@@ -46,6 +58,7 @@ interface Review {
   readonly facts: VolumeFacts;
   /** The best epoch that could start now. */
   readonly plan: EpochPlan;
+  readonly absence: Absence;
 }
 
 const step =
@@ -74,6 +87,10 @@ export const volumeMachine = setup({
     hasBetterWriteSet: and(['allowsWrites', 'isImprovement']),
     hasBetterPrimary: and([not('allowsWrites'), 'isImprovement']),
     allFenced: ({ context: { record } }) => writeSet(record).every(isServing),
+    hasVote: ({ context: { record } }) => Boolean(record.vote),
+    hasLateVoter: ({ context: { record, plan } }) => allowsWrites(record, plan) && hasLateVoter(record, plan),
+    isVoteOver: ({ context: { record, absence } }) => isVoteOver(record, absence),
+    isDeadlocked: ({ context: { record, absence } }) => isDeadlocked(record, absence),
     allSynced: ({ context: { record } }) => writeSet(record).every((copy) => isSynced(record, copy)),
     allMarked: ({ context: { record } }) => writeSet(record).every((copy) => hasMark(copy, record.mark)),
     isFlushed: ({
@@ -87,6 +104,8 @@ export const volumeMachine = setup({
   },
   actions: {
     startEpoch: assign(({ context: { record, plan, facts } }) => ({ record: startEpoch(record, plan, facts) })),
+    closeVote: assign(step(closeVote)),
+    letPrimaryWin: assign(step(withFinalVote)),
     askForMarks: assign(step(withNextMark)),
     openEpoch: assign(step(openEpoch)),
     commitCheckpoint: assign(step((record) => startComparison(withCheckpoint(record)))),
@@ -98,7 +117,25 @@ export const volumeMachine = setup({
   initial: 'blocked',
   states: {
     blocked: { on: { review: [...interruptions, ...improvements] } },
-    fencing: { on: { review: [...interruptions, { guard: 'allFenced', target: 'syncing' }] } },
+    fencing: {
+      on: {
+        review: [
+          ...interruptions,
+          { guard: and(['allFenced', 'hasVote']), target: 'comparing' },
+          { guard: 'allFenced', target: 'syncing' },
+        ],
+      },
+    },
+    comparing: {
+      on: {
+        review: [
+          ...interruptions,
+          { guard: 'hasLateVoter', target: 'fencing', actions: 'startEpoch' },
+          { guard: 'isVoteOver', target: 'syncing', actions: 'closeVote' },
+          { guard: 'isDeadlocked', actions: 'letPrimaryWin' },
+        ],
+      },
+    },
     syncing: { on: { review: [...interruptions, { guard: 'allSynced', target: 'marking', actions: 'askForMarks' }] } },
     marking: { on: { review: [...interruptions, { guard: 'allMarked', target: 'open', actions: 'openEpoch' }] } },
     open: {
@@ -127,13 +164,17 @@ export const volumeMachine = setup({
 const isSynced = (record: VolumeRecord, copy: Copy): boolean =>
   copy.session?.resync === 'none' || transferTo(record, copy)?.outcome === 'synced';
 
-/** Sets aside the members for which a step has waited too long. */
+/** Sets aside the members that a step has waited for too long without progress. */
 function withTimeouts(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { phase, epoch, mark } = record,
     members = writeSet(record);
-  if (phase === 'open' || phase === 'syncing') return record;
+  if (phase === 'open' || phase === 'comparing' || phase === 'syncing') return record;
+  // The engine fails a survey that makes no progress.
+  const isSurveying = ({ report }: Copy): boolean => report?.progress?.some(({ target }) => target === null) === true;
   const late = members.filter((copy) =>
-    phase === 'fencing' || phase === 'blocked' ? !isServing(copy) : !hasMark(copy, mark),
+    phase === 'fencing' || phase === 'blocked'
+      ? !isServing(copy) && !(phase === 'fencing' && isSurveying(copy))
+      : !hasMark(copy, mark),
   );
   const isCheckpoint = phase === 'checkpointing';
   // Writes matter more than a checkpoint, and only the attachment's node can start the next epoch's writer.

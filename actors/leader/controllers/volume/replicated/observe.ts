@@ -10,7 +10,12 @@ import { reportOf } from '../../../../../cluster/objects/path-report.ts';
 import type { NodeSelector } from '../../../../../cluster/objects/placement-types.ts';
 import { isEnded, isTerminating } from '../../../../../cluster/objects/pod-state.ts';
 import { isHandingOver } from '../../../../../cluster/objects/replicated-class.ts';
-import { storageNodeKey, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
+import {
+  copyOn,
+  isComparing,
+  storageNodeKey,
+  volumeRecords,
+} from '../../../../../cluster/objects/replicated-volume.ts';
 import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { claimKey, claimNamesOf } from '../../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
@@ -82,3 +87,8 @@ export const rebuildsOn = (state: State, node: string, except: string): number =
         (copy) => copy.role === 'learner' && copy.session !== null && (copy.node === node || primary === node),
       ),
     ).length;
+
+export const isScrubbing = (state: State, node: string): boolean =>
+  list<VolumeRecord>(state, volumeRecords).some(
+    (record) => record.comparison?.origin === 'scrub' && isComparing(record) && copyOn(record, node) !== undefined,
+  );

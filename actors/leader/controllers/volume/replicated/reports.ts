@@ -5,13 +5,15 @@ import { copyOn, isOpen, writeSet } from '../../../../../cluster/objects/replica
 import type { Copy, Transfer, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { hasSoundLearner, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { outcomeOfVote, withoutRolledBack } from './votes.ts';
 
 export function absorbReports(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const current = withStoreRuns(withNewerData(record));
+  const current = withoutRolledBack(withStoreRuns(withNewerData(record)));
   return withCopies(current, (copy) => {
     const failure = failureOf(current, copy);
     if (failure !== null) return withFault(copy, failure);
-    if (transferTo(current, copy)?.outcome === 'failed')
+    const hasVoteFailed = copy.node === current.primary && Boolean(outcomeOfVote(current)?.failure);
+    if (hasVoteFailed || transferTo(current, copy)?.outcome === 'failed')
       return { ...copy, session: null, role: copy.role === 'member' ? 'member' : 'idle' };
     return withFaultAged(current, copy, facts);
   });
@@ -98,6 +100,8 @@ function failureOf(record: VolumeRecord, copy: Copy): string | null {
   const byWriter =
     seen?.epoch === record.epoch && copy.role === 'member' && seen.faults.find(({ node }) => node === copy.node);
   if (byWriter) return byWriter.message;
+  const inVote = outcomeOfVote(record)?.failure;
+  if (inVote?.node === copy.node) return inVote.message;
   const blame = copy.node === record.primary ? 'source' : 'target';
   const failed = (blame === 'source' ? record.copies : [copy])
     .map((each) => transferTo(record, each))

@@ -51,7 +51,7 @@ const recordWith = (...copies) => ({
   comparison: null,
 });
 
-function review(record, { down = [], waitedMs = 0 } = {}) {
+function review(record, { down = [], waitedMs = 0, ...facts } = {}) {
   const node = (name) => ({
     name,
     presence: down.includes(name) ? 'down' : 'up',
@@ -75,6 +75,7 @@ function review(record, { down = [], waitedMs = 0 } = {}) {
     reviewAfter() {},
     newKey: () => 'next',
     suffix: () => 'x',
+    ...facts,
   });
 }
 
@@ -128,6 +129,29 @@ test('a comparison starts at a new checkpoint and reports each copy', () => {
     reporting(running, { compared: results.map((result) => ({ ...result, id: 'q/6', failure: null })) }),
   );
   assert.equal([comparison.state, comparison.results], ['done', results]);
+});
+
+test('a scrub starts when it is due, unless another one reads from the same node', () => {
+  const record = { ...recordWith(member('a'), member('b'), member('c')), openedEpoch: 3, scrubAtMs: 1_000 };
+  const reviewAt = (wallMs, busy) =>
+    review(record, { checksCopies: true, wallMs, isScrubbing: (node) => node === busy });
+  assert.is(reviewAt(999).comparison, null, 'it is not due yet');
+  assert.is(reviewAt(1_000, 'b').comparison, null, 'b is busy');
+  assert.is(reviewAt(1_000, 'd').comparison.origin, 'scrub');
+});
+
+test('a volume of an earlier release gets ticks with a new epoch, once the feature level allows', () => {
+  const record = recordWith(member('a'), member('b'), member('c'));
+  assert.equal(review(record, { checksCopies: false }), record);
+  const { epoch, openedEpoch } = review(record, { checksCopies: true });
+  assert.equal({ epoch, openedEpoch }, { epoch: 4, openedEpoch: 0 });
+});
+
+test('one tick less is what a power cut leaves, and two are a rollback', () => {
+  const restarted = (node, count) =>
+    member(node, { store: { ...store('s', 5), tick: { epoch: 3, count } }, marks: [] });
+  const record = { ...recordWith(restarted('a', 7), restarted('b', 8), restarted('c', 9)), openedEpoch: 3 };
+  assert.is(inSync(review(record, { checksCopies: true })), 'bc');
 });
 
 test.run();

@@ -1,0 +1,93 @@
+// Decides whose data wins after the stores of in-sync copies have restarted: the newest copy, and among equals the
+// majority. The primary holds the vote itself, block by block, while the epoch is `comparing`.
+
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { copyOn, inSyncSet, voteId, voters } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Copy, Finding, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { isUsable, withCopies } from './facts.ts';
+import type { VolumeFacts } from './facts.ts';
+
+/** Its store has restarted since a writer could last run, so its disk may have been rolled back meanwhile. */
+export const isUnverified = (record: VolumeRecord, { inSync, base }: Copy): boolean =>
+  inSync && base === null && !record.identical;
+
+/**
+ * A tick is sent only once the one before is on every disk, so copies that have lost nothing differ by one at most.
+ * Only a restarted store is judged: what a running one has reported may be old.
+ */
+export function withoutRolledBack(record: VolumeRecord): VolumeRecord {
+  const ticksOf = ({ report }: Copy): number => {
+    const tick = report?.store?.tick;
+    return tick !== undefined && tick.epoch === record.openedEpoch ? tick.count : 0;
+  };
+  const newest = Math.max(0, ...inSyncSet(record).map(ticksOf));
+  return withCopies(record, (copy) => {
+    const isBehind = isUnverified(record, copy) && Boolean(copy.report?.store) && ticksOf(copy) < newest - 1;
+    return isBehind ? { ...copy, inSync: false, session: null } : copy;
+  });
+}
+
+/** For how long the volume has done without an in-sync copy that may yet return with newer or better data. */
+export type Absence = 'none' | 'begun' | 'brief' | 'long';
+
+export function absenceOf(record: VolumeRecord, facts: VolumeFacts): Absence {
+  const inSync = inSyncSet(record);
+  const mayReturn = ({ role, node, report }: Copy): boolean =>
+    role !== 'member' && facts.node(node).presence !== 'gone' && report?.problem?.missing !== true;
+  if (!inSync.some(mayReturn) || !inSync.some((copy) => isUnverified(record, copy) && isUsable(copy, facts)))
+    return 'none';
+  if (!facts.hasWaited('a copy is absent', replicatedLimits.absentBrieflyMs)) return 'begun';
+  return facts.hasWaited('a copy is absent', replicatedLimits.absentLongMs) ? 'long' : 'brief';
+}
+
+export function outcomeOfVote(record: VolumeRecord): Finding | null {
+  const finding = copyOn(record, record.primary)?.report?.finding;
+  return finding && finding.id === voteId(record) ? finding : null;
+}
+
+export function isVoteOver(record: VolumeRecord, absence: Absence): boolean {
+  const { vote } = record;
+  const primary = copyOn(record, record.primary);
+  const isUnchecked = primary !== undefined && isUnverified(record, primary);
+  if (voters(record).length < 2) return !isUnchecked || absence === 'none' || absence === 'long';
+  const verdict = outcomeOfVote(record)?.verdict;
+  if (!vote || !verdict) return false;
+  if (vote.blocks !== null) return true;
+  // Copies that agree may have been rolled back together.
+  if (isUnchecked && absence === 'begun') return false;
+  return verdict.undecidedBytes === 0 || vote.isFinal;
+}
+
+/** Whether the primary should now win the blocks that have no majority. A repair leaves those as they are. */
+export const isDeadlocked = (record: VolumeRecord, absence: Absence): boolean =>
+  record.vote?.blocks === null &&
+  !record.vote.isFinal &&
+  (outcomeOfVote(record)?.verdict?.undecidedBytes ?? 0) > 0 &&
+  (absence === 'none' || absence === 'long');
+
+export const withFinalVote = (record: VolumeRecord): VolumeRecord => ({
+  ...record,
+  vote: { blocks: null, isFinal: true },
+});
+
+export function closeVote(record: VolumeRecord): VolumeRecord {
+  const verdict = outcomeOfVote(record)?.verdict;
+  if (!verdict) return { ...record, vote: null };
+  const { undecidedBytes, savedIn } = verdict;
+  const isFinal = record.vote?.isFinal === true;
+  const voted = voters(record);
+  const next = withCopies(record, (copy) => {
+    if (!voted.includes(copy)) return copy;
+    if (isFinal || undecidedBytes === 0) return { ...copy, suspect: null };
+    return { ...copy, suspect: copy.suspect === 'copied' ? 'copied' : 'disputed' };
+  });
+  const overruled =
+    `The copies on ${voted.map(({ node }) => node).join(' and ')} differed in ${undecidedBytes} bytes without a ` +
+    `majority after an unclean stop, so that on ${record.primary} won. What the others held is saved there in ${savedIn}`;
+  return {
+    ...next,
+    vote: null,
+    damagedBlocks: next.copies.some(({ suspect }) => suspect === 'damaged') ? (record.damagedBlocks ?? []) : [],
+    ...(isFinal && undecidedBytes > 0 && { overruled }),
+  };
+}
