@@ -11,6 +11,7 @@ import { patienceMs, peerOn } from '../../e2e/host-cluster.ts';
 import { startHosts } from '../../e2e/hosts.ts';
 import { deployment } from '../../e2e/workloads.ts';
 import { busybox, makeBusybox } from '../../docker.ts';
+import { endWithUs, forget } from '../../ending.ts';
 import { createCgroups } from './cgroups.ts';
 
 export const deployments = '/apis/apps/v1/namespaces/default/deployments';
@@ -88,6 +89,7 @@ export async function startStage({ shoal, heapMb, cgroupMb, smallestHeapMb, dock
       return { deaths: peakMb.filter((megabytes) => megabytes === 0).length, elections, podsLost, peakMb };
     },
     async close() {
+      forget(ending);
       await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
       for (const dir of peers.map((peer) => join(peer.dir, 'shoal'))) {
         await (docker ? removePodVolumes({ dir, log: console.log }) : removePods(dir, () => {}));
@@ -97,6 +99,8 @@ export async function startStage({ shoal, heapMb, cgroupMb, smallestHeapMb, dock
     },
   };
 
+  const ending = { close: stage.close, kill() {} };
+  endWithUs(ending);
   try {
     await plugIn(hosts.router);
     const [first, ...others] = peers;
