@@ -3,7 +3,7 @@
 /**
  * `store`, `writer`, `front`: that process of each replicated volume is killed. `reset`: all of them are, and unflushed
  * writes are lost; `reset-all`: on every node. `lost-copy`: the files of copies that can be spared vanish. `damage`: a
- * block of a copy rots. `rollback`: every node is reset, and this one's copies are put back by some seconds;
+ * block of a copy rots, and some nodes are reset. `rollback`: every node is reset, and this one's copies are put back by some seconds;
  * `rollback-others`: those of all other nodes are. The others last: stores answer with errors (`bad-disk`), not at all (`paused`), or only to their own node (`isolated`).
  */
 export const storageHarms = [

@@ -82,6 +82,8 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
         break;
       case 'damage':
         damage(engine);
+        // Damage spreads only when copies are resynced, so that follows soon.
+        for (const node of nodes.values()) if (random.chance(2, 3)) fabric.later(1_000, node.engine.powerOff);
         break;
       case 'rollback':
       case 'rollback-others':
