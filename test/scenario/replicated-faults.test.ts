@@ -139,7 +139,7 @@ test('a power cut of all nodes loses no synced write', () => {
 for (const phase of ['fencing', 'syncing', 'marking']) {
   test(`the new primary loses power while a promotion is ${phase}`, () => {
     const scene = database({ peers: 5, node: 5 });
-    scene.strike(power([5], 25_000));
+    scene.strike(power([Number(scene.record().attachment.node.at(-1))], 25_000));
     scene.until(phase, () => scene.record().phase === phase, 15_000);
     scene.strike(power([Number(scene.record().primary.at(-1))], 15_000));
     scene.writes(60_000);
