@@ -4,10 +4,12 @@
 
 import { shutdownLimits } from '../../cluster/limits/shutdown.ts';
 import { failsOver } from '../../cluster/objects/fencing.ts';
+import { volumeRecords } from '../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../cluster/objects/replicated-volume.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { leaseTermsOf } from '../../cluster/state/fencing.ts';
 import { mobilityOf } from '../../cluster/state/mobility.ts';
-import { podsOnNode } from '../../cluster/state/query.ts';
+import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { isEnded } from '../../cluster/objects/pod-state.ts';
 import type { PeerServices } from '../core/services.ts';
@@ -66,7 +68,12 @@ export function shutDownPods(
     podsOnNode(services.state(), services.self.name).every((pod) =>
       moving.has(pod.metadata.uid) ? isEnded(pod) : looksStopped(pod),
     );
-  const awaitReports = (): void => waitUntil(isReported, shutdownLimits.reportMs, done);
+  // Otherwise the replacement would wait for the pod's lease to expire.
+  const areVolumesReleased = (): boolean =>
+    list<VolumeRecord>(services.state(), volumeRecords).every(
+      ({ attachment }) => attachment?.node !== services.self.name || attachment.pods.some((uid) => !moving.has(uid)),
+    );
+  const awaitReports = (): void => waitUntil(() => isReported() && areVolumesReleased(), shutdownLimits.reportMs, done);
   stopGroup(ordinary, grace.ordinaryMs, () => stopGroup(critical, grace.criticalMs, awaitReports));
 }
 
