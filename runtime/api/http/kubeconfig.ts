@@ -1,7 +1,7 @@
 // The kubeconfig that Shoal writes: one cluster and one context per peer, one user with a client certificate,
 // so that every Kubernetes client can talk to any peer.
 
-import { stringify } from 'yaml';
+import { yamlText } from '../../../cluster/api/output/yaml.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 import type { KeyPair } from './certificates.ts';
 import { kubeconfigKey } from './key-format.ts';
@@ -24,5 +24,5 @@ export function writeKubeconfig(
     }],
     contexts: peers.map(({ name }) => ({ name, context: { cluster: name, user: userName } })),
   };
-  replaceFile(path, stringify(config));
+  replaceFile(path, yamlText(config));
 }

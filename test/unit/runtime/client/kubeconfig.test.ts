@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createAuthority, issueClient, issueServing } from '../../../../runtime/api/http/certificates.ts';
+import { writeKubeconfig } from '../../../../runtime/api/http/kubeconfig.ts';
 import { findCredentials, openCredentials } from '../../../../runtime/cli/credentials.ts';
 import { connect } from '../../../../runtime/client/connect.ts';
 import { endpointOf } from '../../../../runtime/client/kubeconfig.ts';
@@ -229,6 +230,15 @@ test('a renewal edits the files that define the user and the cluster', async () 
   openCredentials(flags).replace('bundle', renewed);
   const { ca, cert } = endpointOf(flags).credentials();
   assert.equal([String(ca), String(cert)], ['bundle', renewed.cert]);
+});
+
+test('a node whose name YAML would read as a boolean or a number writes a usable kubeconfig', async () => {
+  const user = await issueClient(authority, 'admin', []);
+  for (const name of ['n', 'no', 'on', '010']) {
+    const file = join(dir, `node-${name}`);
+    writeKubeconfig(file, authority.cert, user, [{ name, server: 'https://127.0.0.1:1' }], name);
+    assert.match(readFileSync(file, 'utf8'), `current-context: "${name}"`);
+  }
 });
 
 test.run();
