@@ -62,7 +62,7 @@ export const volumeMutants: readonly Mutant[] = [
   {
     name: 'rollback-goes-unnoticed',
     area: 'controllers',
-    oracle: 'synced-writes-survive',
+    oracle: 'promotes-in-sync-only',
     draw: storageOnly,
     what: 'two copies that were rolled back together outvote the current one',
     edits: [

@@ -43,10 +43,19 @@ for (const [what, count] of [
     const victims = [primary, ...othersOf(primary)].slice(0, count);
     const changes = () =>
       engineOf(scene, primary).stores.get(scene.record().metadata.name).marks.get(`c${scene.record().mark}`)?.size;
-    while (scene.record().phase !== 'open' || changes() !== 0) scene.pass(5);
-    const { checkpoint } = scene.record();
-    const snapshots = victims.map((peer) => structuredClone(fileOf(scene, peer)));
-    while (changes() === 0) scene.pass(1);
+    const synced = (file) => file.durable.join();
+    let checkpoint, snapshots;
+    // Looks for a synced write that is too small to cause a checkpoint.
+    do {
+      while (scene.record().phase !== 'open' || changes() !== 0) scene.pass(5);
+      ({ checkpoint } = scene.record());
+      snapshots = victims.map((peer) => structuredClone(fileOf(scene, peer)));
+      const hasSynced = () =>
+        changes() > 0 &&
+        synced(fileOf(scene, primary)) !== snapshots[0].blocks.join() &&
+        synced(fileOf(scene, primary)) !== synced(snapshots[0]);
+      while (!hasSynced() && changes() < 4) scene.pass(1);
+    } while (!(changes() < 4));
     scene.world.replication.writeUntil(0);
     scene.pass(5_000);
     assert.is(scene.record().checkpoint, checkpoint, 'the log knows nothing of these writes');
@@ -67,16 +76,18 @@ for (const [what, count] of [
   });
 }
 
-test('after a power cut the majority repairs the primary before the volume is mounted', () => {
-  const scene = settled();
-  damage(scene, primaryOf(scene));
-  scene.strike(power([1, 2, 3], 2_000));
-  scene.until('the vote', () => scene.record().phase === 'comparing', 30_000);
-  assert.is(scene.health(), 'Blocked');
-  scene.until('its end', () => scene.record().phase === 'open', 30_000);
-  assert.equal(coldBlocks(scene), [1, 1, 1]);
-  scene.writes();
-});
+for (const peer of [1, 2, 3]) {
+  test(`after a power cut the majority repairs copy ${peer} before the volume is mounted`, () => {
+    const scene = settled();
+    damage(scene, peer);
+    scene.strike(power([1, 2, 3], 2_000));
+    scene.until('the vote', () => scene.record().phase === 'comparing', 30_000);
+    assert.is(scene.health(), 'Blocked');
+    scene.until('its end', () => scene.record().phase === 'open', 30_000);
+    assert.equal(coldBlocks(scene), [1, 1, 1]);
+    scene.writes();
+  });
+}
 
 test('two copies that differ wait for the third', () => {
   const scene = settled(),
