@@ -153,7 +153,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
         tellCall(call, tell);
         port.call(op, call);
       },
-      cancelRuntime: (call) => tell(`cancel ${call.call} ${call.image}`),
+      cancelRuntime: (call) => tell(`cancel ${call.call} ${call.image ?? call.id}`),
       host: {
         ports: {
           pressure: options.reading && {
