@@ -56,18 +56,19 @@ export class Changes {
     const next = new Changes(all, totals, this.forgotten, this.kept, this.bytesMax);
     // Cut in large steps: one move per `kept` changes, or per quarter of the bytes.
     if (total - (totals[0] as number) > this.bytesMax) {
-      return next.#from(lowerBound(totals, (at) => (total - at > 0.75 * this.bytesMax ? -1 : 1)));
+      return next.from(lowerBound(totals, (at) => (total - at > 0.75 * this.bytesMax ? -1 : 1)));
     }
-    return all.length <= 2 * this.kept ? next : next.#from(all.length - this.kept);
+    return all.length <= 2 * this.kept ? next : next.from(all.length - this.kept);
   }
 
   /** Without those up to this revision, except for the newest `keptMin`. */
   without(upTo: Revision, keptMin: number): Changes {
     const cut = Math.min(lowerBound(this.#all, ({ revision: at }) => (at <= upTo ? -1 : 1)), this.#count - keptMin);
-    return cut <= 0 ? this : this.#from(cut);
+    return cut <= 0 ? this : this.from(cut);
   }
 
-  #from(cut: number): Changes {
+  // With a #private method here, the compiled class would create `none` before it exists.
+  private from(cut: number): Changes {
     const all = this.#all.slice(cut, this.#count), totals = this.#totals.slice(cut, this.#count + 1);
     return new Changes(all, totals, (this.#all[cut - 1] as Change).revision, this.kept, this.bytesMax);
   }
