@@ -39,7 +39,7 @@ export function withoutPeer(plan: FaultPlan, gone: number): FaultPlan | null {
 function spare(fault: Fault, gone: number): Fault | null {
   const fields: Record<string, unknown> = { ...fault };
   for (const [name, value] of Object.entries(fields)) {
-    if (name === 'peer' || name === 'other') {
+    if (name === 'peer' || name === 'other' || name === 'onPeer') {
       if (value === gone) return null;
       fields[name] = renumbered(value as number, gone);
     } else if (namingFields.includes(name)) {

@@ -65,13 +65,14 @@ test('ddmin ends at once where the search is over, with what it had', async () =
 /** Every peer that a fault names, wherever. */
 function named(fault: Fault): number[] {
   return Object.entries(fault).flatMap(([name, value]) => {
-    if (name === 'peer') return [value as number];
+    if (name === 'peer' || name === 'onPeer') return [value as number];
     return Array.isArray(value) ? (value as (number | number[])[]).flat() : [];
   });
 }
 
 /** Whom it strikes is found when it does. */
-const findsLeader = ({ kind }: Fault): boolean =>
+const findsLeader = ({ kind, onPeer }: Fault): boolean =>
+  (kind === 'throws' && onPeer === undefined) ||
   kind === 'crash-leader' || kind === 'cut-leader' || kind === 'cut-elected' || kind === 'slow-leader';
 
 test('a plan without a peer names only peers that are there, and as many faults as still strike one', () => {
