@@ -80,7 +80,10 @@ export function startRoot<Machine extends AnyStateMachine>(
   options.clock.owned?.add(stop);
   options.clock.actors?.add(actor);
   const tell = options.clock.seen === undefined ? null : toldOf(options.clock.seen, id);
-  if (tell !== null) actor.subscribe({ next: (is) => tell(stateOf(is)), complete: () => tell(null) });
+  // XState throws an error outside any supervisor if one observer has no listener for it.
+  if (tell !== null) {
+    actor.subscribe({ next: (is) => tell(stateOf(is)), complete: () => tell(null), error: () => tell(null) });
+  }
   actor.start();
   tell?.(stateOf(actor.getSnapshot()));
   rethrow();

@@ -55,7 +55,7 @@ test('each class is on in some runs and off in others, and every kind and shape 
   }
   const faults = plans.flatMap((plan) => plan.faults);
   const kinds = new Set(faults.map(({ kind }) => kind));
-  assert.is(kinds.size, 41, [...kinds].join());
+  assert.is(kinds.size, 42, [...kinds].join());
   const some = (what: string, is: (fault: Fault) => boolean): void => assert.ok(faults.some(is), what);
   for (const delay of ['constant', 'uniform', 'exponential', 'heavy-tail'] as const) {
     some(delay, (fault) => fault.kind === 'links' && fault.conditions.delay === delay);

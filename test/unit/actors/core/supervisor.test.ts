@@ -111,6 +111,18 @@ test('an error that XState would swallow reaches the supervisor', () => {
   assert.ok(child.isDown());
 });
 
+test("an observed actor's error goes to the supervisor alone", () => {
+  const world = createWorld();
+  const seen = [];
+  world.services.clock.seen = (_id, state) => seen.push(state);
+  const child = world.supervise();
+  const machine = createMachine({ initial: 'idle', states: { idle: { on: { go: { actions: boom } } } } });
+  const actor = startRoot(machine, { id: 'a', clock: world.children[0].clock });
+  child.call(() => actor.send({ type: 'go' }));
+  assert.ok(child.isDown());
+  assert.equal(seen, ['idle', null]);
+});
+
 test('whoever waits for a failed child gets the fallback, once', () => {
   const world = createWorld();
   const child = world.supervise();
