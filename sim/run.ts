@@ -137,6 +137,9 @@ function askedFor({ machines }: World): Unsettled | null {
 /** All is as desired; soon after, nobody may write for a while, and all must stay as desired. */
 export function awaitSilence(world: World, untilMs: number): void {
   const { heap, checker: { history } } = world;
+  // A set that was excused for a node's wrong clock stays excused, although its time comes nearer.
+  const { leaderWallMs } = viewOf(world);
+  const look = (): Unsettled | null => unsettled({ ...viewOf(world), leaderWallMs });
   for (;;) {
     const before = history.applied();
     world.run(heap.nowMs() + silenceMs);
@@ -150,10 +153,10 @@ export function awaitSilence(world: World, untilMs: number): void {
     return;
   }
   // A renewal of a Lease may be on its way to the peers.
-  let missing = unsettled(viewOf(world));
+  let missing = look();
   for (let tries = 0; missing !== null && tries < 20 && world.violation() === null; tries += 1) {
     world.run(heap.nowMs() + 70);
-    missing = unsettled(viewOf(world));
+    missing = look();
   }
   if (missing !== null) world.report(missing.oracle, `the cluster had settled, but then: ${missing.what}`);
 }
