@@ -153,7 +153,8 @@ function cleanedUp(state: State, definition: Definition, context: ReconcileConte
   const resource = instances(definition);
   // What a built-in kind keeps under this name is not the definition's to delete.
   const isOther = builtIn.all().some((one) => `${one.group}/${one.resource}` === resource);
-  if (isOther || !isTrue(definition, 'Established')) {
+  // A delayed create for an earlier definition of this name may have landed before this one was established.
+  if (isOther || (!isTrue(definition, 'Established') && state.objects.count(resource) === 0)) {
     const last = isOther
       ? {
           reason: 'OverlappingBuiltInResource',
