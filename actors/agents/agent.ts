@@ -30,7 +30,7 @@ export interface Agent {
   readonly on?: { readonly [Name in HostPortName]?: (event: HostEventOf<Name>) => void };
   /** What is broken in this agent's part of the node. Polled every second; a finding makes the node NotReady. */
   finding?(): Finding | null;
-  /** The peer is stopping, or the agent has failed and will be made again. Containers, routes and mounts stay in place. */
+  /** The peer is stopping, or the agent has failed. Containers, routes and mounts stay in place. */
   stop?(): void;
 }
 

@@ -21,17 +21,19 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
   let open = 0;
   let drained: (() => void) | undefined;
 
+  function enterIfOpen(work: () => void): void {
+    if (!closed) enter(work);
+  }
+
   function guarded<Result>(done: (result: Result) => void): (result: Result) => void {
-    return (result) => {
-      if (!closed) enter(() => done(result));
-    };
+    return (result) => enterIfOpen(() => done(result));
   }
 
   /** Makes a call that a successor must wait for. */
   function tracked<Result, Value>(done: (result: Result) => void, call: (reply: typeof done) => Value): Value {
     const value = call((result) => {
       ended();
-      if (!closed) enter(() => done(result));
+      enterIfOpen(() => done(result));
     });
     open += 1;
     return value;
@@ -69,9 +71,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
   const services: PeerServices = {
     ...parent,
     clock,
-    enter(work) {
-      if (!closed) enter(work);
-    },
+    enter: enterIfOpen,
     submit(ops, fence, done) {
       if (closed) return;
       probe?.();
@@ -85,7 +85,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
       }
       parent.runtime(call, (result) => {
         longCalls.delete(call);
-        if (!closed) enter(() => done(result));
+        enterIfOpen(() => done(result));
       });
       longCalls.add(call);
     },

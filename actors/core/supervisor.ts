@@ -53,8 +53,7 @@ export function supervise<Child extends { stop?(): void }>(
       probe?.();
       return work();
     } catch (error) {
-      if (parent.failures === undefined) throw error;
-      const count = parent.failures.report(unit, error);
+      const count = contain(parent, unit, error);
       // A nested call may have ended this child already.
       if (scope === entered && scope !== null) fail(count);
       return undefined;
@@ -91,8 +90,7 @@ export function supervise<Child extends { stop?(): void }>(
     try {
       ending.child?.stop?.();
     } catch (error) {
-      if (parent.failures === undefined) throw error;
-      parent.failures.report(unit, error);
+      contain(parent, unit, error);
     }
   }
 
