@@ -67,6 +67,7 @@ export interface PeerStatus {
   readonly network: NetworkStats | null;
 }
 
+/** `reason` and `subject` identify a problem. They stay the same while it lasts, whichever member reports it. */
 export interface Problem {
   readonly reason:
     | 'VolumeDegraded'
@@ -99,6 +100,9 @@ export interface Problem {
     | 'FloatingIP'
     | 'Paused'
     | 'ClockSkew';
+  /** What has the problem: `cluster`, `node/NAME`, `deployment/NAMESPACE/NAME`. */
+  readonly subject: string;
+  /** The cause, and what to do about it. */
   readonly message: string;
 }
 

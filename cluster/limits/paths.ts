@@ -36,8 +36,6 @@ export const pathLimits = {
   namesPerFaultMax: 3,
   /** A node that this many others have reported is left out of further reports, to spare the log. */
   reportsPerNodeMax: 3,
-  /** Lines about paths in `shoal status`. */
-  problemsMax: 10,
   /** How long the adapter waits before it checks or sets up its sockets again. */
   reopenMs: 5_000,
   /** The peer closes each connection to its probe port at once, so few are ever open. */

@@ -5,8 +5,6 @@ export const workerLimits = {
   workersMax: 8_192,
   /** Members that a worker is told of, voters first. */
   membersKnownMax: 64,
-  /** Workers whose problems `shoal status` describes one by one. */
-  problemsListedMax: 10,
 
   heartbeatMs: 2_000,
   /** A longer reason for not being ready is cut, so that the reasons of all workers fit one frame. */

@@ -46,12 +46,18 @@ export function createClockSkew(core: Core): ClockSkew {
       for (const peer of skewed.keys()) if (!names.has(peer)) skewed.delete(peer);
     },
     problems() {
-      const differences = [...skewed].map(([peer, aheadMs]) => describe(peer, aheadMs)).sort();
+      const differences = [...skewed]
+        .map(([peer, aheadMs]) => ({ name: names.get(peer), text: describe(peer, aheadMs) }))
+        .sort((a, b) => (a.text < b.text ? -1 : 1));
       if (differences.length > 1 && differences.length > (names.size - 1) / 2) {
-        const message = `The clock of ${core.config.name} differs from most others: the ${differences[0]}. ${fix}`;
-        return [{ reason: 'ClockSkew', message }];
+        const message = `The clock of ${core.config.name} differs from most others: the ${differences[0]?.text}. ${fix}`;
+        return [{ reason: 'ClockSkew', subject: `node/${core.config.name}`, message }];
       }
-      return differences.map((difference) => ({ reason: 'ClockSkew', message: `The ${difference}. ${fix}` }));
+      return differences.map(({ name, text }) => ({
+        reason: 'ClockSkew',
+        subject: `node/${name}`,
+        message: `The ${text}. ${fix}`,
+      }));
     },
     family() {
       const largestMs = Math.max(...[latestMs ?? 0, ...skewed.values()].map(Math.abs));

@@ -5,6 +5,7 @@ import type { Finding } from '../../../cluster/objects/node-checks.ts';
 import type { ClientsEvent } from '../../../cluster/ports.ts';
 import type { Applied } from '../../../cluster/state/types.ts';
 import type { PathAgent } from '../../agents/paths/agent.ts';
+import { abridged } from '../status/abridged.ts';
 import { withFloatingIps } from '../status/floating-ip-status.ts';
 import { withPathProblems } from '../status/path-problems.ts';
 import type { Kubelet } from '../../agents/kubelet/kubelet.ts';
@@ -94,11 +95,12 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
     'floating addresses': (before) => withFloatingIps(before, observer),
   };
-  const status = (): PeerStatus =>
+  const fullStatus = (): PeerStatus =>
     Object.entries(additions).reduce(
       (before, [key, add]) => attempt(core, { name: 'status', key }, () => add(before)) ?? before,
       replication.status(phase()),
     );
+  const status = (): PeerStatus => abridged(fullStatus());
 
   const streams = createLogStreams(core, {
     send,
@@ -152,7 +154,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     own: (request, respond) => dashboard(request, respond) || admin(request, respond),
     metrics: () =>
       metricsPage(core, {
-        status,
+        status: fullStatus,
         requests: () => [...figures.families(), ...replication.families()],
         runtime: () => [...dependencies.runtimeMetrics(), ...(dependencies.paths?.families() ?? [])],
         workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),

@@ -113,6 +113,9 @@ function ofLog(core: Core, status: PeerStatus): readonly Family[] {
     single('shoal_failures_survived', 'gauge', 'Members that may fail before writes stop.', survives),
     { name: 'shoal_members', type: 'gauge', help: 'Number of members, by role and liveness.',
       samples: [...kinds.values()] },
+    { name: 'shoal_problems', type: 'gauge', help: 'Number of problems that `shoal status` lists, by reason.',
+      samples: [...Map.groupBy(status.problems, ({ reason }) => reason)]
+        .map(([reason, { length }]) => ({ labels: { reason }, value: length })) },
     ...network === null ? [] : [
       single('shoal_network_received_bytes_total', 'counter', 'Bytes received from other peers.', network.bytesIn),
       single('shoal_network_sent_bytes_total', 'counter', 'Bytes sent to other peers.', network.bytesOut),

@@ -18,7 +18,6 @@ import type { Core } from '../../core/core.ts';
 import { nodeOf } from '../status/member-nodes.ts';
 import type { LivenessOf, PeerStatus } from '../status/status.ts';
 import type { SubmitOutcome } from '../../core/services.ts';
-import { workerLimits } from '../../../cluster/limits/workers.ts';
 import { ofMember } from '../status/problems.ts';
 import { upgradeStatus } from '../status/upgrade-status.ts';
 
@@ -50,16 +49,10 @@ export function withWorkers(status: PeerStatus, core: Core, lookup: WorkerLookup
   const found = workers
     .flatMap((worker) => ofMember(core.state, { ...worker, voter: false, keepsUp: true }, livenessOf) ?? [])
     .map((problem) => ({ ...problem, message: problem.message.replace('is still a member', 'is still a worker') }));
-  const [unnamed] = found.slice(workerLimits.problemsListedMax),
-    more = found.length - workerLimits.problemsListedMax;
-  const rest =
-    unnamed === undefined
-      ? []
-      : [{ ...unnamed, message: `${more} more workers have problems. See \`kubectl get nodes\`.` }];
   return {
     ...status,
     workers,
-    problems: [...status.problems, ...found.slice(0, workerLimits.problemsListedMax), ...rest],
+    problems: [...status.problems, ...found],
     upgrade: upgradeStatus(core.state, [
       ...status.members,
       ...workers.map(({ name }) => ({ name, liveness: 'alive' as const })),

@@ -3,18 +3,14 @@
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import { internalAddress, natAddress } from '../../../cluster/objects/node-network.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Problem } from '../../peer/status.ts';
 import { nodeOf } from './member-nodes.ts';
-
-interface AddressProblem {
-  readonly reason: 'BadAddress';
-  readonly message: string;
-}
 
 /** A dead member is left out, because its address may have gone to another machine. */
 export function addressProblems(
   state: State,
   members: readonly { readonly name: string; readonly liveness: string }[],
-): AddressProblem[] {
+): Problem[] {
   const nodes = members.flatMap(({ name, liveness }) => {
     const node = liveness === 'dead' ? null : nodeOf(state, name),
       address = node && internalAddress(node);
@@ -24,18 +20,17 @@ export function addressProblems(
   if (nodes.every(({ address }) => isLoopback(address))) return [];
   const fix = 'with `--node-ip auto`, or with the address at which the others reach it.';
   // Behind different NATs, one private address may occur twice.
-  return [...Map.groupBy(nodes, ({ address, site }) => `${address} ${site}`).values()]
-    .flatMap((holders) => {
-      const names = holders.map(({ name }) => name),
-        address = holders[0]?.address ?? '';
-      if (isLoopback(address) || address.startsWith('0.')) {
-        return names.map(
-          (name) => `${name} has the address ${address}, which other machines can't reach. Restart it ${fix}`,
-        );
-      }
-      return names.length < 2
-        ? []
-        : [`${names.join(' and ')} have the same address, ${address}. Restart the wrong one ${fix}`];
-    })
-    .map((message) => ({ reason: 'BadAddress', message }));
+  return [...Map.groupBy(nodes, ({ address, site }) => `${address} ${site}`).values()].flatMap((holders): Problem[] => {
+    const names = holders.map(({ name }) => name),
+      address = holders[0]?.address ?? '';
+    if (isLoopback(address) || address.startsWith('0.')) {
+      return names.map((name) => ({
+        reason: 'BadAddress',
+        subject: `node/${name}`,
+        message: `${name} has the address ${address}, which other machines can't reach. Restart it ${fix}`,
+      }));
+    }
+    const message = `${names.join(' and ')} have the same address, ${address}. Restart the wrong one ${fix}`;
+    return names.length < 2 ? [] : [{ reason: 'BadAddress', subject: `address/${address}`, message }];
+  });
 }

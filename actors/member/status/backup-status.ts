@@ -35,25 +35,34 @@ export function backupProblems(statuses: readonly BackupStatus[], nowMs: number)
   return statuses.flatMap((status) => [...ofResult(status), ...ofDelay(status, nowMs)]);
 }
 
+const subjectOf = (owner: string | null): string => (owner === null ? 'backup' : `backup/${owner}`);
+
 function ofResult({ owner, last, completeAtMs }: BackupStatus): Problem[] {
   if (last === null || (last.outcome === 'complete' && last.message === '')) return [];
-  const subject = `The backup of ${rfc3339(last.startedAtMs)} on ${last.node}`;
+  const problem = { reason: 'BackupFailed', subject: subjectOf(owner) } as const;
+  const backup = `The backup of ${rfc3339(last.startedAtMs)} on ${last.node}`;
   const cause = last.message.replace(/\.$/, '');
   if (last.outcome === 'complete')
-    return [{ reason: 'BackupFailed', message: `${subject} is complete, but old backups were not removed: ${cause}.` }];
+    return [{ ...problem, message: `${backup} is complete, but old backups were not removed: ${cause}.` }];
   const message = [
-    `${subject} ${last.outcome === 'failed' ? 'failed' : 'is incomplete'}: ${cause}.`,
+    `${backup} ${last.outcome === 'failed' ? 'failed' : 'is incomplete'}: ${cause}.`,
     completeAtMs === null ? 'There is no complete backup.' : `The last complete one is of ${rfc3339(completeAtMs)}.`,
     ...(owner === null ? ['Fix the cause, then run `shoal backup schedule --now`.'] : []),
   ];
-  return [{ reason: 'BackupFailed', message: message.join(' ') }];
+  return [{ ...problem, message: message.join(' ') }];
 }
 
-function ofDelay({ running, nextAtMs }: BackupStatus, nowMs: number): Problem[] {
+function ofDelay({ owner, running, nextAtMs }: BackupStatus, nowMs: number): Problem[] {
   if (nextAtMs === null || nowMs < nextAtMs + backupLimits.overdueMs) return [];
   const cause =
     running === null
       ? "no member has begun it. Check the members' logs."
       : `${running.node} is still taking that of ${rfc3339(running.startedAtMs)}. See \`shoal volume\`.`;
-  return [{ reason: 'BackupOverdue', message: `The backup of ${rfc3339(nextAtMs)} is overdue: ${cause}` }];
+  return [
+    {
+      reason: 'BackupOverdue',
+      subject: subjectOf(owner),
+      message: `The backup of ${rfc3339(nextAtMs)} is overdue: ${cause}`,
+    },
+  ];
 }

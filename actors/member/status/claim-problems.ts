@@ -9,18 +9,11 @@ import { fullnessOf, usedPercent } from '../../../cluster/objects/volume-use.ts'
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
+import type { Problem } from '../../peer/status.ts';
 
-/** More would bury the other problems. The largest come first. */
-const claimsMax = 5;
+export const claimProblems = (state: State): Problem[] => [...overCapacity(state), ...nearlyFull(state)];
 
-export interface ClaimProblem {
-  readonly reason: 'VolumeOverCapacity' | 'VolumeNearlyFull';
-  readonly message: string;
-}
-
-export const claimProblems = (state: State): ClaimProblem[] => [...overCapacity(state), ...nearlyFull(state)];
-
-function nearlyFull(state: State): ClaimProblem[] {
+function nearlyFull(state: State): Problem[] {
   return volumeSummaries(state)
     .flatMap(({ claim, type, sizeBytes, use }) => {
       if (claim === null || !use || (type === 'local' && use.usedBytes > sizeBytes)) return [];
@@ -28,30 +21,29 @@ function nearlyFull(state: State): ClaimProblem[] {
         remedy = type === 'local' ? 'expand it' : 'expand it and restart its pods';
       if (fullness === null) return [];
       return {
+        subject: `claim/${claim}`,
         percent: usedPercent(use),
         message: `Claim ${claim} ${fullness}. Delete some of its data, or ${remedy}.`,
       };
     })
     .sort((a, b) => b.percent - a.percent)
-    .slice(0, claimsMax)
-    .map(({ message }) => ({ reason: 'VolumeNearlyFull', message }));
+    .map(({ subject, message }) => ({ reason: 'VolumeNearlyFull', subject, message }));
 }
 
-function overCapacity(state: State): ClaimProblem[] {
+function overCapacity(state: State): Problem[] {
   const usedBytes = ({ metadata }: PersistentVolume): number => Number(metadata.annotations?.[usedBytesAnnotation]);
   return list<PersistentVolume>(state, storage.volumes)
     .filter(
       (volume) => localVolumeOf(volume) !== null && usedBytes(volume) > (quantityValue(volumeSize(volume)) ?? Infinity),
     )
     .sort((a, b) => usedBytes(b) - usedBytes(a))
-    .slice(0, claimsMax)
     .map((volume) => {
       const { claimRef } = volume.spec;
-      const subject =
-        claimRef === undefined ? `Volume ${volume.metadata.name}` : `Claim ${claimRef.namespace}/${claimRef.name}`;
+      const [kind, name] =
+        claimRef === undefined ? ['Volume', volume.metadata.name] : ['Claim', `${claimRef.namespace}/${claimRef.name}`];
       const message =
-        `${subject} holds ${mebibytes(usedBytes(volume))} on ${localVolumeOf(volume)?.node}, more than its size of ` +
+        `${kind} ${name} holds ${mebibytes(usedBytes(volume))} on ${localVolumeOf(volume)?.node}, more than its size of ` +
         `${volumeSize(volume)}. Delete some of its data, or expand it if the disk has room.`;
-      return { reason: 'VolumeOverCapacity', message };
+      return { reason: 'VolumeOverCapacity', subject: `${kind.toLowerCase()}/${name}`, message };
     });
 }

@@ -9,8 +9,6 @@ import { list } from '../../../cluster/state/query.ts';
 import type { Core } from '../../core/core.ts';
 import type { Problem } from '../../peer/status.ts';
 
-/** More would bury the other problems. */
-const listedMax = 10;
 const nodesNamedMax = 3;
 
 export function failureProblems({ state, config, failures }: Core): Problem[] {
@@ -27,14 +25,18 @@ export function failureProblems({ state, config, failures }: Core): Problem[] {
   const newestFirst = reports
     .flatMap(({ node, published }) => published.map((failure, rank) => ({ node, failure, rank })))
     .sort((a, b) => a.rank - b.rank);
-  const all = [...Map.groupBy(newestFirst, ({ failure }) => `${failure.name} ${failure.key}`).values()];
-  const messages = all
-    .slice(0, listedMax)
-    .flatMap((same) => (same[0] ? describe(same[0].failure, same.map(({ node }) => node).sort()) : []));
-  if (all.length > listedMax) {
-    messages.push('There are more internal errors. See `kubectl get events -A --field-selector reason=InternalError`.');
-  }
-  return messages.map((message) => ({ reason: 'InternalError', message }));
+  return [...Map.groupBy(newestFirst, ({ failure }) => [failure.name, failure.key ?? []].flat().join('/'))].flatMap(
+    ([subject, same]): Problem[] =>
+      same[0] === undefined
+        ? []
+        : [
+            {
+              reason: 'InternalError',
+              subject,
+              message: describe(same[0].failure, same.map(({ node }) => node).sort()),
+            },
+          ],
+  );
 }
 
 function describe({ name, key, message }: PublishedFailure, nodes: readonly string[]): string {

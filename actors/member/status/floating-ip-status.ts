@@ -23,7 +23,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { electedHolder } from '../../agents/floating-ip/election.ts';
 import type { Observer } from '../../agents/floating-ip/election.ts';
 import { planFloatingIps } from '../../leader/controllers/network/floating-ip-plan.ts';
-import type { PeerStatus } from './status.ts';
+import type { PeerStatus, Problem } from '../../peer/status.ts';
 
 export function withFloatingIps(status: PeerStatus, observer: Observer): PeerStatus {
   const state = observer.state(),
@@ -32,11 +32,21 @@ export function withFloatingIps(status: PeerStatus, observer: Observer): PeerSta
     .filter(({ owner, metadata }) => plan.get(owner)?.ip === metadata.name)
     .sort((a, b) => (parseAddress(a.metadata.name) ?? 0) - (parseAddress(b.metadata.name) ?? 0));
   const refusals = [...plan.values()].flatMap(({ owner, refusal }) =>
-    refusal === null ? [] : [`Service ${serviceName({ owner })} has no address: ${refusal.message}.`],
+    refusal === null
+      ? []
+      : [
+          problem(
+            `service/${serviceName({ owner })}`,
+            `Service ${serviceName({ owner })} has no address: ${refusal.message}.`,
+          ),
+        ],
   );
   const problems = [
-    ...settingsProblems(state),
-    ...records.flatMap((record) => recordProblem(observer, record) ?? []),
+    ...settingsProblems(state).map((message) => problem('cluster', message)),
+    ...records.flatMap((record) => {
+      const message = recordProblem(observer, record);
+      return message === null ? [] : problem(`address/${record.metadata.name}`, message);
+    }),
     ...refusals,
   ];
   if (records.length === 0 && problems.length === 0) return status;
@@ -48,9 +58,11 @@ export function withFloatingIps(status: PeerStatus, observer: Observer): PeerSta
       phase: record.phase,
       holder: record.phase === 'active' ? electedHolder(observer, record) : null,
     })),
-    problems: [...status.problems, ...problems.map((message) => ({ reason: 'FloatingIP', message }) as const)],
+    problems: [...status.problems, ...problems],
   };
 }
+
+const problem = (subject: string, message: string): Problem => ({ reason: 'FloatingIP', subject, message });
 
 function serviceName({ owner }: Pick<FloatingIp, 'owner'>): string {
   const { namespace, name } = splitKey(owner);

@@ -11,11 +11,9 @@ import {
   usesByPods,
 } from '../../../cluster/state/images.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Problem } from '../../peer/status.ts';
 
-/** More would bury the other problems. Those with the fewest copies come first. */
-const imagesMax = 3;
-
-export function imageProblems(state: State): { reason: 'ImageShortOfCopies'; message: string }[] {
+export function imageProblems(state: State): Problem[] {
   if (imagesIn(state).length === 0) return [];
   const reachable = reachableNodes(state),
     wanted = copiesWanted(storeNodes(state).length);
@@ -24,12 +22,11 @@ export function imageProblems(state: State): { reason: 'ImageShortOfCopies'; mes
     state,
     imagesIn(state).filter((image) => countOf(image) < wanted),
   ).sort((a, b) => countOf(a.image) - countOf(b.image));
-  const messages = short
-    .slice(0, imagesMax)
-    .map(({ name, image }) => `Image ${name} has ${countOf(image)} of ${wanted} copies. ${advice(image, reachable)}`);
-  if (short.length > imagesMax)
-    messages.push(`${short.length - imagesMax} more images are short of copies. See \`shoal image list\`.`);
-  return messages.map((message) => ({ reason: 'ImageShortOfCopies', message }));
+  return short.map(({ name, image }) => ({
+    reason: 'ImageShortOfCopies',
+    subject: `image/${name}`,
+    message: `Image ${name} has ${countOf(image)} of ${wanted} copies. ${advice(image, reachable)}`,
+  }));
 }
 
 /** Why a node that is up can't leave yet, or null. One that is down has nothing to hand over. */

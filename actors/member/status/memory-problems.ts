@@ -30,7 +30,7 @@ export function memoryProblems(state: State, members: readonly Member[]): Proble
       const message =
         `${name} has memory for a state of ${mebibytes(capacity)}, too little for this one of ${mebibytes(bytes)} ` +
         'and its growth. Give it more memory, delete objects, or have it leave and join as a worker.';
-      return { reason: 'MemberTooSmall', message };
+      return { reason: 'MemberTooSmall', subject: `node/${name}`, message };
     });
   if (bytes < limit * budgetLimits.warningShare) return tooSmall;
   return [ofSize(state, limit, sized.find(({ isLive }) => isLive)?.name), ...tooSmall];
@@ -52,7 +52,7 @@ function ofSize(state: State, limit: number, smallest: string | undefined): Prob
       ? 'Delete objects.'
       : `Delete objects, or give the members more memory${smallest === undefined ? '' : `, starting with ${smallest}`}.`,
   ];
-  return { reason: isFull ? 'StateFull' : 'StateNearlyFull', message: sentences.join(' ') };
+  return { reason: isFull ? 'StateFull' : 'StateNearlyFull', subject: 'cluster', message: sentences.join(' ') };
 }
 
 /** The largest groups with their sizes. Beside the first, those that would round to nothing are left out. */

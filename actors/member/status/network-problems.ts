@@ -11,29 +11,43 @@ import { podPathsIn } from '../../../cluster/state/pod-paths.ts';
 import type { PathEnd, PodPaths } from '../../../cluster/state/pod-paths.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Problem } from '../../peer/status.ts';
 
-export function networkProblems(state: State): { readonly reason: 'PodNetwork'; readonly message: string }[] {
+export function networkProblems(state: State): Problem[] {
   const paths = podPathsIn(state);
-  const messages = paths === null ? withoutWireguard(state) : withWireguard(paths, [...paths.ends.values()]);
-  return messages.slice(0, pathLimits.problemsMax).map((message) => ({ reason: 'PodNetwork', message }));
+  return paths === null ? withoutWireguard(state) : withWireguard(paths, [...paths.ends.values()]);
 }
 
-function withoutWireguard(state: State): readonly string[] {
+const problem = (part: string, message: string): Problem => ({
+  reason: 'PodNetwork',
+  subject: `network/${part}`,
+  message,
+});
+
+function withoutWireguard(state: State): Problem[] {
   const stored = get<ConfigMap>(state, networkConfigKey)?.data?.['backend'];
   if (usesWireguard(stored))
-    return [`Pod traffic is not encrypted yet. The backend ${stored} needs feature level 3; ${finishUpgradeHint}.`];
+    return [
+      problem(
+        'backend',
+        `Pod traffic is not encrypted yet. The backend ${stored} needs feature level 3; ${finishUpgradeHint}.`,
+      ),
+    ];
   const names = list<Node>(state, resources.nodes)
     .filter(isBehindNat)
     .map(({ metadata }) => metadata.name);
   return names.length === 0
     ? []
     : [
-        `The backend ${backendOf(state)} can't reach pods behind NAT, on ${listed(names)}. ` +
-          `Set \`backend: adaptive\` in ${networkSettingsName}.`,
+        problem(
+          'nat',
+          `The backend ${backendOf(state)} can't reach pods behind NAT, on ${listed(names)}. ` +
+            `Set \`backend: adaptive\` in ${networkSettingsName}.`,
+        ),
       ];
 }
 
-function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): readonly string[] {
+function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): Problem[] {
   const partners = (end: PathEnd, test: (way: string) => boolean, among = ends): readonly string[] =>
     among.filter((other) => other !== end && test(paths.between(end, other).way)).map(({ name }) => name);
   // A host without the tools is fine for as long as all of its paths are direct.
@@ -41,14 +55,19 @@ function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): readonly stri
     ends.filter(({ wireguard }) => wireguard?.problem),
     ({ wireguard }) => wireguard?.problem ?? '',
   );
-  const ofHosts = [...failing].flatMap(([problem, all]) => {
+  const ofHosts = [...failing].flatMap(([cause, all]) => {
     const others = ends.filter((end) => !all.includes(end)).slice(0, pathLimits.nodesPerRound);
     const names = all
       .filter((end) => partners(end, (way) => way !== 'direct', [...all.slice(0, 2), ...others]).length > 0)
       .map(({ name }) => name);
     return names.length === 0
       ? []
-      : [`Pod traffic that needs WireGuard is dropped on ${listed(names)}. There, ${problem}.`];
+      : [
+          problem(
+            `wireguard/${names[0]}`,
+            `Pod traffic that needs WireGuard is dropped on ${listed(names)}. There, ${cause}.`,
+          ),
+        ];
   });
   const keyed = ends.filter(({ nat, publicKey }) => nat !== null && publicKey !== null);
   const [first] = keyed,
@@ -60,14 +79,20 @@ function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): readonly stri
     ...(apart.length === 0
       ? []
       : [
-          `No member can relay pod traffic from ${first?.name} to ${listed(apart)}, behind another NAT. ` +
-            "Add a member that both reach, with WireGuard's tools installed.",
+          problem(
+            'relay',
+            `No member can relay pod traffic from ${first?.name} to ${listed(apart)}, behind another NAT. ` +
+              "Add a member that both reach, with WireGuard's tools installed.",
+          ),
         ]),
     ...(onHosts.length < 2
       ? []
       : [
-          `Pods on ${listed(onHosts)} share their hosts' networks, so WireGuard doesn't encrypt the traffic ` +
-            'between them. Run them with Docker or containerd.',
+          problem(
+            'encryption',
+            `Pods on ${listed(onHosts)} share their hosts' networks, so WireGuard doesn't encrypt the traffic ` +
+              'between them. Run them with Docker or containerd.',
+          ),
         ]),
   ];
 }

@@ -1,6 +1,5 @@
 // The broken paths of the pod network, as `shoal status` lists them.
 
-import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { usesWireguard } from '../../../cluster/objects/network-config.ts';
 import { wireguardPort } from '../../../cluster/objects/node-network.ts';
 import { describePaths, isCut, reportOf } from '../../../cluster/objects/path-report.ts';
@@ -61,21 +60,22 @@ export function pathProblems(reports: ReadonlyMap<string, PathReport>, advice: A
   for (const [name, { paths }] of reports) {
     for (const path of paths) {
       if (!reports.has(path.node) || (isCut(path.fault) && (isolated.has(name) || isolated.has(path.node)))) continue;
-      const key = [name, path.node].sort().join(' ');
+      const key = [name, path.node].sort().join('/');
       // The end that doesn't forward knows more about the cause.
       if (!pairs.has(key) || path.fault === 'NotForwarded') pairs.set(key, ofPair(name, path, advice));
     }
   }
+  const problem = (subject: string, message: string): Problem => ({ reason: 'BrokenPath', subject, message });
   const ofNodes =
     isolated.size > 1 && isolated.size * 2 >= reports.size
       ? [
-          `Pod traffic doesn't pass between most nodes. Check their firewalls: ${allowTraffic(advice)}.${advice.inClouds}`,
+          problem(
+            'cluster',
+            `Pod traffic doesn't pass between most nodes. Check their firewalls: ${allowTraffic(advice)}.${advice.inClouds}`,
+          ),
         ]
-      : [...isolated].map((name) => ofIsolated(name, reports.get(name)?.paths ?? [], advice));
-  const all = [...ofNodes, ...pairs.values()],
-    more = all.length - pathLimits.problemsMax;
-  const rest = more > 0 ? [`${more} more paths are broken. See the nodes' PodNetworkHealthy conditions.`] : [];
-  return [...all.slice(0, pathLimits.problemsMax), ...rest].map((message) => ({ reason: 'BrokenPath', message }));
+      : [...isolated].map((name) => problem(`node/${name}`, ofIsolated(name, reports.get(name)?.paths ?? [], advice)));
+  return [...ofNodes, ...[...pairs].map(([key, message]) => problem(`path/${key}`, message))];
 }
 
 function ofIsolated(name: string, paths: readonly BrokenPath[], advice: Advice): string {

@@ -16,5 +16,5 @@ export function pauseProblems(state: State, members: readonly MemberStatus[]): P
   const message =
     `The leader, ${name}, has paused ${what}. ` +
     'To resume, restart each paused member with `--pause none`; under systemd, run `shoal install --pause none`.';
-  return [{ reason: 'Paused', message }];
+  return [{ reason: 'Paused', subject: 'cluster', message }];
 }

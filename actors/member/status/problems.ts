@@ -60,36 +60,37 @@ export function ofMember(
 ): Problem | null {
   const { name, liveness } = member;
   const { beat } = livenessOf(member.id);
+  const subject = `node/${name}`;
   if (nodeOf(state, name) === null && (liveness === 'dead' || beat?.ready === true)) {
     const message =
       `${name} has no Node object but is still a member. ` +
       `Remove it with \`shoal leave ${name}\`, or restart its peer to register it again.`;
-    return { reason: 'NodeDeleted', message };
+    return { reason: 'NodeDeleted', subject, message };
   }
   if (liveness !== 'alive') {
     const message = `${name} is unreachable. Start its peer, or run \`shoal leave ${name}\` if it is gone for good.`;
-    return { reason: 'Unreachable', message };
+    return { reason: 'Unreachable', subject, message };
   }
   const failed = checksIn(beat?.reason ?? '');
   if (failed.length > 0) {
     // A peer with a failing disk soon loses the log too, which needs no fix of its own.
     const causes = failed.includes('disk') ? failed.filter((check) => check !== 'log') : failed;
     const message = `${name} is not ready: ${beat?.reason}. ${causes.map((check) => fixes[check]).join(' ')}`;
-    return { reason: member.voter && !member.keepsUp ? 'Behind' : 'NotReady', message };
+    return { reason: member.voter && !member.keepsUp ? 'Behind' : 'NotReady', subject, message };
   }
   if (member.voter && !member.keepsUp) {
     const message =
       `${name} is not known to be up to date, so it is not counted. ` +
       'If this lasts, check its log, disk and network.';
-    return { reason: 'Behind', message };
+    return { reason: 'Behind', subject, message };
   }
-  if (beat?.ready === false) return { reason: 'NotReady', message: `${name} is not ready: ${beat.reason}.` };
+  if (beat?.ready === false) return { reason: 'NotReady', subject, message: `${name} is not ready: ${beat.reason}.` };
   const pressure = nodeOf(state, name)?.status?.conditions?.find(
     ({ type = '', status }) => type.endsWith('Pressure') && status === 'True',
   );
   if (pressure === undefined) return null;
   const message = `${name} reports ${pressure.type} and may evict pods. See \`kubectl describe node ${name}\`.`;
-  return { reason: 'Pressure', message };
+  return { reason: 'Pressure', subject, message };
 }
 
 function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly MemberStatus[]): Problem {
@@ -97,13 +98,13 @@ function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly M
   const message =
     `${name} runs at ${kept}, and a copy of it at ${refused} was refused. ` +
     'On the copy, run `shoal reset` and then `shoal join`.';
-  return { reason: 'DuplicateMember', message };
+  return { reason: 'DuplicateMember', subject: `node/${name}`, message };
 }
 
 function tooFew(count: number): Problem {
   const risk = count === 2 ? ' With two, only the voter is sure to hold every write.' : '';
   const message = `Surviving a failure takes three machines.${risk} Add ${count === 2 ? 'one' : 'two'} with \`shoal join\`.`;
-  return { reason: 'TooFewMembers', message };
+  return { reason: 'TooFewMembers', subject: 'cluster', message };
 }
 
 function ofVoters(state: State, members: readonly MemberStatus[]): Problem[] | null {
@@ -111,7 +112,7 @@ function ofVoters(state: State, members: readonly MemberStatus[]): Problem[] | n
   const message =
     'Only one member votes, because members behind different NATs reach each other only through it. ' +
     'To survive its failure, add a member that all others can connect to.';
-  return [{ reason: 'TooFewVoters', message }];
+  return [{ reason: 'TooFewVoters', subject: 'cluster', message }];
 }
 
 /** Reports the widest kind of domain of which the cluster has several, if it can't lose one of them. */
@@ -127,7 +128,7 @@ function ofDomains(state: State, members: readonly MemberStatus[]): Problem[] {
     if (critical === undefined) return [];
     const kind = label.slice(label.indexOf('/') + 1);
     const message = `Losing ${kind} ${critical} would stop writes. Spread the machines evenly over at least three ${kind}s.`;
-    return [{ reason: 'QuorumInOneDomain', message }];
+    return [{ reason: 'QuorumInOneDomain', subject: 'cluster', message }];
   }
   return [];
 }
@@ -140,5 +141,5 @@ function ofRuntimes(state: State, members: readonly MemberStatus[]): Problem[] {
   const message =
     `Pods on ${names.join(', ')} run as host processes, without isolation. ` +
     'To run containers there, install Docker and restart with `--runtime docker`.';
-  return [{ reason: 'ProcessRuntime', message }];
+  return [{ reason: 'ProcessRuntime', subject: 'cluster', message }];
 }

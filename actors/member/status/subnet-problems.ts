@@ -6,11 +6,12 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { subnetShortage } from '../../../cluster/state/network-settings.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Problem } from '../../peer/status.ts';
 
 /** Further nodes are only counted. */
 const namesMax = 3;
 
-export function subnetProblems(state: State): { reason: 'NoPodSubnet'; message: string }[] {
+export function subnetProblems(state: State): Problem[] {
   const names = list<Node>(state, resources.nodes)
     .filter(({ spec }) => spec?.taints?.some(({ key }) => key === lacksSubnetTaint))
     .map(({ metadata }) => metadata.name);
@@ -19,6 +20,7 @@ export function subnetProblems(state: State): { reason: 'NoPodSubnet'; message: 
   return [
     {
       reason: 'NoPodSubnet',
+      subject: 'cluster',
       message: `No pod subnet is left for ${names.slice(0, namesMax).join(', ')}${more}. ${subnetShortage(state)}`,
     },
   ];

@@ -11,35 +11,30 @@ import { allTasks, moveTargetOf } from '../../../cluster/state/volume-tasks.ts';
 import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
 import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
+import type { Problem } from '../../peer/status.ts';
 
-export interface VolumeProblem {
-  readonly reason: 'VolumeDegraded' | 'VolumeBlocked' | 'VolumeUnavailable' | 'VolumeRestoring';
-  readonly message: string;
-}
-
-/** More would bury the other problems. The worst come first. */
-const volumesMax = 5;
+/** The worst come first. */
 const severities = ['Unavailable', 'Blocked', 'Degraded'] as const;
 
-export function volumeProblems(state: State): VolumeProblem[] {
+export function volumeProblems(state: State): Problem[] {
   const volumes = volumeSummaries(state).filter(({ type }) => type === 'replicated');
-  const problems = [
+  return [
     ...severities.flatMap((severity) =>
       volumes
         .filter(({ health }) => health === severity)
-        .map((volume): VolumeProblem => ({ reason: `Volume${severity}`, message: describe(state, volume) })),
+        .map((volume): Problem => ({
+          reason: `Volume${severity}`,
+          subject: volumeText(volume).replace(' ', '/'),
+          message: describe(state, volume),
+        })),
     ),
     ...allTasks(state)
       .filter((task) => task.action === 'restore' && !isFinished(task))
-      .map((task): VolumeProblem => ({ reason: 'VolumeRestoring', message: describeRestore(state, task) })),
-  ];
-  const [next, ...rest] = problems.splice(volumesMax);
-  if (next === undefined) return problems;
-  return [
-    ...problems,
-    rest.length === 0
-      ? next
-      : { ...next, message: `${rest.length + 1} more volumes have problems. See \`shoal volume\`.` },
+      .map((task): Problem => ({
+        reason: 'VolumeRestoring',
+        subject: `claim/${claimText(task.claim)}`,
+        message: describeRestore(state, task),
+      })),
   ];
 }
 

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { standingOf } from '../../../../../actors/agents/paths/standing.ts';
 import { batchOf } from '../../../../../actors/agents/paths/targets.ts';
 import { afterProbe, afterTest, needsTest, nodesToSkip } from '../../../../../actors/agents/paths/verdict.ts';
+import { abridged } from '../../../../../actors/member/status/abridged.ts';
 import { pathProblems } from '../../../../../actors/member/status/path-problems.ts';
 import { conditionFor, reportOf } from '../../../../../cluster/objects/path-report.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
@@ -96,8 +97,10 @@ test('status lists each pair once, and at most ten', () => {
   const problems = pathProblems(
     new Map(names.map((name, at) => [name, { isolated: false, paths: [broken(names[at ^ 1])] }])),
   );
-  assert.is(problems.length, 11);
-  assert.match(problems.at(-1).message, /^5 more paths are broken/);
+  assert.is(problems.length, 15);
+  const listed = abridged({ problems }).problems;
+  assert.is(listed.length, 11);
+  assert.match(listed.at(-1).message, /^5 more paths are broken/);
 });
 
 test.run();

@@ -262,7 +262,7 @@ test('status warns from 70% on, names what takes the room, and names a member th
   const message =
     "The cluster's state is 75% full (6 MiB of 8 MiB). Largest kinds: secrets (5 MiB), things.example.test (1 MiB). " +
     'Largest namespaces: a (5 MiB), b (1 MiB). Delete objects, or give the members more memory, starting with small.';
-  assert.equal(problems(), [{ reason: 'StateNearlyFull', message }]);
+  assert.equal(problems(), [{ reason: 'StateNearlyFull', subject: 'cluster', message }]);
   leader.write(secret('last', mebibyte));
   assert.equal(
     problems().map(({ reason }) => reason),
