@@ -23,7 +23,7 @@ const parts: readonly (readonly [part: string, of: RegExp])[] = [
   ['API', /\/cluster\/api\//],
   ['XState', /\/xstate\//],
   ['actors', /\/actors\//],
-  ['oracles', /\/sim\/(check|marks)/],
+  ['oracles', /\/sim\/world\/check/],
   ['simulated world', /\/sim\//],
 ];
 

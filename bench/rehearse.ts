@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rehearse } from '../sim/index.ts';
 import type { Rehearsal } from '../sim/index.ts';
-import { textTable } from '../sim/output/table.ts';
+import { textTable } from '../sim/scenario/output/table.ts';
 import { verdict } from '../sim/rehearse/report.ts';
 import { busybox } from '../test/docker.ts';
 import { shoalCommand, startHostCluster } from '../test/e2e/host-cluster.ts';

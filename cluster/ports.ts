@@ -1,4 +1,4 @@
-// Every port to the world. `runtime/` has the real adapters, and `sim/ports` the simulated ones.
+// Every port to the world. `runtime/` has the real adapters, and `sim/world/ports` the simulated ones.
 //
 // A port's methods are called with plain data, return at once and never throw for what the world does:
 // completions and facts come back as `PeerEvent`s through the `deliver` that the adapter was made with,

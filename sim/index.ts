@@ -1,8 +1,8 @@
 // The package's `shoal/sim` entry point: scenarios and rehearsals for any test runner.
 
-export { BadInput } from './artefact.ts';
-export { scenarioCsv, scenarioPage, scenarioText } from './output/scenario.ts';
-export type { Check, ClusterView, ObjectQuery } from './runner/expectations.ts';
+export { BadInput } from './world/artefact.ts';
+export { scenarioCsv, scenarioPage, scenarioText } from './scenario/output/scenario.ts';
+export type { Check, ClusterView, ObjectQuery } from './scenario/runner/expectations.ts';
 export type {
   ApplicationResult,
   ControllerResult,
@@ -11,9 +11,9 @@ export type {
   Interval,
   Sample,
   ScenarioResult,
-} from './runner/result.ts';
-export { runScenario } from './runner/run.ts';
-export type { RunOptions } from './runner/run.ts';
+} from './scenario/runner/result.ts';
+export { runScenario } from './scenario/runner/run.ts';
+export type { RunOptions } from './scenario/runner/run.ts';
 export type { ScenarioSource } from './scenario/load.ts';
 export { scenarioJsonSchema } from './scenario/schema.ts';
 export { rehearsalCsv, rehearsalPage, rehearsalText } from './rehearse/output.ts';

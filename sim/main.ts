@@ -2,7 +2,7 @@
 // What always holds: exit code 0 passed, 1 a failure was found, 2 called wrongly, with a line that says how.
 
 import { Command } from 'commander';
-import { BadInput } from './artefact.ts';
+import { BadInput } from './world/artefact.ts';
 import { campaignCommand } from './cli/campaign.ts';
 import { checkCommand } from './cli/check.ts';
 import { labCommand } from './cli/lab.ts';
@@ -16,7 +16,7 @@ import { serveCommands } from './cli/serve.ts';
 import { shrinkCommand } from './cli/shrink.ts';
 import { sumCommand } from './cli/sum.ts';
 import { swarmCommand } from './cli/swarm.ts';
-import { serve } from './search/worker.ts';
+import { serve } from './swarm/search/worker.ts';
 
 const program = new Command('sim')
   .description('Simulate whole Shoal clusters, running the real peer code under injected faults. '

@@ -38,6 +38,11 @@ const runtimeLevels = {
 /** The same for actors/. */
 const actorLevels = { member: 4, worker: 4, peer: 3, 'node-api': 2, leader: 2, agents: 1, core: 0 };
 
+/** And for sim/. Shoal's own rig, swarm/, is at the level of scenario/, and no users' tool imports it. */
+const simLevels = {
+  'main.ts': 6, 'index.ts': 5, cli: 5, operator: 4, serve: 3, rehearse: 3, lab: 3, scenario: 2, swarm: 2, page: 1, world: 0,
+};
+
 /** Packages without a door to the world, by folder of the core. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {
   cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js', '@scure/base', 'micro-rsa-dsa-dh', 'asn1js',
@@ -51,7 +56,7 @@ const entries = [
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|extremes|differential(\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/,
-  /^sim\/mutants\/(hook|worker)\.ts$/,
+  /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
   /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|load\/roles|supervision\/inject)\.ts$/,
@@ -87,7 +92,7 @@ test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () 
   assert.equal(wrong, []);
 });
 
-for (const [root, levels] of Object.entries({ runtime: runtimeLevels, actors: actorLevels })) {
+for (const [root, levels] of Object.entries({ runtime: runtimeLevels, actors: actorLevels, sim: simLevels })) {
   test(`everything in ${root}/ has a level, and imports only from lower levels`, () => {
     const inside = sources.filter(({ path }) => top(path) === root);
     const folder = (path) => path.split('/')[1];
@@ -99,6 +104,12 @@ for (const [root, levels] of Object.entries({ runtime: runtimeLevels, actors: ac
     assert.equal(wrong, []);
   });
 }
+
+test('only the commands of the simulator import its test rig', () => {
+  const users = sources.filter((source) => /^sim\/(?!swarm|cli|main)/.test(source.path)
+    && targets(source).some((to) => to.startsWith('sim/swarm/')));
+  assert.equal(users.map(({ path }) => path), []);
+});
 
 test('no engine imports another, and the folders that engines share import none', () => {
   const engines = ['docker', 'containerd', 'process'];

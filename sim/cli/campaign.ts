@@ -4,7 +4,7 @@
 
 import { Command, Option } from 'commander';
 import { stringify } from 'yaml';
-import { packageVersion } from '../artefact.ts';
+import { packageVersion } from '../world/artefact.ts';
 import { drawFlags, drawText, integer, range, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { partsMax, partVariable } from './swarm.ts';

@@ -4,12 +4,12 @@
 
 import { Command } from 'commander';
 import { hash32 } from '../../cluster/random.ts';
-import { compareRuns } from '../search/determinism.ts';
-import type { Recorder, Verdict } from '../search/determinism.ts';
-import { launchWith } from '../mutants/launch.ts';
-import type { Launch } from '../mutants/launch.ts';
-import { JobLost, startWorker } from '../search/worker.ts';
-import type { Worker } from '../search/worker.ts';
+import { compareRuns } from '../swarm/search/determinism.ts';
+import type { Recorder, Verdict } from '../swarm/search/determinism.ts';
+import { launchWith } from '../swarm/mutants/launch.ts';
+import type { Launch } from '../swarm/mutants/launch.ts';
+import { JobLost, startWorker } from '../swarm/search/worker.ts';
+import type { Worker } from '../swarm/search/worker.ts';
 import { draw, drawFlags, drawText, range, share, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';

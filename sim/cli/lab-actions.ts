@@ -3,7 +3,7 @@
 import { createInterface } from 'node:readline';
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { loadExperiment } from '../lab/experiment/load.ts';
 import type { Experiment } from '../lab/experiment/load.ts';
 import { jobFor } from '../lab/job.ts';
@@ -14,7 +14,7 @@ import { describeInputs, writeReport } from '../lab/report.ts';
 import type { Run } from '../lab/results/compare.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
 import { compareRankings, fullRun } from '../lab/verify/verify.ts';
-import { plural } from '../output/table.ts';
+import { plural } from '../scenario/output/table.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';
 
 interface Flags {

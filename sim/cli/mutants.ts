@@ -3,16 +3,16 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { BadInput } from '../artefact.ts';
-import { launchWith } from '../mutants/launch.ts';
-import { hunt } from '../mutants/hunt.ts';
-import type { Hunt } from '../mutants/hunt.ts';
-import { mutants } from '../mutants/list.ts';
-import { emptyMatrix, matrixPage, outdated, plansText, readMatrix, withRows } from '../mutants/matrix.ts';
-import type { Matrix } from '../mutants/matrix.ts';
-import { areas, fingerprint, patchedSources } from '../mutants/mutant.ts';
-import type { Area, Mutant } from '../mutants/mutant.ts';
-import { codeName } from '../search/record.ts';
+import { BadInput } from '../world/artefact.ts';
+import { launchWith } from '../swarm/mutants/launch.ts';
+import { hunt } from '../swarm/mutants/hunt.ts';
+import type { Hunt } from '../swarm/mutants/hunt.ts';
+import { mutants } from '../swarm/mutants/list.ts';
+import { emptyMatrix, matrixPage, outdated, plansText, readMatrix, withRows } from '../swarm/mutants/matrix.ts';
+import type { Matrix } from '../swarm/mutants/matrix.ts';
+import { areas, fingerprint, patchedSources } from '../swarm/mutants/mutant.ts';
+import type { Area, Mutant } from '../swarm/mutants/mutant.ts';
+import { codeName } from '../swarm/search/record.ts';
 import { integer, minutes, peersMax, workersMax } from './options.ts';
 
 interface MutantsFlags {

@@ -5,10 +5,10 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { canaries, isCanary } from '../world/canary.ts';
 import type { Canary } from '../world/canary.ts';
-import { drawPlan, faultClasses } from '../faults/plan.ts';
-import type { FaultClass, FaultPlan } from '../faults/plan.ts';
-import { userNames } from '../faults/users.ts';
-import { BadInput } from '../artefact.ts';
+import { drawPlan, faultClasses } from '../world/faults/plan.ts';
+import type { FaultClass, FaultPlan } from '../world/faults/plan.ts';
+import { userNames } from '../world/faults/users.ts';
+import { BadInput } from '../world/artefact.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 
 export interface OutputFlags {
   readonly output: 'table' | 'json' | 'csv';

@@ -3,8 +3,8 @@
 
 import { json } from 'node:stream/consumers';
 import type { Inventory } from '../../sdk/inventory.ts';
-import { schedulerSchema } from '../policy/load.ts';
-import type { SchedulerSpec } from '../policy/load.ts';
+import { schedulerSchema } from '../world/policy/load.ts';
+import type { SchedulerSpec } from '../world/policy/load.ts';
 import { rehearsalCsv, rehearsalPage, rehearsalText } from '../rehearse/output.ts';
 import { rehearse } from '../rehearse/rehearse.ts';
 import type { RehearseOptions } from '../rehearse/rehearse.ts';

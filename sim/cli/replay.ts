@@ -2,10 +2,10 @@
 // What always holds: exit code 1 if an oracle speaks, or if the same code gives the trace differs from the recording.
 
 import { Command } from 'commander';
-import { differences, planDigest, provenance, readRecipe } from '../artefact.ts';
-import type { Artefact, Provenance } from '../artefact.ts';
-import type { Violation } from '../check/oracle.ts';
-import { ranElsewhere } from '../mutants/launch.ts';
+import { differences, planDigest, provenance, readRecipe } from '../world/artefact.ts';
+import type { Artefact, Provenance } from '../world/artefact.ts';
+import type { Violation } from '../world/check/oracle.ts';
+import { ranElsewhere } from '../swarm/mutants/launch.ts';
 import { perform } from './run.ts';
 
 export function replayCommand(): Command {

@@ -4,14 +4,14 @@
 
 import { renameSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
-import { BadInput, provenance, readRecipe } from '../artefact.ts';
-import type { Recipe } from '../artefact.ts';
-import { ranElsewhere } from '../mutants/launch.ts';
+import { BadInput, provenance, readRecipe } from '../world/artefact.ts';
+import type { Recipe } from '../world/artefact.ts';
+import { ranElsewhere } from '../swarm/mutants/launch.ts';
 import { pageScript, pageStyle } from '../page/bundle.ts';
 import type { Recording } from '../page/data.ts';
 import { pageBytesMax, pageText } from '../page/page.ts';
-import { itemsMax, record } from '../page/record.ts';
-import type { Recorded } from '../page/record.ts';
+import { itemsMax, record } from '../swarm/record.ts';
+import type { Recorded } from '../swarm/record.ts';
 import { integer } from './options.ts';
 import { compare } from './replay.ts';
 

@@ -1,13 +1,13 @@
 // `sim run`, and what `sim` does without a command: one run. It prints the plan first, then the verdict.
 
 import { Command, Option } from 'commander';
-import { BadInput, readRecipe, writeArtefact } from '../artefact.ts';
-import type { Recipe } from '../artefact.ts';
-import type { FaultPlan } from '../faults/plan.ts';
-import { ranElsewhere } from '../mutants/launch.ts';
-import { eventText, noteLine, notesText, planText, verdictText } from '../report.ts';
-import { runPlan } from '../run.ts';
-import type { RunResult } from '../run.ts';
+import { BadInput, readRecipe, writeArtefact } from '../world/artefact.ts';
+import type { Recipe } from '../world/artefact.ts';
+import type { FaultPlan } from '../world/faults/plan.ts';
+import { ranElsewhere } from '../swarm/mutants/launch.ts';
+import { eventText, noteLine, notesText, planText, verdictText } from '../world/report.ts';
+import { runPlan } from '../swarm/run.ts';
+import type { RunResult } from '../swarm/run.ts';
 import { draw, drawFlags, drawText, range, seed, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { outputFlags } from './outputs.ts';

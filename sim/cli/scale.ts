@@ -4,9 +4,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { Command } from 'commander';
 import { limits } from '../../cluster/limits.ts';
-import type { Traffic } from '../scale-traffic.ts';
-import { runScale } from '../scale.ts';
-import type { ScalePhase } from '../scale.ts';
+import type { Traffic } from '../swarm/scale-traffic.ts';
+import { runScale } from '../swarm/scale.ts';
+import type { ScalePhase } from '../swarm/scale.ts';
 import { integer, minutes, seed } from './options.ts';
 
 interface ScaleFlags {

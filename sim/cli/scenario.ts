@@ -1,10 +1,10 @@
 // `sim run FILE`: runs a scenario for one seed or a range of them.
 
-import { scenarioCsv, scenarioPage, scenarioText } from '../output/scenario.ts';
-import { plural } from '../output/table.ts';
-import type { ScenarioResult } from '../runner/result.ts';
-import { runLoaded } from '../runner/run.ts';
-import type { RunProgress } from '../runner/run.ts';
+import { scenarioCsv, scenarioPage, scenarioText } from '../scenario/output/scenario.ts';
+import { plural } from '../scenario/output/table.ts';
+import type { ScenarioResult } from '../scenario/runner/result.ts';
+import { runLoaded } from '../scenario/runner/run.ts';
+import type { RunProgress } from '../scenario/runner/run.ts';
 import { loadScenario } from '../scenario/load.ts';
 import { writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';

@@ -2,7 +2,7 @@
 
 import { delimiter } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { integer } from './options.ts';
 
 const defaultKubeconfig = 'shoal-sim.kubeconfig';

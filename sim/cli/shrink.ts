@@ -3,16 +3,16 @@
 // the same oracle; where nothing fails there is nothing to shrink, which is an error.
 
 import { Command } from 'commander';
-import { BadInput, differences, provenance, readRecipe, writeArtefact } from '../artefact.ts';
-import type { Recipe } from '../artefact.ts';
-import { oracles } from '../check/oracle.ts';
-import type { FaultPlan } from '../faults/plan.ts';
-import { launchWith } from '../mutants/launch.ts';
-import { planText } from '../report.ts';
-import { shrink } from '../search/shrink.ts';
-import type { ShrinkProgress, Shrunk } from '../search/shrink.ts';
-import { JobLost, startWorker } from '../search/worker.ts';
-import type { Job, Outcome, Worker } from '../search/worker.ts';
+import { BadInput, differences, provenance, readRecipe, writeArtefact } from '../world/artefact.ts';
+import type { Recipe } from '../world/artefact.ts';
+import { oracles } from '../world/check/oracle.ts';
+import type { FaultPlan } from '../world/faults/plan.ts';
+import { launchWith } from '../swarm/mutants/launch.ts';
+import { planText } from '../world/report.ts';
+import { shrink } from '../swarm/search/shrink.ts';
+import type { ShrinkProgress, Shrunk } from '../swarm/search/shrink.ts';
+import { JobLost, startWorker } from '../swarm/search/worker.ts';
+import type { Job, Outcome, Worker } from '../swarm/search/worker.ts';
 import { integer, workersOption } from './options.ts';
 import { createProgressLine, durationText } from './progress.ts';
 

@@ -4,9 +4,9 @@
 
 import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
-import { BadInput } from '../artefact.ts';
-import { marks } from '../check/marks.ts';
-import type { MarkCounts, MarkName } from '../check/marks.ts';
+import { BadInput } from '../world/artefact.ts';
+import { marks } from '../world/check/marks.ts';
+import type { MarkCounts, MarkName } from '../world/check/marks.ts';
 import { marksText, neverReached } from './swarm.ts';
 
 export interface Sum {

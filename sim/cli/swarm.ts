@@ -2,16 +2,16 @@
 
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { BadInput, provenance, writeArtefact } from '../artefact.ts';
-import type { Provenance } from '../artefact.ts';
-import { marks } from '../check/marks.ts';
-import type { MarkCounts, MarkName } from '../check/marks.ts';
-import { openRecord } from '../search/record.ts';
-import type { CampaignRecord } from '../search/record.ts';
-import { lossesInRowMax, runSwarm } from '../search/swarm.ts';
-import type { Failure, Progress, SeedResult, SwarmResult } from '../search/swarm.ts';
-import { launchWith } from '../mutants/launch.ts';
-import { startWorker } from '../search/worker.ts';
+import { BadInput, provenance, writeArtefact } from '../world/artefact.ts';
+import type { Provenance } from '../world/artefact.ts';
+import { marks } from '../world/check/marks.ts';
+import type { MarkCounts, MarkName } from '../world/check/marks.ts';
+import { openRecord } from '../swarm/search/record.ts';
+import type { CampaignRecord } from '../swarm/search/record.ts';
+import { lossesInRowMax, runSwarm } from '../swarm/search/swarm.ts';
+import type { Failure, Progress, SeedResult, SwarmResult } from '../swarm/search/swarm.ts';
+import { launchWith } from '../swarm/mutants/launch.ts';
+import { startWorker } from '../swarm/search/worker.ts';
 import { draw, drawFlags, drawText, integer, range, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';

@@ -3,7 +3,7 @@
 
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve, sep } from 'node:path';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { policyFiles } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
 import { labLimits } from './model/limits.ts';

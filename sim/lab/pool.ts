@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import type { Experiment } from './experiment/load.ts';
 import { caseTitle } from './results/compare.ts';
 import type { Run, RunResult } from './results/compare.ts';

@@ -1,7 +1,7 @@
 // Writes an experiment's CSV, JSON and SVG files. They hold no times or paths of the host, so a repeat is identical.
 
 import { join } from 'node:path';
-import { plural, printable } from '../output/table.ts';
+import { plural, printable } from '../scenario/output/table.ts';
 import { syntheticDomainsNote } from './experiment/failures.ts';
 import type { Experiment } from './experiment/load.ts';
 import type { MetricName } from './model/metrics.ts';

@@ -3,7 +3,7 @@
 import { dirname } from 'node:path';
 import { builtInPolicies, gpuRequestOf } from '../../actors/leader/scheduler/policies.ts';
 import type { Random } from '../../cluster/random.ts';
-import { loadPolicy } from '../policy/load.ts';
+import { loadPolicy } from '../world/policy/load.ts';
 import { LabCluster } from './engine/cluster.ts';
 import { createFgd } from './engine/fgd.ts';
 import { runFill } from './engine/fill.ts';

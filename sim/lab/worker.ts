@@ -1,7 +1,7 @@
 // A worker thread that executes the runs it is sent, one at a time.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import type { Experiment } from './experiment/load.ts';
 import type { Run, RunResult } from './results/compare.ts';
 import { executeRun } from './run.ts';

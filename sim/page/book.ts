@@ -4,14 +4,14 @@
 
 import type { PeerEvent } from '../../cluster/ports.ts';
 import type { Peer } from '../../actors/member/member.ts';
-import type { FaultPlan } from '../faults/plan.ts';
+import type { FaultPlan } from '../world/faults/plan.ts';
 import type { World } from '../world/world.ts';
 import { createActorNotes, isSame, lookAt, noProcess, podsOf } from './look.ts';
 import type { ActorNotes, Look } from './look.ts';
 import type { Parts } from './pack.ts';
 import { createSpans } from './spans.ts';
 import type { Spans } from './spans.ts';
-import type { Plane } from '../ports/network.ts';
+import type { Plane } from '../world/ports/network.ts';
 
 /** What an item says, still in the run's own terms. */
 export type Told =

@@ -3,8 +3,8 @@
 // What always holds: looking changes nothing.
 
 import type { Peer } from '../../actors/member/member.ts';
-import type { SimHost } from '../ports/containers.ts';
-import type { Note } from '../ports/trace.ts';
+import type { SimHost } from '../world/ports/containers.ts';
+import type { Note } from '../world/ports/trace.ts';
 import type { PeerState } from './data.ts';
 import { cut } from './words.ts';
 

@@ -2,8 +2,8 @@
 // What always holds: every reference into the recording is to an item that is in it, or -1.
 
 import { unreachable } from '../../cluster/assert.ts';
-import type { FaultPlan } from '../faults/plan.ts';
-import type { RunResult } from '../run.ts';
+import type { FaultPlan } from '../world/faults/plan.ts';
+import type { RunResult } from '../world/result.ts';
 import type { Item, Sent, Told } from './book.ts';
 import { groups } from './data.ts';
 import type { FaultSpan, Group, Items, Messages, PeerState, Recording, Verdict } from './data.ts';

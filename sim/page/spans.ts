@@ -3,7 +3,7 @@
 // What always holds: of one peer's spans of a kind, none overlap; candidatures beyond `rolesMax` spans are
 // left out, and counted.
 
-import type { FaultPlan } from '../faults/plan.ts';
+import type { FaultPlan } from '../world/faults/plan.ts';
 import type { LifeSpan, Recording, RoleSpan } from './data.ts';
 import { us } from './words.ts';
 

@@ -9,7 +9,7 @@ import type { Json } from '../../cluster/objects/json.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
-import { applicationId } from '../runner/applications.ts';
+import { applicationId } from '../scenario/runner/applications.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { controlPlaneOf, spreadVoters } from './copy/membership.ts';
 import { ownersAmong } from './copy/owners.ts';

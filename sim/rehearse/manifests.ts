@@ -11,10 +11,10 @@ import type { KubeObject, Pod, PodTemplateSpec } from '../../cluster/objects/typ
 import { badRequest, invalid, isProblem } from '../../cluster/protocol/status.ts';
 import type { Problem } from '../../cluster/protocol/status.ts';
 import { ApiError } from '../../sdk/client.ts';
-import { BadInput } from '../artefact.ts';
-import { applicationId } from '../runner/applications.ts';
-import type { Workload } from '../runner/applications.ts';
-import { fieldAtFault } from '../runner/apply.ts';
+import { BadInput } from '../world/artefact.ts';
+import { applicationId } from '../scenario/runner/applications.ts';
+import type { Workload } from '../scenario/runner/applications.ts';
+import { fieldAtFault } from '../scenario/runner/apply.ts';
 import type { Manifest } from '../scenario/manifests.ts';
 import { ownersAmong, workloadKinds } from './copy/owners.ts';
 import { ofKind } from './copy/types.ts';

@@ -3,7 +3,7 @@
 import { quorum } from '../../cluster/log/voters.ts';
 import { requestOf } from '../../cluster/objects/requests.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
-import { plural } from '../output/table.ts';
+import { plural } from '../scenario/output/table.ts';
 import { hostnameLabel, membersOf, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { memoryText } from './model/obstacles.ts';

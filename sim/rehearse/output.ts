@@ -1,10 +1,10 @@
 // A rehearsal as terminal text, CSV and a page.
 
-import { csvText } from '../output/csv.ts';
-import { html, htmlPage, htmlTable, listSection } from '../output/html.ts';
-import type { Markup } from '../output/html.ts';
-import { chartLegend, replicaChart } from '../output/replica-chart.ts';
-import { plural, printable, textTable } from '../output/table.ts';
+import { csvText } from '../scenario/output/csv.ts';
+import { html, htmlPage, htmlTable, listSection } from '../scenario/output/html.ts';
+import type { Markup } from '../scenario/output/html.ts';
+import { chartLegend, replicaChart } from '../scenario/output/replica-chart.ts';
+import { plural, printable, textTable } from '../scenario/output/table.ts';
 import { shortPath } from './copy/types.ts';
 import { impactsOn, isAlreadyDown as isDown, severity, verdict, weakFrom } from './report.ts';
 import type { Findings, Impact, Outcome, Rehearsal, RehearsedApplication } from './report.ts';

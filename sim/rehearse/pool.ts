@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { extname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import type { Failure, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { openBench } from './trial.ts';

@@ -1,7 +1,7 @@
 // Searches for fixes. Each round proposes some for the remaining weaknesses, applies all so far to the original
 // cluster, and repeats every trial. Only a set of fixes that was rehearsed exactly as reported is returned.
 
-import { applicationId } from '../runner/applications.ts';
+import { applicationId } from '../scenario/runner/applications.ts';
 import { applyFixes, quorumId } from './fix.ts';
 import type { Fix } from './fix.ts';
 import { capacityFixes, quorumFixes } from './node-fixes.ts';

@@ -2,10 +2,10 @@
 
 import type { Node } from '../../cluster/objects/types.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
-import { BadInput } from '../artefact.ts';
-import { loadPolicy } from '../policy/load.ts';
-import type { SchedulerSpec } from '../policy/load.ts';
-import { applicationId } from '../runner/applications.ts';
+import { BadInput } from '../world/artefact.ts';
+import { loadPolicy } from '../world/policy/load.ts';
+import type { SchedulerSpec } from '../world/policy/load.ts';
+import { applicationId } from '../scenario/runner/applications.ts';
 import { check } from '../scenario/file.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { collectManifests } from '../scenario/manifests.ts';

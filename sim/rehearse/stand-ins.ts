@@ -6,7 +6,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/obje
 import { classNameOf } from '../../cluster/objects/storage.ts';
 import type { Container, KubeObject, Pod, PodSpec } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
-import type { Workload } from '../runner/applications.ts';
+import type { Workload } from '../scenario/runner/applications.ts';
 import { ownersAmong } from './copy/owners.ts';
 import { ofKind } from './copy/types.ts';
 import type { Snapshot } from './snapshot.ts';

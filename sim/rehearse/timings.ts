@@ -1,7 +1,7 @@
 // The value of `shoal rehearse --timings`: `shoal` or `kubernetes`, single timings, or both.
 
 import type { Timings } from '../../cluster/state/timings.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { check } from '../scenario/file.ts';
 import { timings } from '../scenario/values.ts';
 import type { Platform } from './report.ts';

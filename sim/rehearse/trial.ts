@@ -1,7 +1,7 @@
 // The failures of a cluster, and the trial of one: it is permanent, and is followed until nothing more happens.
 
-import { loadPolicy } from '../policy/load.ts';
-import { BadInput } from '../artefact.ts';
+import { loadPolicy } from '../world/policy/load.ts';
+import { BadInput } from '../world/artefact.ts';
 import { zoneOf, zonesOf } from '../scenario/nodes.ts';
 import { judge } from './model/judge.ts';
 import { createModel } from './model/model.ts';

@@ -1,7 +1,7 @@
 // A worker thread of the trial pool.
 
 import { parentPort } from 'node:worker_threads';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import type { Failure, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { openBench } from './trial.ts';

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { scenarioLimits } from './limits.ts';
 import { zoneOf, zonesOf } from './nodes.ts';
 import type { ScenarioNode } from './nodes.ts';

@@ -4,7 +4,7 @@ import { readFileSync, statSync } from 'node:fs';
 import type { z } from 'zod';
 import { isYamlError, readYaml } from '../../cluster/objects/yaml.ts';
 import type { YamlDocument, YamlPath } from '../../cluster/objects/yaml.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { scenarioLimits } from './limits.ts';
 
 /** Names the place of a field for an error message: `web.yaml:12: faults[0].kill`. */

@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { z } from 'zod';
 import type { ObjectInput } from '../../sdk/client.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { check, locator, readDocuments } from './file.ts';
 import type { Locate } from './file.ts';
 

@@ -1,7 +1,7 @@
 // The schema of a scenario file. `shoal sim schema` prints it as JSON Schema.
 
 import { z } from 'zod';
-import { schedulerSchema } from '../policy/load.ts';
+import { schedulerSchema } from '../world/policy/load.ts';
 import { faultRule } from './faults.ts';
 import { scenarioLimits } from './limits.ts';
 import { manifestList } from './manifests.ts';

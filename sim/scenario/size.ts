@@ -1,7 +1,7 @@
 // Refuses a workload that asks for far more pods than the nodes can hold. It is a typo, and would take hours to run.
 
 import { numberAt } from '../../cluster/objects/fields.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { scenarioLimits } from './limits.ts';
 import type { Manifest } from './manifests.ts';
 import type { ScenarioNode } from './nodes.ts';

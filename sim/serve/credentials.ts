@@ -6,7 +6,7 @@ import { createAuthority, issueServing, issueWithNewKey } from '../../runtime/ap
 import type { KeyPair } from '../../runtime/api/http/certificates.ts';
 import { writeKubeconfig } from '../../runtime/api/http/kubeconfig.ts';
 import { messageOf } from '../../sdk/environment.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 
 export interface Credentials {
   readonly authority: KeyPair;

@@ -1,6 +1,6 @@
 // Answers commands run in simulated pods from a scenario's `exec` rules, since no image really runs.
 
-import type { ExecResult } from '../ports/containers/flows.ts';
+import type { ExecResult } from '../world/ports/containers/flows.ts';
 import type { ExecRule } from '../scenario/schema.ts';
 
 /** A command that matches no rule succeeds and prints nothing. */

@@ -5,8 +5,8 @@ import type { ApiRequest } from '../../cluster/protocol/request.ts';
 import { problem, problemResponse } from '../../cluster/protocol/status.ts';
 import { createClients } from '../../runtime/api/http/server.ts';
 import { freePort } from '../../runtime/host/free-port.ts';
-import { BadInput } from '../artefact.ts';
-import type { Cluster } from '../runner/cluster.ts';
+import { BadInput } from '../world/artefact.ts';
+import type { Cluster } from '../scenario/runner/cluster.ts';
 import type { Credentials } from './credentials.ts';
 import type { Pace } from './pace.ts';
 

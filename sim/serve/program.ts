@@ -5,7 +5,7 @@ import type { ChildProcessByStdio, StdioOptions } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { send } from '../../runtime/host/proc.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import type { ProgramSpec } from '../scenario/load.ts';
 import { isRunnable, processTree } from './process-tree.ts';
 

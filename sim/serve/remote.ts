@@ -3,7 +3,7 @@
 import { text } from 'node:stream/consumers';
 import { endpointOf } from '../../runtime/client/kubeconfig.ts';
 import { openRequest } from '../../runtime/client/open-request.ts';
-import { BadInput } from '../artefact.ts';
+import { BadInput } from '../world/artefact.ts';
 import { simulatedServerIn } from './credentials.ts';
 
 /** Uses the first of the kubeconfigs that belongs to a simulated cluster, and resolves to that cluster's answer. */

@@ -3,11 +3,11 @@
 import { existsSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
-import { BadInput } from '../artefact.ts';
-import type { Cluster } from '../runner/cluster.ts';
-import { setupWarnings } from '../runner/run.ts';
-import { settle } from '../runner/setup.ts';
-import { playTimeline } from '../runner/timeline.ts';
+import { BadInput } from '../world/artefact.ts';
+import type { Cluster } from '../scenario/runner/cluster.ts';
+import { setupWarnings } from '../scenario/runner/run.ts';
+import { settle } from '../scenario/runner/setup.ts';
+import { playTimeline } from '../scenario/runner/timeline.ts';
 import { loadScenario } from '../scenario/load.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { controlPrefix, createControl } from './control.ts';

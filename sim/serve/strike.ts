@@ -1,9 +1,9 @@
 // Begins one of a scenario's faults now, on whichever nodes or pods its targets stand for.
 
-import type { Cluster } from '../runner/cluster.ts';
-import type { Inject } from '../runner/inject.ts';
-import { findPod, injectPodFault } from '../runner/pod-faults.ts';
-import { displayName } from '../runner/result.ts';
+import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Inject } from '../scenario/runner/inject.ts';
+import { findPod, injectPodFault } from '../scenario/runner/pod-faults.ts';
+import { displayName } from '../scenario/runner/result.ts';
 import { targetNodes } from '../scenario/faults.ts';
 import type { TimedFault } from '../scenario/faults.ts';
 import { isPodTarget } from '../scenario/pod-target.ts';

@@ -2,7 +2,7 @@
 // submit what they decide in the same event, so that bounds the states on which a decision can rest.
 
 import type { Entry } from '../../cluster/protocol/log.ts';
-import type { Note } from '../ports/trace.ts';
+import type { Note } from './ports/trace.ts';
 import type { Life } from './machine.ts';
 
 interface Sample {

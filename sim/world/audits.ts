@@ -1,15 +1,15 @@
 // Connects the audits to a world. They only look: a run with them and the same run without them have one hash.
 
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Audit, AuditContext, Commit, Edit, Finding, SimNode } from '../check/audits/audit.ts';
-import { auditFactories } from '../check/audits/list.ts';
-import { pastViews, viewOfState } from '../check/facts/view.ts';
-import type { Committed } from '../check/checker.ts';
-import type { Fault, FaultPlan } from '../faults/plan.ts';
+import type { Audit, AuditContext, Commit, Edit, Finding, SimNode } from './check/audits/audit.ts';
+import { auditFactories } from './check/audits/list.ts';
+import { pastViews, viewOfState } from './check/facts/view.ts';
+import type { Committed } from './check/checker.ts';
+import type { Fault, FaultPlan } from './faults/plan.ts';
 import { createAppends } from './appends.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
-import { stallsAgents } from '../faults/throws.ts';
+import { stallsAgents } from './faults/throws.ts';
 
 /** Returns a function that names what the audits still miss after the faults. */
 export function startAudits(world: World): () => Finding | null {

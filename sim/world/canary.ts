@@ -8,7 +8,7 @@ import { everything } from '../../cluster/state/query.ts';
 import { contentsOf, moveOn } from '../../cluster/state/state.ts';
 import type { DiskEvent, DiskPort } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
-import type { SimScheduler } from '../ports/heap.ts';
+import type { SimScheduler } from './ports/heap.ts';
 
 /** Name → what goes wrong, and the oracle that should say so. */
 export const canaries = {

@@ -12,7 +12,7 @@ import { isSound } from './losing.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
-export { drawCore } from '../faults/core.ts';
+export { drawCore } from './faults/core.ts';
 
 /** To be called once the plan's faults are scheduled: their ends come first. */
 export function scheduleCore(world: World): void {

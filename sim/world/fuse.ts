@@ -8,8 +8,8 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/protocol/log.ts';
 import type { Ports } from '../../cluster/ports.ts';
 import { decodeCommand, decodeMessage, isRefusal } from '../../cluster/wire.ts';
-import { logNumbers, logTypes } from '../check/facts/frames.ts';
-import type { FusePort } from '../faults/plan.ts';
+import { logNumbers, logTypes } from './check/facts/frames.ts';
+import type { FusePort } from './faults/plan.ts';
 
 export interface Fuse {
   /** Blows after so many calls of one event. */

@@ -1,7 +1,7 @@
 // Carries out the faults that break one part of a host and leave its peer running.
 
 import { unreachable } from '../../cluster/assert.ts';
-import type { HostFault, Timed } from '../faults/plan.ts';
+import type { HostFault, Timed } from './faults/plan.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 

@@ -5,14 +5,14 @@
 
 import { unreachable } from '../../cluster/assert.ts';
 import { hash32 } from '../../cluster/random.ts';
-import type { Fault, FaultOf } from '../faults/plan.ts';
+import type { Fault, FaultOf } from './faults/plan.ts';
 import { harmHost, restoreVolumes } from './host-faults.ts';
 import { bringBack, takeOut } from './leaving.ts';
 import { changesOf } from './links.ts';
 import { destroy, leaderOf, mayLeave, misdirect, replace, rot, seeItIn, wipe } from './losing.ts';
 import { driftOf, jumpClock, move } from './machine.ts';
 import type { Machine } from './machine.ts';
-import { noFaults } from '../ports/containers.ts';
+import { noFaults } from './ports/containers.ts';
 import { diskFailure } from './world.ts';
 import { backUp } from './restore.ts';
 import type { World } from './world.ts';

@@ -3,10 +3,10 @@
 // clogged link goes on waiting.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { Fault, FaultOf, LinkName } from '../faults/plan.ts';
+import type { Fault, FaultOf, LinkName } from './faults/plan.ts';
 import type { Machine } from './machine.ts';
-import type { LinkState, SimNetwork } from '../ports/network.ts';
-import type { LinkConditions } from '../ports/network/conditions.ts';
+import type { LinkState, SimNetwork } from './ports/network.ts';
+import type { LinkConditions } from './ports/network/conditions.ts';
 
 export interface LinkLayer {
   /** Lays what the faults in force make of the network at this time. `sinceMs`: when each began. */

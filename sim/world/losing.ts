@@ -7,15 +7,15 @@
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import { hash32 } from '../../cluster/random.ts';
 import { lastMembers } from '../../cluster/log/record.ts';
-import { holds } from '../check/log/log.ts';
-import type { DiskView } from '../check/log/log.ts';
-import { mayLose } from '../faults/atlas.ts';
-import type { AtlasDisk } from '../faults/atlas.ts';
-import type { FaultOf } from '../faults/plan.ts';
+import { holds } from './check/log/log.ts';
+import type { DiskView } from './check/log/log.ts';
+import { mayLose } from './faults/atlas.ts';
+import type { AtlasDisk } from './faults/atlas.ts';
+import type { FaultOf } from './faults/plan.ts';
 import { keepNameFree, takeOut, whenOut } from './leaving.ts';
 import type { Machine } from './machine.ts';
-import type { DiskDamage } from '../ports/disk/damage.ts';
-import type { Note } from '../ports/trace.ts';
+import type { DiskDamage } from './ports/disk/damage.ts';
+import type { Note } from './ports/trace.ts';
 import type { World } from './world.ts';
 
 /** After so many refusals in a row somebody comes and looks. */

@@ -3,8 +3,8 @@
 import type { ContainerFact, RuntimeCall } from '../../cluster/ports.ts';
 import type { ProbeRequest, ProbeResult } from '../../cluster/ports/probes.ts';
 import type { VolumeCall } from '../../cluster/ports/volumes.ts';
-import type { Observed } from '../ports/containers.ts';
-import type { Note } from '../ports/trace.ts';
+import type { Observed } from './ports/containers.ts';
+import type { Note } from './ports/trace.ts';
 import type { Life, Machine } from './machine.ts';
 
 export interface Observer {

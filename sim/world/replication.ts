@@ -8,16 +8,16 @@ import type { Copy, VolumeRecord } from '../../cluster/objects/replicated-volume
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
-import type { Report } from '../check/oracle.ts';
-import { createReplicationCheck } from '../check/storage/replicated.ts';
-import type { StorageFault } from '../faults/storage.ts';
-import type { SimHost } from '../ports/containers.ts';
-import type { SimScheduler } from '../ports/heap.ts';
-import { createSimEngine } from '../ports/replicated/engine.ts';
-import type { SimEngine } from '../ports/replicated/engine.ts';
-import type { StorageFabric } from '../ports/replicated/network.ts';
-import { coldBlock } from '../ports/replicated/store.ts';
-import type { CopyFile } from '../ports/replicated/store.ts';
+import type { Report } from './check/oracle.ts';
+import { createReplicationCheck } from './check/storage/replicated.ts';
+import type { StorageFault } from './faults/storage.ts';
+import type { SimHost } from './ports/containers.ts';
+import type { SimScheduler } from './ports/heap.ts';
+import { createSimEngine } from './ports/replicated/engine.ts';
+import type { SimEngine } from './ports/replicated/engine.ts';
+import type { StorageFabric } from './ports/replicated/network.ts';
+import { coldBlock } from './ports/replicated/store.ts';
+import type { CopyFile } from './ports/replicated/store.ts';
 
 export interface SimReplication {
   /** The engine of a new machine, which replaces any of the same name. */

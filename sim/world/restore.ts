@@ -1,7 +1,7 @@
 // The `restore` fault: a machine loses power and comes back with an older copy of its disk.
 
 import type { StoredLog } from '../../cluster/log/stored.ts';
-import { holds } from '../check/log/log.ts';
+import { holds } from './check/log/log.ts';
 import { canSpare, leaderOf, membersOn } from './losing.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';

@@ -4,10 +4,10 @@
 
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
-import { convergenceMs } from '../check/gossip/gossip.ts';
-import type { Expected } from '../check/gossip/gossip.ts';
-import { createOverdueOracle } from '../check/pods/overdue.ts';
-import type { Tended } from '../check/pods/overdue.ts';
+import { convergenceMs } from './check/gossip/gossip.ts';
+import type { Expected } from './check/gossip/gossip.ts';
+import { createOverdueOracle } from './check/pods/overdue.ts';
+import type { Tended } from './check/pods/overdue.ts';
 
 const everyMs = 1_000;
 const measureEveryMs = 10_000;

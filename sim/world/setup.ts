@@ -8,9 +8,9 @@ import { newAuthority } from '../../cluster/api/certificates/selfsigned.ts';
 import { certificateLimits } from '../../cluster/limits/certificates.ts';
 import type { SchedulingPolicy } from '../../cluster/objects/scheduling-policy.ts';
 import { createRandom, hexOf } from '../../cluster/random.ts';
-import { deviceResource, spotLabel } from '../check/audits/placement.ts';
-import type { FaultPlan } from '../faults/plan.ts';
-import { worldEpochMs } from '../ports/clock.ts';
+import { deviceResource, spotLabel } from './check/audits/placement.ts';
+import type { FaultPlan } from './faults/plan.ts';
+import { worldEpochMs } from './ports/clock.ts';
 
 /** A user's module: it avoids spot nodes, and prefers empty ones. */
 const customPolicy: SchedulingPolicy = {

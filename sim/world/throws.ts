@@ -2,7 +2,7 @@
 
 import type { SupervisionOptions, Unit } from '../../actors/core/failures.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
-import type { ThrowFault } from '../faults/throws.ts';
+import type { ThrowFault } from './faults/throws.ts';
 
 export interface Throws {
   /** Returns a function that ends the fault. */

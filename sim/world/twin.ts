@@ -13,9 +13,9 @@ import { canonicalText } from '../../cluster/canonical.ts';
 import { everything, get, list } from '../../cluster/state/query.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { State } from '../../cluster/state/state.ts';
-import { lifetimeLabel } from '../check/audits/scratch.ts';
-import type { FaultPlan } from '../faults/plan.ts';
-import { trueClock } from '../ports/clock.ts';
+import { lifetimeLabel } from './check/audits/scratch.ts';
+import type { FaultPlan } from './faults/plan.ts';
+import { trueClock } from './ports/clock.ts';
 import { createWorld } from './world.ts';
 import type { World } from './world.ts';
 

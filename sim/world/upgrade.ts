@@ -7,7 +7,7 @@ import { versionInfo } from '../../cluster/api/model/version.ts';
 import { releaseInfo } from '../../cluster/objects/node-release.ts';
 import { firstRelease, thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
-import type { FaultPlan } from '../faults/plan.ts';
+import type { FaultPlan } from './faults/plan.ts';
 
 export const releases = { previous: firstRelease, current: thisRelease } as const;
 

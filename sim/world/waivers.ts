@@ -1,8 +1,8 @@
 // Checks whose claim doesn't hold under some setups and faults.
 
 import { supervisionLimits } from '../../cluster/limits/supervision.ts';
-import type { OracleName } from '../check/oracle.ts';
-import type { Fault, FaultPlan } from '../faults/plan.ts';
+import type { OracleName } from './check/oracle.ts';
+import type { Fault, FaultPlan } from './faults/plan.ts';
 
 /** An eviction that was decided during a shortage may be carried out this much later. */
 const evictionMs = 35_000;

@@ -2,7 +2,7 @@
 // What always holds: a witness changes nothing: a run with one and the same run without one have one hash.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { NetworkWitness } from '../ports/network.ts';
+import type { NetworkWitness } from './ports/network.ts';
 import type { World } from './world.ts';
 
 /** Each is called at the time it tells of; frames are the very objects that are delivered later. */

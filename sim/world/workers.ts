@@ -10,14 +10,14 @@ import type { Worker } from '../../actors/worker/worker.ts';
 import { resourceName } from '../../cluster/ids.ts';
 import type { DiskPort, DiskRecovery, WorkerLinks } from '../../cluster/ports.ts';
 import { workerTokenSecret } from '../../cluster/workers/tokens.ts';
-import type { FaultPlan } from '../faults/plan.ts';
+import type { FaultPlan } from './faults/plan.ts';
 import type { Life, Machine, MachineWorld } from './machine.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { Pod, Service } from '../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
-import type { History } from '../check/facts/history.ts';
-import type { Report } from '../check/oracle.ts';
-import { isLarge } from '../ports/once.ts';
+import type { History } from './check/facts/history.ts';
+import type { Report } from './check/oracle.ts';
+import { isLarge } from './ports/once.ts';
 import type { State } from '../../cluster/state/state.ts';
 
 export const workerToken = { id: 'worker', secret: 'qrstuvwxyzabcdef' } as const;

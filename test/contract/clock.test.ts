@@ -7,9 +7,9 @@ import type { PeerEvent } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { createClock } from '../../runtime/host/clock.ts';
 import { createRandomPort } from '../../runtime/host/random.ts';
-import { createHeap } from '../../sim/ports/heap.ts';
-import { createClock as createSimClock, driftPpmMax, trueClock } from '../../sim/ports/clock.ts';
-import type { ClockFault } from '../../sim/ports/clock.ts';
+import { createHeap } from '../../sim/world/ports/heap.ts';
+import { createClock as createSimClock, driftPpmMax, trueClock } from '../../sim/world/ports/clock.ts';
+import type { ClockFault } from '../../sim/world/ports/clock.ts';
 import { clockContract, keysOf } from './clock.ts';
 import type { ClockHarness } from './clock.ts';
 

@@ -8,8 +8,8 @@ import { fanIn } from '../trials/load/fan-in.ts';
 import { connectionLimits } from '../../cluster/limits/connections.ts';
 import { createNetwork } from '../../runtime/replication/libp2p.ts';
 import { createHandshakes } from '../../runtime/replication/libp2p/handshakes.ts';
-import { createHeap } from '../../sim/ports/heap.ts';
-import { createNetwork as createSimNetwork } from '../../sim/ports/network.ts';
+import { createHeap } from '../../sim/world/ports/heap.ts';
+import { createNetwork as createSimNetwork } from '../../sim/world/ports/network.ts';
 import { until } from '../e2e/cluster.ts';
 
 const running = [];

@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import type { ContainersEvent, ContainerSpec } from '../../cluster/ports.ts';
 import { createProcessRuntime } from '../../runtime/engines/process.ts';
-import { createSimContainers, createSimHost } from '../../sim/ports/containers.ts';
+import { createSimContainers, createSimHost } from '../../sim/world/ports/containers.ts';
 import { containersContract } from './containers.ts';
 import type { ContainersHarness } from './containers.ts';
 import { shellOf, shellWords, sleepers } from './programs.ts';

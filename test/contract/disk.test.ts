@@ -12,9 +12,9 @@ import type { DiskEvent } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { openDisk } from '../../runtime/replication/disk.ts';
 import type { Disk } from '../../runtime/replication/disk.ts';
-import { createHeap } from '../../sim/ports/heap.ts';
-import { createDisk, diskFull } from '../../sim/ports/disk.ts';
-import type { SimDisk } from '../../sim/ports/disk.ts';
+import { createHeap } from '../../sim/world/ports/heap.ts';
+import { createDisk, diskFull } from '../../sim/world/ports/disk.ts';
+import type { SimDisk } from '../../sim/world/ports/disk.ts';
 import { diskContract, entriesOf, metaOf, shown } from './disk.ts';
 import type { DiskHarness } from './disk.ts';
 

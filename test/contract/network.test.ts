@@ -25,12 +25,12 @@ import { parseAddress, parseListenAddress } from '../../runtime/replication/libp
 import { createFrameReader, joinFrames } from '../../runtime/replication/libp2p/frames.ts';
 import { loadIdentity } from '../../runtime/replication/libp2p/identity.ts';
 import { meshOf } from '../../runtime/replication/libp2p/members.ts';
-import { createHeap } from '../../sim/ports/heap.ts';
-import type { SimHeap } from '../../sim/ports/heap.ts';
-import { createNetwork as createSimNetwork } from '../../sim/ports/network.ts';
-import type { SimNetwork } from '../../sim/ports/network.ts';
-import { delayOf, goodLink } from '../../sim/ports/network/conditions.ts';
-import type { LinkConditions } from '../../sim/ports/network/conditions.ts';
+import { createHeap } from '../../sim/world/ports/heap.ts';
+import type { SimHeap } from '../../sim/world/ports/heap.ts';
+import { createNetwork as createSimNetwork } from '../../sim/world/ports/network.ts';
+import type { SimNetwork } from '../../sim/world/ports/network.ts';
+import { delayOf, goodLink } from '../../sim/world/ports/network/conditions.ts';
+import type { LinkConditions } from '../../sim/world/ports/network/conditions.ts';
 import { acquaint, bytesOf, feedOf, memberOf, messagesOf, networkContract, reach } from './network.ts';
 import type { NetworkHarness, PeerUnderTest } from './network.ts';
 

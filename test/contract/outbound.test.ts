@@ -9,9 +9,9 @@ import * as assert from 'uvu/assert';
 import type { OutboundDone, OutboundEvent } from '../../cluster/ports.ts';
 import { createAuthority, issueClient, issueServing } from '../../runtime/api/http/certificates.ts';
 import { createOutbound } from '../../runtime/api/outbound.ts';
-import { createHeap } from '../../sim/ports/heap.ts';
-import { createSimOutbound } from '../../sim/ports/outbound.ts';
-import type { SimServers } from '../../sim/ports/outbound.ts';
+import { createHeap } from '../../sim/world/ports/heap.ts';
+import { createSimOutbound } from '../../sim/world/ports/outbound.ts';
+import type { SimServers } from '../../sim/world/ports/outbound.ts';
 import { answerOf, outboundContract } from './outbound.ts';
 import type { OutboundHarness } from './outbound.ts';
 

@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import { decodePacket, encodePacket } from '../../runtime/network/paths/packet.ts';
-import { createSimPaths } from '../../sim/ports/paths.ts';
+import { createSimPaths } from '../../sim/world/ports/paths.ts';
 import { until } from '../e2e/cluster.ts';
 import { needingHosts, startHosts } from '../e2e/hosts.ts';
 import type { serveCalls } from './paths-node.ts';

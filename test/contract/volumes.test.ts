@@ -11,7 +11,7 @@ import { volumeLimits } from '../../cluster/limits/volumes.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { createVolumes, removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { mountsWithin, unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
-import { createSimStorage } from '../../sim/ports/volumes.ts';
+import { createSimStorage } from '../../sim/world/ports/volumes.ts';
 import { clientOf, empty, files, volumesContract } from './volumes.ts';
 
 const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : null);

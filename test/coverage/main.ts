@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import type { DrawFlags } from '../../sim/cli/options.ts';
-import { textTable } from '../../sim/output/table.ts';
+import { textTable } from '../../sim/scenario/output/table.ts';
 import { codeLines } from './lines.ts';
 import type { CodeLine } from './lines.ts';
 
@@ -24,7 +24,7 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 const { classes, draw, integer, minutes, peersMax, range, users } = await import('../../sim/cli/options.ts');
-const { runPlan } = await import('../../sim/run.ts');
+const { runPlan } = await import('../../sim/swarm/run.ts');
 
 const command = new Command('sim:coverage')
   .description('Report which lines of code random seeds reach.')

@@ -12,14 +12,14 @@ import { chromium } from 'playwright-core';
 import type { Browser, Page } from 'playwright-core';
 import { suite, test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { writeArtefact } from '../../sim/artefact.ts';
-import { oracles } from '../../sim/check/oracle.ts';
-import type { Violation } from '../../sim/check/oracle.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import type { FaultPlan } from '../../sim/faults/plan.ts';
-import { mainFile } from '../../sim/mutants/launch.ts';
-import { runPlan } from '../../sim/run.ts';
-import { earlierUserNames } from '../../sim/faults/users.ts';
+import { writeArtefact } from '../../sim/world/artefact.ts';
+import { oracles } from '../../sim/world/check/oracle.ts';
+import type { Violation } from '../../sim/world/check/oracle.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import type { FaultPlan } from '../../sim/world/faults/plan.ts';
+import { mainFile } from '../../sim/swarm/mutants/launch.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
+import { earlierUserNames } from '../../sim/world/faults/users.ts';
 
 const browserPath = ['chromium', 'chromium-browser', 'google-chrome'].map((name) => `/usr/bin/${name}`)
   .find(existsSync);

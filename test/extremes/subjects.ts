@@ -2,8 +2,8 @@
 // the objects that put it to use. `ID` in them stands for the case's namespace, which keeps cluster-wide names apart.
 
 import { resourceTable } from '../../cluster/api/routing/builtin.ts';
-import { sampleNamespace, sampleOf } from '../../sim/users/samples.ts';
-import { personRequest } from '../../sim/users/signer.ts';
+import { sampleNamespace, sampleOf } from '../../sim/swarm/users/samples.ts';
+import { personRequest } from '../../sim/swarm/users/signer.ts';
 import { collectionOf, pathOf } from './cluster.ts';
 import {
   claimSpec,

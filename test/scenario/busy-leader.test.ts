@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { allLinks } from '../../sim/faults/draw.ts';
+import { allLinks } from '../../sim/world/faults/draw.ts';
 import {
   accepted,
   calmPlan,

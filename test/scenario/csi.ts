@@ -3,7 +3,7 @@
 
 import * as assert from 'uvu/assert';
 import { list } from '../../cluster/state/query.ts';
-import { createSimCsi } from '../../sim/ports/csi.ts';
+import { createSimCsi } from '../../sim/world/ports/csi.ts';
 import { accepted, calmPlan, createScene, isReady } from './world.ts';
 
 export const driver = 'disks.example.com';

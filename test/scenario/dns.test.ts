@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { wrongDnsAnswer } from '../../sim/check/network/dns.ts';
+import { wrongDnsAnswer } from '../../sim/world/check/network/dns.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath } from './world.ts';
 
 test('an isolated peer answers with the endpoints that it can still reach', () => {

@@ -4,7 +4,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
-import { allLinks } from '../../sim/faults/draw.ts';
+import { allLinks } from '../../sim/world/faults/draw.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 
 /** One way. It grows little by little, or the leader would be taken for dead meanwhile. */

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { alwaysFencedAnnotation, fenceAnnotation } from '../../cluster/objects/fencing.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { list } from '../../cluster/state/query.ts';
-import { driftPpmMax } from '../../sim/ports/clock.ts';
+import { driftPpmMax } from '../../sim/world/ports/clock.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
 const sets = '/apis/apps/v1/namespaces/default/statefulsets',

@@ -4,7 +4,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { trueClock } from '../../sim/ports/clock.ts';
+import { trueClock } from '../../sim/world/ports/clock.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 
 const hourMs = 3_600_000;

@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { canSpare, isSound, wipe } from '../../sim/world/losing.ts';
 import type { Machine } from '../../sim/world/machine.ts';
-import type { Note } from '../../sim/ports/trace.ts';
+import type { Note } from '../../sim/world/ports/trace.ts';
 import {
   accepted, calmPlan, configMap, configMapsPath, createScene, deployment, deploymentsPath,
 } from './world.ts';

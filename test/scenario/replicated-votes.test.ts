@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { coldBlock } from '../../sim/ports/replicated/store.ts';
+import { coldBlock } from '../../sim/world/ports/replicated/store.ts';
 import { database } from './replicated.ts';
 import { accepted } from './world.ts';
 

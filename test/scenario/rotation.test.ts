@@ -6,8 +6,8 @@ import * as assert from 'uvu/assert';
 import { newAuthority } from '../../cluster/api/certificates/selfsigned.ts';
 import { trustIn } from '../../cluster/api/certificates/trust.ts';
 import { authorityObject, tokenKeysObject } from '../../runtime/peer/authority.ts';
-import { worldEpochMs } from '../../sim/ports/clock.ts';
-import { simNetworkConfig } from '../../sim/ports/pod-network.ts';
+import { worldEpochMs } from '../../sim/world/ports/clock.ts';
+import { simNetworkConfig } from '../../sim/world/ports/pod-network.ts';
 import { calmPlan, createScene } from './world.ts';
 
 test('the new CA waits for a member that lags', () => {

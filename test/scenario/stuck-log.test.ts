@@ -5,7 +5,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
-import { allLinks } from '../../sim/faults/draw.ts';
+import { allLinks } from '../../sim/world/faults/draw.ts';
 import { accepted, calmPlan, createScene } from './world.ts';
 
 const setsPath = '/apis/apps/v1/namespaces/default/replicasets', stuckMs = limits.commandTimeoutMs + 10_000;

@@ -6,12 +6,12 @@ import { resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
-import type { Fault, FaultPlan } from '../../sim/faults/plan.ts';
+import type { Fault, FaultPlan } from '../../sim/world/faults/plan.ts';
 import { injectNow } from '../../sim/world/inject.ts';
 import type { Machine } from '../../sim/world/machine.ts';
-import { trueClock } from '../../sim/ports/clock.ts';
-import { viewOf } from '../../sim/run.ts';
-import { unsettled } from '../../sim/check/convergence.ts';
+import { trueClock } from '../../sim/world/ports/clock.ts';
+import { viewOf } from '../../sim/swarm/run.ts';
+import { unsettled } from '../../sim/world/check/convergence.ts';
 import { createWorld } from '../../sim/world/world.ts';
 import type { World, WorldOptions } from '../../sim/world/world.ts';
 

@@ -3,9 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Canary } from '../../sim/world/canary.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import { runPlan } from '../../sim/run.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
 
 const expected: Readonly<Record<Canary, readonly OracleName[]>> = {
   'acknowledge-early': ['committed-is-durable', 'promises-are-durable', 'promises-outlive-restarts'],

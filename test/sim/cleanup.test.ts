@@ -12,11 +12,11 @@ import { createRandom } from '../../cluster/random.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { Change, Op } from '../../cluster/state/types.ts';
-import { createCleanupOracle } from '../../sim/check/controllers/cleanup.ts';
-import type { History } from '../../sim/check/facts/history.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { startBalancer } from '../../sim/users/balancer.ts';
-import type { Call, UserClient } from '../../sim/users/client.ts';
+import { createCleanupOracle } from '../../sim/world/check/controllers/cleanup.ts';
+import type { History } from '../../sim/world/check/facts/history.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { startBalancer } from '../../sim/swarm/users/balancer.ts';
+import type { Call, UserClient } from '../../sim/swarm/users/client.ts';
 import { create, entryOf, namespace, pod, podKey } from './stage.ts';
 
 const mapKey = (name: string): ObjectKey => objectKey(resources.configMaps, 'default', name);

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readArtefact } from '../../sim/artefact.ts';
-import type { Artefact } from '../../sim/artefact.ts';
+import { readArtefact } from '../../sim/world/artefact.ts';
+import type { Artefact } from '../../sim/world/artefact.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-sim-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));

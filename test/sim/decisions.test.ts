@@ -13,10 +13,10 @@ import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import { encodeMessage } from '../../cluster/wire.ts';
-import { createContainersOracle } from '../../sim/check/pods/containers.ts';
-import { createEndingsOracle } from '../../sim/check/pods/endings.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { createReadsOracle } from '../../sim/check/log/reads.ts';
+import { createContainersOracle } from '../../sim/world/check/pods/containers.ts';
+import { createEndingsOracle } from '../../sim/world/check/pods/endings.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { createReadsOracle } from '../../sim/world/check/log/reads.ts';
 import { a, b, create, entryOf, namespace, node, nodeKey, noop, pod, podKey, podOf, stage } from './stage.ts';
 
 type Change = (object: KubeObject) => object;

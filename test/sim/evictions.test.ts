@@ -7,8 +7,8 @@ import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { revision, term } from '../../cluster/ids.ts';
 import type { Change, Command } from '../../cluster/state/types.ts';
-import { createEvictionsOracle } from '../../sim/check/controllers/evictions.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
+import { createEvictionsOracle } from '../../sim/world/check/controllers/evictions.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
 import { a, podOf } from './stage.ts';
 
 const byClient: Command = { id: { origin: a, incarnation: 1, sequence: 1 }, ops: [] };

@@ -3,9 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
-import { createUserClient } from '../../sim/users/client.ts';
-import { lifeOf } from '../../sim/users/explorer.ts';
-import { sampledResources, sampleNamespace } from '../../sim/users/samples.ts';
+import { createUserClient } from '../../sim/swarm/users/client.ts';
+import { lifeOf } from '../../sim/swarm/users/explorer.ts';
+import { sampledResources, sampleNamespace } from '../../sim/swarm/users/samples.ts';
 import { accepted, calmPlan, createScene } from '../scenario/world.ts';
 
 test('every kind goes through its life and leaves nothing behind', () => {

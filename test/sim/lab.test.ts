@@ -20,7 +20,7 @@ import { compare } from '../../sim/lab/results/compare.ts';
 import { criticalT, meanOf } from '../../sim/lab/results/statistics.ts';
 import { executeRun } from '../../sim/lab/run.ts';
 import { compareRankings } from '../../sim/lab/verify/verify.ts';
-import { loadPolicy } from '../../sim/policy/load.ts';
+import { loadPolicy } from '../../sim/world/policy/load.ts';
 import { apart, asking, host, spread, term } from '../unit/actors/leader/scheduler/placement-world.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-lab-'));

@@ -7,8 +7,8 @@ import { resources } from '../../cluster/objects/objects.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
-import { checkLinearizable } from '../../sim/check/api/linearizability.ts';
-import type { Operation, Timed, Value } from '../../sim/check/api/linearizability.ts';
+import { checkLinearizable } from '../../sim/world/check/api/linearizability.ts';
+import type { Operation, Timed, Value } from '../../sim/world/check/api/linearizability.ts';
 import { stage } from './stage.ts';
 
 const at = (calledMs: number, returnedMs: number, operation: Operation): Timed =>

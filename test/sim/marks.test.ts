@@ -5,9 +5,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { index } from '../../cluster/ids.ts';
 import { encodeMessage } from '../../cluster/wire.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import { createMarks, marks } from '../../sim/check/marks.ts';
-import { runPlan } from '../../sim/run.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import { createMarks, marks } from '../../sim/world/check/marks.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
 
 const seeds = 10;
 /** So many of a hundred, at least. */

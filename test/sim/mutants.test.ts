@@ -6,14 +6,14 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { runBatch } from '../../sim/mutants/batch.ts';
-import { hunt, median } from '../../sim/mutants/hunt.ts';
-import { mutantNamed, mutants, mutantVariable } from '../../sim/mutants/list.ts';
-import { emptyMatrix, matrixPage, outdated, readMatrix, withRows } from '../../sim/mutants/matrix.ts';
-import type { Row } from '../../sim/mutants/matrix.ts';
-import { fingerprint, patched, patchedSources } from '../../sim/mutants/mutant.ts';
+import { runBatch } from '../../sim/swarm/mutants/batch.ts';
+import { hunt, median } from '../../sim/swarm/mutants/hunt.ts';
+import { mutantNamed, mutants, mutantVariable } from '../../sim/swarm/mutants/list.ts';
+import { emptyMatrix, matrixPage, outdated, readMatrix, withRows } from '../../sim/swarm/mutants/matrix.ts';
+import type { Row } from '../../sim/swarm/mutants/matrix.ts';
+import { fingerprint, patched, patchedSources } from '../../sim/swarm/mutants/mutant.ts';
 
-const hook = new URL('../../sim/mutants/hook.ts', import.meta.url).href;
+const hook = new URL('../../sim/swarm/mutants/hook.ts', import.meta.url).href;
 
 for (const mutant of mutants) {
   test(`the patch of ${mutant.name} fits once, and what it leaves strips and parses`, () => {

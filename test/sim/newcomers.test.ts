@@ -15,9 +15,9 @@ import { applyEntry } from '../../cluster/state/apply.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import { encodeMembers } from '../../cluster/wire.ts';
-import { createNewcomersOracle } from '../../sim/check/log/newcomers.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { createQuotasOracle } from '../../sim/check/api/quotas.ts';
+import { createNewcomersOracle } from '../../sim/world/check/log/newcomers.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { createQuotasOracle } from '../../sim/world/check/api/quotas.ts';
 import { create, entryOf, namespace, noop } from './stage.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map((id) => peerId(id)) as [PeerId, PeerId, PeerId];

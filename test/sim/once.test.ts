@@ -7,9 +7,9 @@ import * as assert from 'uvu/assert';
 import { index, term } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/protocol/log.ts';
 import { contentsOf, createState } from '../../cluster/state/state.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import { createOnce } from '../../sim/ports/once.ts';
-import { runPlan } from '../../sim/run.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import { createOnce } from '../../sim/world/ports/once.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
 
 const entry = (at: number): Entry =>
   ({ index: index(at), term: term(1), kind: 'command', data: new Uint8Array([at % 256]) });

@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { oracles } from '../../sim/check/oracle.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import type { Fault } from '../../sim/faults/plan.ts';
+import { oracles } from '../../sim/world/check/oracle.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import type { Fault } from '../../sim/world/faults/plan.ts';
 import { pageScript, pageStyle } from '../../sim/page/bundle.ts';
 import { groups } from '../../sim/page/data.ts';
 import type { PeerState, Recording } from '../../sim/page/data.ts';
@@ -14,11 +14,11 @@ import {
   pastOf, rowsOf, stateAfter, sums, ticks, timeText, trafficIn, usAt, viewUsMin, xOf, zoomView,
 } from '../../sim/page/model.ts';
 import { embedded, escaped, pageBytesMax, pageText } from '../../sim/page/page.ts';
-import { itemsMax, record } from '../../sim/page/record.ts';
+import { itemsMax, record } from '../../sim/swarm/record.ts';
 import { cluesOf, namesIn, oraclesBySubject, rootsOf, storyOf } from '../../sim/page/story.ts';
 import { namedPeers } from '../../sim/page/words.ts';
-import { runPlan } from '../../sim/run.ts';
-import { earlierUserNames } from '../../sim/faults/users.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
+import { earlierUserNames } from '../../sim/world/faults/users.ts';
 
 const users = ['deployer-1', 'deployer-2', 'deployer-3', 'registrar-1', 'watcher-1'];
 const drawn = drawPlan(11, { peers: 3, minutes: 1, classes: ['crash', 'partition'], users });

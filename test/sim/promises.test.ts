@@ -10,12 +10,12 @@ import { emptyStoredLog, storeEntry } from '../../cluster/log/stored.ts';
 import type { StoredLog } from '../../cluster/log/stored.ts';
 import type { Entry, LogMember, LogMessage } from '../../cluster/protocol/log.ts';
 import { decodeMessage, encodeMembers, encodeMessage } from '../../cluster/wire.ts';
-import { createChecker } from '../../sim/check/checker.ts';
-import { createFollowingOracle } from '../../sim/check/log/following.ts';
-import { createLeaseOracle } from '../../sim/check/log/lease.ts';
-import { createMembershipOracle } from '../../sim/check/log/membership.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { createPromisesOracle } from '../../sim/check/log/promises.ts';
+import { createChecker } from '../../sim/world/check/checker.ts';
+import { createFollowingOracle } from '../../sim/world/check/log/following.ts';
+import { createLeaseOracle } from '../../sim/world/check/log/lease.ts';
+import { createMembershipOracle } from '../../sim/world/check/log/membership.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { createPromisesOracle } from '../../sim/world/check/log/promises.ts';
 import { noop } from './stage.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map((id) => peerId(id)) as [PeerId, PeerId, PeerId];

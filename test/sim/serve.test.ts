@@ -13,7 +13,7 @@ import { loadScenario } from '../../sim/scenario/load.ts';
 import { createCredentials, saveKubeconfig } from '../../sim/serve/credentials.ts';
 import { openGateway } from '../../sim/serve/gateway.ts';
 import { withLiveCluster } from '../../sim/serve/live.ts';
-import { createTap } from '../../sim/serve/operator/tap.ts';
+import { createTap } from '../../sim/operator/tap.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-serve-')),
   kubeconfig = join(folder, 'kubeconfig');

@@ -4,15 +4,15 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
-import { ddmin } from '../../sim/search/ddmin.ts';
-import type { FirstFailing } from '../../sim/search/ddmin.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import type { Fault, FaultPlan } from '../../sim/faults/plan.ts';
-import { shrink } from '../../sim/search/shrink.ts';
-import type { Shrunk } from '../../sim/search/shrink.ts';
-import { lists, plainer, withoutPeer } from '../../sim/search/simpler.ts';
-import { runJob } from '../../sim/search/worker.ts';
-import type { Job, Outcome } from '../../sim/search/worker.ts';
+import { ddmin } from '../../sim/swarm/search/ddmin.ts';
+import type { FirstFailing } from '../../sim/swarm/search/ddmin.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import type { Fault, FaultPlan } from '../../sim/world/faults/plan.ts';
+import { shrink } from '../../sim/swarm/search/shrink.ts';
+import type { Shrunk } from '../../sim/swarm/search/shrink.ts';
+import { lists, plainer, withoutPeer } from '../../sim/swarm/search/simpler.ts';
+import { runJob } from '../../sim/swarm/search/worker.ts';
+import type { Job, Outcome } from '../../sim/swarm/search/worker.ts';
 
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, i) => i + 1);
 

@@ -3,8 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import { runPlan } from '../../sim/run.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
 
 const cases = [
   { peers: 3, minutes: 2, seeds: [1, 2] }, { peers: 5, minutes: 1, seeds: [5] },

@@ -14,9 +14,9 @@ import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import { encodeCommand, encodeMessage } from '../../cluster/wire.ts';
-import { createChecker } from '../../sim/check/checker.ts';
-import type { Checker, Observed } from '../../sim/check/checker.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
+import { createChecker } from '../../sim/world/check/checker.ts';
+import type { Checker, Observed } from '../../sim/world/check/checker.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
 export const [a, b, c] = [peerId('a'), peerId('b'), peerId('c')];
 const voters = [a, b, c];
 

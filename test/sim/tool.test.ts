@@ -9,24 +9,24 @@ import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import {
   BadInput, differences, planDigest, provenance, readArtefact, readRecipe, writeArtefact,
-} from '../../sim/artefact.ts';
-import type { Artefact } from '../../sim/artefact.ts';
+} from '../../sim/world/artefact.ts';
+import type { Artefact } from '../../sim/world/artefact.ts';
 import { manifestText } from '../../sim/cli/campaign.ts';
 import { chosen, differenceText } from '../../sim/cli/check.ts';
 import { bar, createProgressLine } from '../../sim/cli/progress.ts';
 import { compare } from '../../sim/cli/replay.ts';
 import { sumOf } from '../../sim/cli/sum.ts';
 import { marksText, neverReached, partOf, recordText, sumsText } from '../../sim/cli/swarm.ts';
-import { compareRuns, firstDifference, recordPlan } from '../../sim/search/determinism.ts';
-import type { Recorder } from '../../sim/search/determinism.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import { launchWith } from '../../sim/mutants/launch.ts';
-import { marks } from '../../sim/check/marks.ts';
-import { openRecord } from '../../sim/search/record.ts';
-import { runSwarm } from '../../sim/search/swarm.ts';
-import type { SeedResult, SwarmOptions, SwarmResult } from '../../sim/search/swarm.ts';
-import { JobLost, startWorker } from '../../sim/search/worker.ts';
-import type { Outcome, Worker } from '../../sim/search/worker.ts';
+import { compareRuns, firstDifference, recordPlan } from '../../sim/swarm/search/determinism.ts';
+import type { Recorder } from '../../sim/swarm/search/determinism.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import { launchWith } from '../../sim/swarm/mutants/launch.ts';
+import { marks } from '../../sim/world/check/marks.ts';
+import { openRecord } from '../../sim/swarm/search/record.ts';
+import { runSwarm } from '../../sim/swarm/search/swarm.ts';
+import type { SeedResult, SwarmOptions, SwarmResult } from '../../sim/swarm/search/swarm.ts';
+import { JobLost, startWorker } from '../../sim/swarm/search/worker.ts';
+import type { Outcome, Worker } from '../../sim/swarm/search/worker.ts';
 import { createRandom } from '../../cluster/random.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-sim-'));

@@ -9,8 +9,8 @@ import { list } from '../../cluster/state/query.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { replace } from '../../sim/world/canary.ts';
 import { judgeTwin } from '../../sim/world/twin.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
-import { awaitDesired, runPlan } from '../../sim/run.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+import { awaitDesired, runPlan } from '../../sim/swarm/run.ts';
 import { calmPlan, createScene, deployment, deploymentsPath } from '../scenario/world.ts';
 import type { Scene } from '../scenario/world.ts';
 

@@ -8,8 +8,8 @@ import { index } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { emptyRecovery } from '../../cluster/log/log.ts';
 import { encodeMessage } from '../../cluster/wire.ts';
-import { convergenceMs, createGossipOracle, gossipBytesPerSecondMax } from '../../sim/check/gossip/gossip.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
+import { convergenceMs, createGossipOracle, gossipBytesPerSecondMax } from '../../sim/world/check/gossip/gossip.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
 import { a, b, c, stage } from './stage.ts';
 
 interface Gossip { readonly rumours?: readonly Rumour[]; readonly beats?: readonly Beat[] }

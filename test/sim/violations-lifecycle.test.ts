@@ -10,7 +10,7 @@ import { objectKey } from '../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../cluster/ids.ts';
 import type { ContainerFact, RuntimeCall } from '../../cluster/ports.ts';
 import type { Op } from '../../cluster/state/types.ts';
-import { misreported } from '../../sim/check/pods/reports.ts';
+import { misreported } from '../../sim/world/check/pods/reports.ts';
 import { a, b, create, entryOf, namespace, node, pod, podKey, podOf, stage } from './stage.ts';
 
 const update = (key: ObjectKey, object: KubeObject): Op => ({ op: 'update', key, object });

@@ -13,10 +13,10 @@ import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import { decodeCommand, encodeMembers, encodeMessage, isRefusal } from '../../cluster/wire.ts';
-import { feasibleNode } from '../../sim/check/scheduling/feasible.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { createSchedulingOracle } from '../../sim/check/scheduling/scheduling.ts';
-import { createOverdueOracle } from '../../sim/check/pods/overdue.ts';
+import { feasibleNode } from '../../sim/world/check/scheduling/feasible.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { createSchedulingOracle } from '../../sim/world/check/scheduling/scheduling.ts';
+import { createOverdueOracle } from '../../sim/world/check/pods/overdue.ts';
 import {
   a, b, c, create, entryOf, namespace, node, nodeKey, noop, pod, podKey, podOf, stage,
 } from './stage.ts';

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createWorkersOracle } from '../../sim/check/workers.ts';
-import { checkPlan } from '../../sim/faults/check.ts';
-import { drawPlan } from '../../sim/faults/plan.ts';
+import { createWorkersOracle } from '../../sim/world/check/workers.ts';
+import { checkPlan } from '../../sim/world/faults/check.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
 import { rehearse, runScenario } from '../../sim/index.ts';
-import { runPlan } from '../../sim/run.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
 import { workload } from './manifests.ts';
 

@@ -11,12 +11,12 @@ import { createRandom } from '../../cluster/random.ts';
 import { createState } from '../../cluster/state/state.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import type { Op } from '../../cluster/state/types.ts';
-import { createOutagesOracle } from '../../sim/check/controllers/outages.ts';
-import type { OracleName } from '../../sim/check/oracle.ts';
-import { misrouted } from '../../sim/check/network/ports.ts';
-import type { Call, Result, UserClient } from '../../sim/users/client.ts';
-import { startOperator } from '../../sim/users/operator.ts';
-import { startReleaser } from '../../sim/users/releaser.ts';
+import { createOutagesOracle } from '../../sim/world/check/controllers/outages.ts';
+import type { OracleName } from '../../sim/world/check/oracle.ts';
+import { misrouted } from '../../sim/world/check/network/ports.ts';
+import type { Call, Result, UserClient } from '../../sim/swarm/users/client.ts';
+import { startOperator } from '../../sim/swarm/users/operator.ts';
+import { startReleaser } from '../../sim/swarm/users/releaser.ts';
 import { create, entryOf, namespace, node, nodeKey, pod, podKey, podOf, stage } from './stage.ts';
 
 type Changed = (object: KubeObject) => object;

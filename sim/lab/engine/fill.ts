@@ -3,7 +3,7 @@
 import { gpuRequestOf } from '../../../actors/leader/scheduler/policies.ts';
 import { requestOf } from '../../../cluster/objects/requests.ts';
 import type { Random } from '../../../cluster/random.ts';
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { labLimits } from '../model/limits.ts';
 import type { Measurement } from '../model/metrics.ts';
 import type { WorkloadSpec } from '../model/schema.ts';

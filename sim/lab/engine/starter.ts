@@ -1,7 +1,7 @@
 // Starts pods on one node. A pod first needs its images, each of which the node pulls once, and then starts up.
 // Only so many pulls and start-ups run at a time; the others wait in order of arrival.
 
-import { patternOf } from '../../runner/programs.ts';
+import { patternOf } from '../../scenario/runner/programs.ts';
 import type { ExperimentSpec } from '../model/schema.ts';
 import type { Template } from '../model/types.ts';
 

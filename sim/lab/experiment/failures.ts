@@ -1,7 +1,7 @@
 // Turns a fault timeline, random failures and a failure trace into node outages.
 
 import { labelOf } from '../../../cluster/objects/selector.ts';
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { expandFaults, targetError, targetNodes } from '../../scenario/faults.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { drawMs, randomFor } from '../model/distribution.ts';

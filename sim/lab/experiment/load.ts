@@ -7,7 +7,7 @@ import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import { assert } from '../../../cluster/assert.ts';
 import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
 import { decodeText } from '../../../cluster/objects/text.ts';
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { check, readChecked } from '../../scenario/file.ts';
 import type { Locate } from '../../scenario/file.ts';
 import { expandNodes } from '../../scenario/nodes.ts';

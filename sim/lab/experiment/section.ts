@@ -1,7 +1,7 @@
 // What the loader of one named cluster, workload or set of failures gets from the experiment around it.
 
 import type { YamlPath } from '../../../cluster/objects/yaml.ts';
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import type { Locate } from '../../scenario/file.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import type { TraceFormat } from '../traces/csv.ts';

@@ -1,6 +1,6 @@
 // Varies one setting of an experiment: a timing of every policy, or any field named by its path.
 
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { check } from '../../scenario/file.ts';
 import type { Locate } from '../../scenario/file.ts';
 import { duration, timings } from '../../scenario/values.ts';

@@ -1,6 +1,6 @@
 // Turns a workload's services, tasks, manifests and trace into replicas.
 
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { collectManifests } from '../../scenario/manifests.ts';
 import { drawMs, randomFor } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';

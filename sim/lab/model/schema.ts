@@ -5,7 +5,7 @@ import { builtInPolicies } from '../../../actors/leader/scheduler/policies.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { defaultTimings } from '../../../cluster/state/timings.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
-import { schedulerSchemaFor } from '../../policy/load.ts';
+import { schedulerSchemaFor } from '../../world/policy/load.ts';
 import { faultRule } from '../../scenario/faults.ts';
 import { hostnameLabel, nodeGroup, zoneLabel } from '../../scenario/nodes.ts';
 import {

@@ -1,7 +1,7 @@
 // Warns of results that rest on few outages. An interval only reflects what the runs met: it misses the true mean far
 // more often than it claims if a few outages cause most of the cost, or if a rare and costly one didn't occur.
 
-import { plural } from '../../output/table.ts';
+import { plural } from '../../scenario/output/table.ts';
 import type { MetricName } from '../model/metrics.ts';
 import type { RunResult } from './compare.ts';
 

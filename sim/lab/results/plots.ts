@@ -3,8 +3,8 @@
 import { scaleLinear, scaleLog } from 'd3-scale';
 import type { ScaleContinuousNumeric } from 'd3-scale';
 import { area, line } from 'd3-shape';
-import { html } from '../../output/html.ts';
-import type { Content, Markup } from '../../output/html.ts';
+import { html } from '../../scenario/output/html.ts';
+import type { Content, Markup } from '../../scenario/output/html.ts';
 import { caseTitle } from './compare.ts';
 import type { Comparison, RunResult } from './compare.ts';
 import { estimate } from './statistics.ts';

@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { metricNames } from '../model/metrics.ts';
 import type { Run, RunResult } from './compare.ts';
 

@@ -1,8 +1,8 @@
 // Plots of a sweep: a metric against the setting, and two metrics against each other.
 
 import { scaleLinear, scaleLog, scalePoint } from 'd3-scale';
-import { html } from '../../output/html.ts';
-import type { Markup } from '../../output/html.ts';
+import { html } from '../../scenario/output/html.ts';
+import type { Markup } from '../../scenario/output/html.ts';
 import { metrics } from '../model/metrics.ts';
 import { caseTitle } from './compare.ts';
 import type { Comparison } from './compare.ts';

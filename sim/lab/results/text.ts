@@ -1,7 +1,7 @@
 // Comparisons as terminal tables and CSV.
 
-import { csvText } from '../../output/csv.ts';
-import { plural, textTable } from '../../output/table.ts';
+import { csvText } from '../../scenario/output/csv.ts';
+import { plural, textTable } from '../../scenario/output/table.ts';
 import { metricNames, metrics } from '../model/metrics.ts';
 import type { Comparison, RunResult } from './compare.ts';
 import type { Estimate } from './statistics.ts';

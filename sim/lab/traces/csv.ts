@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { CsvError, parse } from 'csv-parse/sync';
 import { decodeText } from '../../../cluster/objects/text.ts';
-import { BadInput } from '../../artefact.ts';
+import { BadInput } from '../../world/artefact.ts';
 import { labLimits } from '../model/limits.ts';
 import { parseDate, parseNumber } from './cells.ts';
 

@@ -1,8 +1,8 @@
 // Chooses the runs to repeat in the full simulator, and compares how it and the lab rank the policies.
 
 import { limits } from '../../../cluster/limits.ts';
-import { BadInput } from '../../artefact.ts';
-import { textTable } from '../../output/table.ts';
+import { BadInput } from '../../world/artefact.ts';
+import { textTable } from '../../scenario/output/table.ts';
 import { scenarioLimits } from '../../scenario/limits.ts';
 import { partsOf } from '../experiment/load.ts';
 import type { Experiment } from '../experiment/load.ts';

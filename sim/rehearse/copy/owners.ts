@@ -2,8 +2,8 @@
 
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import { applicationId } from '../../runner/applications.ts';
-import type { Workload } from '../../runner/applications.ts';
+import { applicationId } from '../../scenario/runner/applications.ts';
+import type { Workload } from '../../scenario/runner/applications.ts';
 import type { Controller } from './types.ts';
 
 export const workloadKinds = ['ReplicaSet', 'Deployment', 'StatefulSet', 'DaemonSet', 'ReplicationController'];

@@ -5,7 +5,7 @@ import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-polic
 import { matchesLabels } from '../../../cluster/objects/selector.ts';
 import type { Pod, Service } from '../../../cluster/objects/types.ts';
 import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
-import type { Workload } from '../../runner/applications.ts';
+import type { Workload } from '../../scenario/runner/applications.ts';
 import { ownersAmong } from '../copy/owners.ts';
 import { ofKind, pathOf } from '../copy/types.ts';
 import type { Snapshot, Traits } from '../copy/types.ts';

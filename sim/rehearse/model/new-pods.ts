@@ -7,7 +7,7 @@ import { textAt } from '../../../cluster/objects/fields.ts';
 import type { Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { revisionLabel } from '../../../cluster/objects/workloads.ts';
 import type { StatefulSet } from '../../../cluster/objects/workloads.ts';
-import type { Workload } from '../../runner/applications.ts';
+import type { Workload } from '../../scenario/runner/applications.ts';
 
 /** Names and uids that follow from `prefix` alone, so that a trial doesn't depend on those before it. */
 export function namingContext(prefix: string): ReconcileContext {

@@ -9,9 +9,9 @@ import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-polic
 import type { Node, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { ClaimTemplate, DaemonSet, StatefulSet } from '../../../cluster/objects/workloads.ts';
 import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
-import { BadInput } from '../../artefact.ts';
-import { applicationId } from '../../runner/applications.ts';
-import type { Workload } from '../../runner/applications.ts';
+import { BadInput } from '../../world/artefact.ts';
+import { applicationId } from '../../scenario/runner/applications.ts';
+import type { Workload } from '../../scenario/runner/applications.ts';
 import { ownersAmong } from '../copy/owners.ts';
 import { pathOf } from '../copy/types.ts';
 import type { Snapshot } from '../copy/types.ts';

@@ -11,7 +11,7 @@ import { requestOf } from '../../../cluster/objects/requests.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { StatefulSet } from '../../../cluster/objects/workloads.ts';
 import type { Failure } from '../../../sdk/rehearsal.ts';
-import { createHeap } from '../../ports/heap.ts';
+import { createHeap } from '../../world/ports/heap.ts';
 import type { Budget } from './budgets.ts';
 import { outageOf } from './evictions.ts';
 import type { Outage } from './evictions.ts';

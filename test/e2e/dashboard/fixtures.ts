@@ -2,7 +2,7 @@
 
 import { startGateway } from '../../../runtime/dashboard/gateway.ts';
 import { createRehearsals } from '../../../runtime/dashboard/rehearsals.ts';
-import { scalePlan } from '../../../sim/scale.ts';
+import { scalePlan } from '../../../sim/swarm/scale.ts';
 import { createScene, deployment, deploymentsPath, isReady } from '../../scenario/world.ts';
 
 export const markup = '<img src=x onerror=alert(1)>';

@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { requestOf } from '../../../cluster/objects/requests.ts';
 import { createRandom } from '../../../cluster/random.ts';
-import { BadInput } from '../../../sim/artefact.ts';
+import { BadInput } from '../../../sim/world/artefact.ts';
 import { parseDate, parseNumber } from '../../../sim/lab/traces/cells.ts';
 import { readTrace, sha256 } from '../../../sim/lab/traces/csv.ts';
 import { lanlFailures, replayLanl } from '../../../sim/lab/traces/lanl.ts';

@@ -9,7 +9,7 @@ import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ContainersPort, SandboxSpec } from '../../../../cluster/ports.ts';
 import { get } from '../../../../cluster/state/query.ts';
-import { createSimContainers } from '../../../../sim/ports/containers.ts';
+import { createSimContainers } from '../../../../sim/world/ports/containers.ts';
 import type { TranscriptCommand } from '../../../transcript.ts';
 import { createKubeletWorld, podLine, startWallMs } from './kubelet-world.ts';
 import type { KubeletWorld } from './kubelet-world.ts';

@@ -17,8 +17,8 @@ import { createKubelet } from '../../../../actors/agents/kubelet/kubelet.ts';
 import type { Kubelet } from '../../../../actors/agents/kubelet/kubelet.ts';
 import { createRecorder } from '../../../../actors/core/recorder.ts';
 import type { NodeCapacity, PeerServices, RuntimeResult, SubmitOutcome } from '../../../../actors/core/services.ts';
-import { createSimContainers, createSimHost } from '../../../../sim/ports/containers.ts';
-import type { ContainerFaults, SimHost } from '../../../../sim/ports/containers.ts';
+import { createSimContainers, createSimHost } from '../../../../sim/world/ports/containers.ts';
+import type { ContainerFaults, SimHost } from '../../../../sim/world/ports/containers.ts';
 
 export const startWallMs = Date.parse('2026-11-24T08:00:00Z');
 

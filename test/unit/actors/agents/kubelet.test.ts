@@ -9,7 +9,7 @@ import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
 import { podsOnNode } from '../../../../cluster/state/query.ts';
-import { noFaults } from '../../../../sim/ports/containers.ts';
+import { noFaults } from '../../../../sim/world/ports/containers.ts';
 import { transcripts } from '../../../transcript.ts';
 import { kubeletCommands } from './kubelet-commands.ts';
 import { createKubeletWorld, podLine, startWallMs } from './kubelet-world.ts';

@@ -11,7 +11,7 @@ import { applyEntry } from '../../../../cluster/state/apply.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { createState } from '../../../../cluster/state/state.ts';
 import { encodeCommand } from '../../../../cluster/wire.ts';
-import { createSimStorage } from '../../../../sim/ports/volumes.ts';
+import { createSimStorage } from '../../../../sim/world/ports/volumes.ts';
 
 export function createVolumesWorld(ports = {}, kubelet = {}) {
   const clock = new SimulatedClock();

@@ -4,8 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { builtInPolicies, checkPolicy } from '../../../../actors/leader/scheduler/policies.ts';
 import { loadSchedulingPolicy, policySetting } from '../../../../runtime/peer/scheduling-policy.ts';
-import { loadPolicy } from '../../../../sim/policy/load.ts';
-import { startProgram } from '../../../../sim/policy/program.ts';
+import { loadPolicy } from '../../../../sim/world/policy/load.ts';
+import { startProgram } from '../../../../sim/world/policy/program.ts';
 import { patch } from '../../actors/leader/leader-world.ts';
 import { apart, asking, cluster, term } from '../../actors/leader/scheduler/placement-world.ts';
 

@@ -9,11 +9,11 @@ import { claimKey, claimNamesOf, volumeKey } from '../../../../../cluster/object
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import { get } from '../../../../../cluster/state/query.ts';
-import { missingReason, podsOf } from '../../../../../sim/runner/applications.ts';
-import type { Workload } from '../../../../../sim/runner/applications.ts';
-import type { Cluster } from '../../../../../sim/runner/cluster.ts';
-import { budgetsOf } from '../../../../../sim/runner/measure.ts';
-import type { ApplicationResult } from '../../../../../sim/runner/result.ts';
+import { missingReason, podsOf } from '../../../../../sim/scenario/runner/applications.ts';
+import type { Workload } from '../../../../../sim/scenario/runner/applications.ts';
+import type { Cluster } from '../../../../../sim/scenario/runner/cluster.ts';
+import { budgetsOf } from '../../../../../sim/scenario/runner/measure.ts';
+import type { ApplicationResult } from '../../../../../sim/scenario/runner/result.ts';
 import { memoryText } from '../../../../../sim/rehearse/model/obstacles.ts';
 import type { Failure, Obstacle, Outcome } from '../../../../../sim/rehearse/report.ts';
 import { fenceAnnotation, fenceLeaseKey } from '../../../../../cluster/objects/fencing.ts';

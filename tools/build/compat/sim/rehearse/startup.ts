@@ -2,8 +2,8 @@
 
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import type { Startup } from '../../../../../sim/rehearse/report.ts';
-import { applicationId, applicationOf, isAvailable } from '../../../../../sim/runner/applications.ts';
-import type { Cluster } from '../../../../../sim/runner/cluster.ts';
+import { applicationId, applicationOf, isAvailable } from '../../../../../sim/scenario/runner/applications.ts';
+import type { Cluster } from '../../../../../sim/scenario/runner/cluster.ts';
 
 /** Fills the returned map as a simulated cluster starts: the time of each application's slowest pod. */
 export function recordStartups(cluster: Cluster): ReadonlyMap<string, Startup> {

@@ -1,0 +1,61 @@
+// The file that repeats a finding.
+
+import { z } from 'zod';
+import { BadInput } from '../world/artefact.ts';
+import { readChecked } from '../scenario/file.ts';
+import type { OperatorFault } from './records.ts';
+import type { Stage } from './stages.ts';
+
+const stage = z.int().min(0);
+
+const planSchema = z.strictObject({
+  kind: z.literal('OperatorFaultPlan', 'expected a plan that `shoal sim test` has saved'),
+  version: z.literal(1),
+  finding: z.string().optional(),
+  /** The titles of the scenario's stages, which the fault refers to by position. */
+  stages: z.array(z.string()),
+  fault: z
+    .discriminatedUnion('type', [
+      z.strictObject({
+        type: z.enum(['crash', 'lost-reply']),
+        stage,
+        verb: z.enum(['create', 'update', 'delete']),
+        object: z.string().regex(/^[^/]+\/[^/]+\/[^/]*\/[^/]+$/, 'expected GROUP/RESOURCE/NAMESPACE/NAME'),
+        isStatus: z.boolean(),
+        nth: z.int().min(1),
+      }),
+      z.strictObject({
+        type: z.literal('stale-view'),
+        stage,
+        resource: z.string(),
+        viewStage: stage,
+        viewAfter: z.string().nullable(),
+      }),
+      z.strictObject({ type: z.literal('missed-events'), stage: stage.min(1), lastStage: stage, resource: z.string() }),
+      z.strictObject({ type: z.literal('downtime'), stage: stage.min(1), lastStage: stage }),
+    ])
+    .refine(
+      (fault) => !('lastStage' in fault) || fault.lastStage >= fault.stage,
+      '"lastStage" must not be before "stage"',
+    ),
+});
+
+export function planText(fault: OperatorFault, stages: readonly Stage[], finding: string): string {
+  return `${JSON.stringify({ kind: 'OperatorFaultPlan', version: 1, finding, stages: stages.map(({ title }) => title), fault }, null, 2)}\n`;
+}
+
+/** Throws `BadInput` unless the scenario begins with the stages that the fault needs. */
+export function readPlan(file: string, stages: readonly Stage[]): OperatorFault {
+  const {
+    value: { fault, stages: titles },
+    locate,
+  } = readChecked(file, planSchema);
+  for (let i = 0; i <= ('lastStage' in fault ? fault.lastStage : fault.stage); i += 1) {
+    if (titles[i] !== undefined && titles[i] === stages[i]?.title) continue;
+    throw new BadInput(
+      `${locate(['stages', i])}: the plan is for another scenario: it has ${titles[i] ?? 'nothing'} ` +
+        `where this one has ${stages[i]?.title ?? 'nothing'}`,
+    );
+  }
+  return fault;
+}

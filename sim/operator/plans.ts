@@ -1,0 +1,142 @@
+// Derives the faults worth trying from the clean runs, the likeliest to expose a bug first.
+
+import { splitKey } from '../../cluster/ids.ts';
+import type { ObjectKey } from '../../cluster/ids.ts';
+import { get } from '../../cluster/state/query.ts';
+import type { Baseline } from './baseline.ts';
+import type { OperatorFault, Run, Write } from './records.ts';
+
+interface Candidate {
+  readonly fault: OperatorFault;
+  /** From 0 to 100. */
+  readonly score: number;
+  /** Candidates of one family tend to exercise the same code. */
+  readonly family: string;
+}
+
+/** What each earlier candidate of the same family, and of the same type, takes off a score. */
+const familyPenalty = 20,
+  typePenalty = 2;
+
+export function derivePlans(baseline: Baseline): OperatorFault[] {
+  const run = baseline.runs[0] as Run;
+  const all = [...afterWrites(baseline, run), ...staleViews(baseline, run), ...missedStates(run)];
+  const distinct = new Map(all.sort((a, b) => a.score - b.score).map((each) => [JSON.stringify(each.fault), each]));
+  const counts = new Map<string, number>();
+  const countOf = (name: string): number => counts.set(name, (counts.get(name) ?? -1) + 1).get(name) ?? 0;
+  const byScore = (a: Candidate, b: Candidate): number => b.score - a.score;
+  return [...distinct.values()]
+    .sort(byScore)
+    .map((each) => ({ ...each, score: each.score - familyPenalty * countOf(each.family) }))
+    .sort(byScore)
+    .map((each) => ({ ...each, score: each.score - typePenalty * countOf(each.fault.type) }))
+    .sort(byScore)
+    .map(({ fault }) => fault);
+}
+
+const resourceOf = (key: ObjectKey): string => splitKey(key).resource;
+
+function* afterWrites(baseline: Baseline, run: Run): Generator<Candidate> {
+  const labelOf = ({ stage, verb, key, isStatus }: Write): string =>
+    `${stage} ${verb} ${baseline.idOf(key)} ${isStatus}`;
+  const groups = baseline.runs.map(({ writes }) => Map.groupBy(writes, labelOf));
+  const firstStage = run.writes[0]?.stage;
+  for (const [i, write] of run.writes.entries()) {
+    const { stage, verb, key, isStatus } = write,
+      object = baseline.idOf(key),
+      label = labelOf(write);
+    const nth = (groups[0]?.get(label)?.indexOf(write) ?? 0) + 1;
+    // A write that only some runs make is not a dependable place for a fault.
+    if (groups.some((group) => (group.get(label)?.length ?? 0) < nth)) continue;
+    const hasSequel = run.writes.slice(i + 1).some((later) => later.stage === stage && !later.isStatus);
+    const isRandom = verb === 'create' && (object !== key || baseline.varies(stage, key));
+    // A write is risky if it destroys the evidence of unfinished work, or can't be repeated with the same result.
+    const risk = isRandom
+      ? object === key
+        ? 65
+        : 85
+      : verb === 'delete'
+        ? 85
+        : verb === 'update'
+          ? isStatus
+            ? 45
+            : 50
+          : 40;
+    const score = (hasSequel || isRandom ? risk : risk - 35) + (stage === firstStage ? 0 : 10);
+    const trigger = { stage, verb, object, isStatus, nth },
+      family = `${verb} ${resourceOf(key)} ${isStatus}`;
+    yield { fault: { type: 'crash', ...trigger }, score, family };
+    yield { fault: { type: 'lost-reply', ...trigger }, score: score - 5, family };
+  }
+}
+
+function* staleViews(baseline: Baseline, run: Run): Generator<Candidate> {
+  const cached = run.cached as ReadonlySet<string>;
+  const destroys = (from: number, to: number): boolean =>
+    run.writes.some(({ stage, verb }) => verb === 'delete' && stage >= from && stage <= to);
+  const view = (
+    resource: string,
+    viewStage: number,
+    viewAfter: string | null,
+    stage: number,
+    score: number,
+  ): Candidate => ({
+    fault: { type: 'stale-view', stage, resource, viewStage, viewAfter },
+    // An operator that deletes in response to a change may do so again when it sees the change undone.
+    score: score + (destroys(viewStage, stage) ? 25 : 0),
+    family: `stale ${resource} ${viewAfter === null}`,
+  });
+  for (const change of run.changes.filter(({ key }) => cached.has(resourceOf(key)))) {
+    const { stage, key, verb } = change,
+      next = nextChange(run, change);
+    yield view(resourceOf(key), stage, null, stage, verb === 'update' ? 65 : 45);
+    if (next !== undefined && baseline.idOf(key) === key)
+      yield view(resourceOf(key), stage, key, next.stage, verb === 'delete' ? 70 : 40);
+  }
+  for (const { stage, key, verb } of run.writes.filter((write) => cached.has(resourceOf(write.key)))) {
+    const isRandom = verb === 'create' && (baseline.idOf(key) !== key || baseline.varies(stage, key));
+    yield view(resourceOf(key), stage, null, stage, isRandom ? 55 : 25);
+  }
+}
+
+function* missedStates(run: Run): Generator<Candidate> {
+  const watched = run.watched as ReadonlySet<string>;
+  function* blind(resource: string, stage: number, lastStage: number, score: number): Generator<Candidate> {
+    const family = `missed ${stage} ${lastStage}`;
+    if (watched.has(resource)) yield { fault: { type: 'missed-events', stage, lastStage, resource }, score, family };
+    yield { fault: { type: 'downtime', stage, lastStage }, score: score - 1, family };
+  }
+  for (const change of run.changes) {
+    const { stage, key, verb, object, fields } = change,
+      next = nextChange(run, change);
+    const isHeld = verb === 'delete' && (object.metadata.finalizers ?? []).length > 0;
+    yield* blind(resourceOf(key), stage, stage, verb === 'delete' && !isHeld ? 75 : 25);
+    if (next?.stage !== stage + 1 || isHeld) continue;
+    // An intermediate state matters if the next step erases it.
+    const overlaps = next.fields.some((field) =>
+      fields.some((each) => each.startsWith(field) || field.startsWith(each)),
+    );
+    if (verb === 'delete' || next.verb === 'delete' || overlaps) {
+      yield* blind(resourceOf(key), stage, next.stage, next.verb === 'delete' ? 40 : 85);
+    }
+  }
+  // The cluster has intermediate states of its own, such as a pod that is terminating.
+  for (const [stage, { deletions }] of run.checkpoints.entries()) {
+    const before = run.checkpoints[stage - 1];
+    for (const [key, count] of deletions) {
+      if (before === undefined || get(before.state, key) === null || count === before.deletions.get(key)) continue;
+      const resource = resourceOf(key),
+        isOwn = run.writes.some((write) => write.stage === stage && write.key === key);
+      if (!watched.has(resource)) continue;
+      const score = resource === 'core/pods' && !isOwn ? 60 : 20;
+      yield {
+        fault: { type: 'missed-events', stage, lastStage: stage, resource },
+        score,
+        family: `missed ${resource}`,
+      };
+    }
+  }
+}
+
+const nextChange = ({ changes }: Run, { key, stage }: Write): Write | undefined =>
+  changes.find((later) => later.key === key && later.stage > stage);

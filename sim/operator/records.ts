@@ -1,0 +1,104 @@
+// What one run of an operator leaves behind, and the faults that a run can have.
+
+import type { ObjectKey, ResourceName } from '../../cluster/ids.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
+import type { State } from '../../cluster/state/state.ts';
+
+/** A write that changed something. */
+export interface Write {
+  readonly stage: number;
+  readonly verb: 'create' | 'update' | 'delete';
+  readonly key: ObjectKey;
+  readonly object: KubeObject;
+  /** Only for an update: the paths of the fields that it changed, without times and the like. */
+  readonly fields: readonly string[];
+  /** Whether it went to the status subresource. */
+  readonly isStatus: boolean;
+}
+
+/** The cluster at the end of a stage. */
+export interface Checkpoint {
+  readonly state: State;
+  /** The objects that the operator or the scenario has written so far. Only these are compared. */
+  readonly written: ReadonlySet<ObjectKey>;
+  /** How many objects of each key anyone has deleted so far. */
+  readonly deletions: ReadonlyMap<ObjectKey, number>;
+}
+
+/** Stages count from 0, the operator's start. An `object` is a key, with `*` for a name that is random. */
+export type OperatorFault =
+  /** Strikes once the `nth` such write of the stage has taken effect. */
+  | {
+      readonly type: 'crash' | 'lost-reply';
+      readonly stage: number;
+      readonly verb: Write['verb'];
+      readonly object: string;
+      readonly isStatus: boolean;
+      readonly nth: number;
+    }
+  /**
+   * Once `stage` has settled, the operator restarts and reads `resource` from a cache that stopped at the start of
+   * `viewStage`, or just after that stage changed `viewAfter`.
+   */
+  | {
+      readonly type: 'stale-view';
+      readonly stage: number;
+      readonly resource: string;
+      readonly viewStage: number;
+      readonly viewAfter: string | null;
+    }
+  /** Its watches of `resource` stall from `stage` through `lastStage`, and then expire. */
+  | { readonly type: 'missed-events'; readonly stage: number; readonly lastStage: number; readonly resource: string }
+  /** It is not running from `stage` through `lastStage`. */
+  | { readonly type: 'downtime'; readonly stage: number; readonly lastStage: number };
+
+export interface Symptom {
+  readonly type: 'end-state' | 'wrong-deletion' | 'never-settles' | 'stuck' | 'exits' | 'expectation';
+  readonly stage: number;
+  /** One line, without a full stop. */
+  readonly headline: string;
+  readonly details: readonly string[];
+  /** Equal for symptoms that are probably the same bug. */
+  readonly signature: string;
+}
+
+export interface Run {
+  readonly checkpoints: Checkpoint[];
+  readonly writes: Write[];
+  /** What the scenario's steps changed. */
+  readonly changes: Write[];
+  /** Every key that existed at some time. */
+  readonly keys: Set<ObjectKey>;
+  readonly watched: Set<ResourceName>;
+  /** What the operator watched by the end of its start-up. */
+  startupWatches: ReadonlySet<ResourceName>;
+  /** What it read with `resourceVersion=0`, which allows a stale answer. */
+  readonly cached: Set<ResourceName>;
+  /** The longest silence after which it went on writing. */
+  longestPauseMs: number;
+  readonly unscriptedExecs: Set<string>;
+  /** Null until the fault strikes. `writes` is the number that preceded it. */
+  struck: { readonly stage: number; readonly writes: number; readonly state: State } | null;
+  symptom: Symptom | null;
+  /** Whether the machine held up the simulator, which may have caused the symptom. */
+  hasStalled: boolean;
+}
+
+export const newRun = (): Run => ({
+  checkpoints: [],
+  writes: [],
+  changes: [],
+  keys: new Set(),
+  watched: new Set(),
+  startupWatches: new Set(),
+  cached: new Set(),
+  longestPauseMs: 0,
+  unscriptedExecs: new Set(),
+  struck: null,
+  symptom: null,
+  hasStalled: false,
+});
+
+/** `StatefulSet db`, or `StatefulSet shop/db` outside the default namespace. */
+export const nameOf = ({ kind, metadata: { namespace = 'default', name } }: KubeObject): string =>
+  `${kind} ${namespace === 'default' ? '' : `${namespace}/`}${name}`;

@@ -1,0 +1,226 @@
+// Runs an operator without faults, then under each derived fault in turn, and confirms what it finds.
+
+import { join } from 'node:path';
+import { BadInput } from '../world/artefact.ts';
+import { operatorLimits } from '../serve/limits.ts';
+import { createBaseline } from './baseline.ts';
+import type { Baseline } from './baseline.ts';
+import { derivePlans } from './plans.ts';
+import type { OperatorFault, Run, Symptom } from './records.ts';
+import { describeFault, storyOf } from './story.ts';
+import { runTrial } from './trial.ts';
+import type { Bench, Trial } from './trial.ts';
+
+export interface SearchOptions {
+  readonly budgetMs: number;
+  readonly settleMs: number;
+  readonly repeat: number;
+  readonly failFast: boolean;
+  /** Try only this. */
+  readonly plan: OperatorFault | null;
+  /** The folder for logs. */
+  readonly out: string;
+  readonly onProgress: (done: number, of: number, doing: string) => void;
+  readonly onFinding: (finding: Finding) => void;
+}
+
+export interface Finding {
+  /** From 1. */
+  readonly number: number;
+  /** Null if the operator fails without any. */
+  readonly fault: OperatorFault | null;
+  readonly symptom: Symptom;
+  readonly story: readonly string[];
+  readonly logFile: string;
+  /** In how many of `runs` runs of this fault the symptom appeared. */
+  readonly seen: number;
+  readonly runs: number;
+}
+
+export interface Attempt {
+  readonly fault: OperatorFault | null;
+  readonly title: string;
+  /** `not-reached`: the operator didn't make the write or the read that the fault needs. */
+  readonly outcome: 'passed' | 'failed' | 'not-reached' | 'not-tried';
+  readonly ms: number;
+  readonly finding?: Finding;
+}
+
+export interface SearchResult {
+  /** The first stands for the clean runs. */
+  readonly attempts: readonly Attempt[];
+  readonly findings: readonly Finding[];
+  readonly notes: readonly string[];
+}
+
+type LoggedRun = Run & { readonly logFile: string };
+
+/** Two, with different seeds, tell random values from fixed ones. Later runs add to them until their fault strikes. */
+const cleanRunCount = 2;
+
+export async function search(bench: Bench, options: SearchOptions): Promise<SearchResult> {
+  const { scenario, stages } = bench,
+    startedAt = performance.now();
+  const findings: Finding[] = [],
+    attempts: Attempt[] = [],
+    notes: string[] = [];
+  /** The signatures of symptoms that appeared before any fault. */
+  const unprovoked: string[] = [];
+  const controlled = new Set<number>();
+  let baseline: Baseline | null = null,
+    settleMs = options.settleMs,
+    runCount = 0;
+
+  async function trial(fault: OperatorFault | null, more: Partial<Trial> = {}): Promise<LoggedRun> {
+    const run = await trialOnce(fault, more);
+    // An operator that is starved of CPU time loses its lease and exits, through no fault of its own.
+    const isDoubtful = run.hasStalled || (run.symptom?.type === 'exits' && run.struck === null);
+    if (!isDoubtful) return run;
+    const again = await trialOnce(fault, more);
+    if (again.hasStalled && again.symptom?.type === 'exits' && again.struck === null) {
+      throw new BadInput(
+        `this machine is too busy: the simulator was held up for seconds, and the operator exited. See ${again.logFile}`,
+      );
+    }
+    if (again.symptom === null)
+      notes.push(`In ${run.logFile}, ${run.symptom?.headline}. That didn't repeat, and may be due to a busy machine.`);
+    return again;
+  }
+
+  async function trialOnce(fault: OperatorFault | null, more: Partial<Trial>): Promise<LoggedRun> {
+    const logFile = join(options.out, `run-${String((runCount += 1)).padStart(3, '0')}.log`);
+    const known = new Set(findings.map(({ symptom }) => symptom.signature));
+    const patienceMs = Math.max(operatorLimits.patienceFactor * options.settleMs, 2 * settleMs);
+    const run = await runTrial(bench, {
+      seed: scenario.seed,
+      logFile,
+      baseline,
+      fault,
+      settleMs,
+      patienceMs,
+      known,
+      ...more,
+    });
+    if (run.struck === null && run.symptom !== null) unprovoked.push(run.symptom.signature);
+    return { ...run, logFile };
+  }
+
+  function report(fault: OperatorFault | null, run: LoggedRun, seen: number, runs: number): Finding {
+    const story = storyOf(fault, run, stages, baseline);
+    const finding = {
+      number: findings.length + 1,
+      fault,
+      symptom: run.symptom as Symptom,
+      story,
+      logFile: run.logFile,
+      seen,
+      runs,
+    };
+    findings.push(finding);
+    options.onFinding(finding);
+    return finding;
+  }
+
+  const reportUnprovoked = (run: LoggedRun): Finding =>
+    report(null, run, unprovoked.filter((signature) => signature === run.symptom?.signature).length, runCount);
+
+  /** An operator that has paused once may pause as long again. */
+  function adaptTo({ longestPauseMs }: Run): void {
+    settleMs = Math.max(settleMs, 1.25 * longestPauseMs);
+  }
+
+  /** Whether the operator also reaches this end state without a fault, if it is given as long. */
+  async function isUsual({ symptom }: Run, checkAgain: () => Promise<Run>): Promise<boolean> {
+    if (symptom?.type !== 'end-state' || controlled.has(symptom.stage)) return false;
+    controlled.add(symptom.stage);
+    const before = baseline?.sampleCount(symptom.stage);
+    const control = await trial(null, { controlStage: symptom.stage, seed: scenario.seed + runCount });
+    adaptTo(control);
+    if (control.longestPauseMs > options.settleMs) {
+      notes.push(
+        `The operator went on after ${Math.round(control.longestPauseMs / 1000)} s of silence. Give --settle more than that.`,
+      );
+    }
+    return baseline?.sampleCount(symptom.stage) !== before && (await checkAgain()).symptom === null;
+  }
+
+  async function attempt(
+    fault: OperatorFault,
+    progress: (doing: string) => void,
+  ): Promise<Pick<Attempt, 'outcome' | 'finding'>> {
+    let run = await trial(fault),
+      runs = 1;
+    // A saved plan is worth all its runs, since its bug may depend on timing.
+    for (; options.plan !== null && run.symptom === null && runs < options.repeat; runs += 1) run = await trial(fault);
+    const { symptom } = run;
+    if (symptom === null) return { outcome: run.struck === null ? 'not-reached' : 'passed' };
+    const earlier = findings.find((each) => each.symptom.signature === symptom.signature);
+    if (earlier !== undefined) return { outcome: 'failed', finding: earlier };
+    if (run.struck === null) return { outcome: 'failed', finding: reportUnprovoked(run) };
+    progress(`checking that ${symptom.headline}`);
+    if (await isUsual(run, () => trial(fault))) return { outcome: 'passed' };
+    const known = new Set([symptom.signature]);
+    let seen = 1;
+    for (; runs < options.repeat; runs += 1)
+      if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
+    return { outcome: 'failed', finding: report(fault, run, seen, runs) };
+  }
+
+  const clean: Run[] = [],
+    title = 'no faults',
+    isCleanOnly = options.budgetMs === 0 && options.plan === null;
+  while (clean.length < (isCleanOnly ? 1 : cleanRunCount)) {
+    options.onProgress(0, 0, `run ${clean.length + 1} without faults`);
+    const run = await trial(null, { seed: scenario.seed + clean.length });
+    if (run.symptom !== null) {
+      const finding = reportUnprovoked(run);
+      const attempted = [
+        { fault: null, title, outcome: 'failed', ms: performance.now() - startedAt, finding } as const,
+      ];
+      return {
+        attempts: attempted,
+        findings,
+        notes: ['No faults were tried, because the operator fails without them.'],
+      };
+    }
+    if (run.writes.length === 0 && !isCleanOnly) {
+      throw new BadInput(
+        'the operator changed nothing, so there is nothing to test. Give it objects to work on in "manifests" or ' +
+          `"changes", or more time with --settle. Its output is in ${run.logFile}`,
+      );
+    }
+    adaptTo(run);
+    clean.push(run);
+  }
+  attempts.push({ fault: null, title, outcome: 'passed', ms: performance.now() - startedAt });
+  if (isCleanOnly) return { attempts, findings, notes };
+
+  baseline = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
+  const plans = options.plan === null ? derivePlans(baseline) : [options.plan];
+  for (const [i, fault] of plans.entries()) {
+    const began = performance.now(),
+      described = describeFault(fault, stages, baseline);
+    const isLate = began - startedAt > options.budgetMs && (i >= operatorLimits.faultsMin || findings.length > 0);
+    const isOver = isLate || (options.failFast && findings.length > 0);
+    const progress = (doing: string): void => options.onProgress(i, plans.length, doing);
+    if (!isOver) progress(described);
+    const result = isOver ? { outcome: 'not-tried' as const } : await attempt(fault, progress);
+    attempts.push({ fault, title: described, ...result, ms: performance.now() - began });
+  }
+  return { attempts, findings, notes: [...notes, ...notesOn(clean[0] as Run)] };
+}
+
+function notesOn({ cached, unscriptedExecs }: Run): string[] {
+  const [command] = unscriptedExecs;
+  return [
+    ...(cached.size > 0
+      ? []
+      : ['Stale views were not tried: the operator never reads with resourceVersion=0, which alone allows them.']),
+    ...(command === undefined
+      ? []
+      : [
+          `Commands run in pods, such as \`${command.slice(0, 60)}\`, succeeded with no output. ` +
+            'The scenario\'s "exec" rules can answer them.',
+        ]),
+  ];
+}

@@ -1,0 +1,112 @@
+// Tells faults and findings in plain English.
+
+import { splitKey } from '../../cluster/ids.ts';
+import type { ObjectKey } from '../../cluster/ids.ts';
+import { everything } from '../../cluster/state/query.ts';
+import { operatorLimits } from '../serve/limits.ts';
+import type { Baseline } from './baseline.ts';
+import { nameOf } from './records.ts';
+import type { OperatorFault, Run, Write } from './records.ts';
+import type { Stage } from './stages.ts';
+
+/** One line, such as `crash after it deletes StatefulSet db during step 2 (…)`. */
+export function describeFault(fault: OperatorFault, stages: readonly Stage[], baseline: Baseline): string {
+  const { titleOf, kindOf } = wordsOf(stages, baseline);
+  switch (fault.type) {
+    case 'crash':
+    case 'lost-reply': {
+      const { resource, name } = splitKey(fault.object as ObjectKey);
+      const object = `${fault.isStatus ? 'the status of ' : ''}${name === '*' ? `a ${kindOf(resource)}` : `${kindOf(resource)} ${name}`}`;
+      const what = `it ${fault.verb}s ${object}${fault.nth > 1 ? ` (time ${fault.nth})` : ''}`;
+      return `${fault.type === 'crash' ? 'crash after' : 'lost reply when'} ${what} during ${titleOf(fault.stage)}`;
+    }
+    case 'stale-view':
+      return `restart after ${titleOf(fault.stage)}, seeing ${staleView(fault, titleOf, kindOf)}`;
+    case 'missed-events':
+      return `no events about ${kindOf(fault.resource)} objects during ${span(fault, titleOf)}`;
+    default:
+      return `down during ${span(fault, titleOf)}`;
+  }
+}
+
+/** Sentences, and the lines of lists, which begin with a dash. */
+export function storyOf(
+  fault: OperatorFault | null,
+  run: Run,
+  stages: readonly Stage[],
+  baseline: Baseline | null,
+): string[] {
+  const details = shortened(run.symptom?.details ?? []);
+  if (fault === null || baseline === null || run.struck === null) return ['No fault was injected.', ...details];
+  const after = [...new Set(run.writes.slice(run.struck.writes).map(writeText))];
+  const { linesShownMax } = operatorLimits;
+  const shown =
+    after.length <= linesShownMax
+      ? after
+      : [...after.slice(0, linesShownMax - 1), `made ${after.length - linesShownMax} other writes`, ...after.slice(-1)];
+  const reaction =
+    after.length === 0 ? ['After that it wrote nothing.'] : ['After that it:', ...shown.map((line) => `- ${line}`)];
+  return [...opening(fault, run.writes[run.struck.writes - 1], wordsOf(stages, baseline)), ...reaction, ...details];
+}
+
+interface Words {
+  titleOf(stage: number): string;
+  kindOf(resource: string): string;
+}
+
+function wordsOf(stages: readonly Stage[], { runs }: Baseline): Words {
+  return {
+    titleOf: (stage) => stages[stage]?.title ?? '',
+    kindOf(resource) {
+      const isOf = ({ key }: { key: string }): boolean => key.startsWith(`${resource}/`);
+      for (const { writes, changes, checkpoints } of runs) {
+        const found =
+          writes.find(isOf) ?? changes.find(isOf) ?? checkpoints.flatMap(({ state }) => everything(state)).find(isOf);
+        if (found !== undefined) return found.object.kind;
+      }
+      return resource;
+    },
+  };
+}
+
+function opening(fault: OperatorFault, trigger: Write | undefined, { titleOf, kindOf }: Words): string[] {
+  const wrote = `During ${titleOf(fault.stage)}, the operator ${trigger === undefined ? 'wrote' : writeText(trigger)}.`;
+  switch (fault.type) {
+    case 'crash':
+      return [wrote, 'It crashed right after that write, and was restarted.'];
+    case 'lost-reply':
+      return [wrote, 'The write took effect, but the connection broke before the reply arrived.'];
+    case 'stale-view':
+      return [
+        `After ${titleOf(fault.stage)} had settled, the operator restarted and reached an API server whose cache was behind.`,
+        `It saw ${staleView(fault, titleOf, kindOf)}.`,
+      ];
+    case 'missed-events':
+      return [
+        `The operator's watch of ${kindOf(fault.resource)} objects stalled during ${span(fault, titleOf)}.`,
+        'The watch then expired, so the operator saw only the final state and none of the events that led to it.',
+      ];
+    default:
+      return [`The operator was down during ${span(fault, titleOf)}, and was then restarted.`];
+  }
+}
+
+const staleView = (
+  { resource, viewStage, viewAfter }: Extract<OperatorFault, { type: 'stale-view' }>,
+  titleOf: Words['titleOf'],
+  kindOf: Words['kindOf'],
+): string =>
+  `${kindOf(resource)} objects as they were just ${viewAfter === null ? 'before' : 'after'} ${titleOf(viewStage)}`;
+
+const span = ({ stage, lastStage }: { stage: number; lastStage: number }, titleOf: Words['titleOf']): string =>
+  stage === lastStage ? titleOf(stage) : `${titleOf(stage)} and ${titleOf(lastStage)}`;
+
+function writeText({ verb, object, fields }: Write): string {
+  const changed = fields.length === 0 ? '' : ` (${fields.slice(0, 2).join(', ')}${fields.length > 2 ? ', …' : ''})`;
+  return `${verb}d ${nameOf(object)}${changed}`;
+}
+
+function shortened(lines: readonly string[]): readonly string[] {
+  const shown = operatorLimits.linesShownMax + 1;
+  return lines.length <= shown + 1 ? lines : [...lines.slice(0, shown), `- and ${lines.length - shown} more`];
+}

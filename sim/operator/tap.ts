@@ -1,0 +1,187 @@
+// Stands between an operator and the cluster. It sees what the operator reads and writes, and delays what it sees.
+
+import { randomUUID } from 'node:crypto';
+import { handle } from '../../cluster/api/handle.ts';
+import { flag } from '../../cluster/api/model/query.ts';
+import type { ResourceRoute } from '../../cluster/api/model/writing.ts';
+import { registryOf } from '../../cluster/api/routing/registry.ts';
+import { route } from '../../cluster/api/routing/route.ts';
+import { objectKey } from '../../cluster/ids.ts';
+import type { RequestId, ResourceName, Revision } from '../../cluster/ids.ts';
+import type { ClientsPort } from '../../cluster/ports.ts';
+import type { ApiRequest } from '../../cluster/protocol/request.ts';
+import { isProblem } from '../../cluster/protocol/status.ts';
+import type { State } from '../../cluster/state/state.ts';
+import type { Change } from '../../cluster/state/types.ts';
+import { changesSince } from '../../cluster/state/watch.ts';
+import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Handler } from '../serve/gateway.ts';
+
+export interface TapHooks {
+  /** Any request. `target` is null if it is not about objects. */
+  request(target: ResourceRoute | null, read: { readonly isWatch: boolean; readonly allowsStale: boolean }): void;
+  /** Called before the reply to a write is sent. Returning false drops the reply and resets the connection. */
+  wrote(changes: readonly Change[], target: ResourceRoute): boolean;
+}
+
+export interface Tap {
+  intercept(request: ApiRequest, client: ClientsPort, cluster: Handler): void;
+  /** Stalls the watches of a resource. With a `view`, reads that allow a stale answer get it from there. */
+  stall(resource: string, view?: State): void;
+  /** Ends the stall: the watches either catch up, or expire so that their client lists again. */
+  resume(how: 'catch-up' | 'expire'): void;
+  /** Whether a read has been answered from the stale view. */
+  servedStale(): boolean;
+}
+
+interface Stalled {
+  readonly client: ClientsPort;
+  readonly backlog: (() => void)[];
+}
+
+const expiredLine = `${JSON.stringify({
+  type: 'ERROR',
+  object: {
+    kind: 'Status',
+    apiVersion: 'v1',
+    metadata: {},
+    status: 'Failure',
+    code: 410,
+    reason: 'Expired',
+    message: 'too old resource version',
+  },
+})}\n`;
+
+export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
+  const stalled = new Map<RequestId, Stalled>();
+  let stall: { readonly resource: string; readonly view: State | undefined } | null = null;
+  let servedStale = false;
+
+  function intercept(request: ApiRequest, client: ClientsPort, pass: Handler): void {
+    const target = targetOf(request.path, cluster.state()),
+      query = new URLSearchParams(request.query);
+    const isRead = request.method === 'GET' || request.method === 'HEAD';
+    const isWatch = isRead && flag(new Map(query), 'watch');
+    // Kubernetes answers every other read from etcd, or from a cache that it knows to be current.
+    const allowsStale = isRead && query.get('resourceVersion') === '0' && target?.subresource === '';
+    hooks.request(target, { isWatch, allowsStale });
+    if (target === null) return pass(request, client);
+    if (!isRead) return pass(request, writing(target, client));
+    const to = isWatch ? watching(target.resourceName, client) : client;
+    if (allowsStale && stall?.resource === target.resourceName && stall.view) readStale(request, stall.view, to, pass);
+    else pass(request, to);
+  }
+
+  function writing(target: ResourceRoute, client: ClientsPort): ClientsPort {
+    const { revision } = cluster.state();
+    return {
+      ...client,
+      // The peer is still handling the commit, which the cluster's state shows only afterwards.
+      respond: (id, response) =>
+        void cluster.loop.after(0, () => {
+          const changes = response.status < 300 ? changesOfWrite(cluster.state(), revision, target, response.body) : [];
+          if (hooks.wrote(changes, target)) client.respond(id, response);
+          else client.breakOff(id);
+        }),
+    };
+  }
+
+  function watching(resource: ResourceName, client: ClientsPort): ClientsPort {
+    function send(id: RequestId, work: () => void): void {
+      if (stall?.resource !== resource) return work();
+      const backlog = stalled.get(id)?.backlog ?? [];
+      stalled.set(id, { client, backlog });
+      backlog.push(work);
+    }
+    return {
+      ...client,
+      chunk: (id, data) => send(id, () => client.chunk(id, data)),
+      end: (id) => send(id, () => client.end(id)),
+    };
+  }
+
+  function readStale(request: ApiRequest, view: State, client: ClientsPort, pass: Handler): void {
+    servedStale = true;
+    const result = handle(request, view, {
+      nowWallMs: cluster.loop.now(),
+      uid: randomUUID,
+      suffix: () => '',
+      peer: { ready: true, notReadyReason: '', serverAddress: '' },
+    });
+    if (result.type === 'response') return client.respond(request.id, result.response);
+    if (result.type !== 'watch') return pass(request, client);
+    // The watch begins with the stale objects, and the peer adds what has changed since.
+    const query = new URLSearchParams(request.query);
+    for (const name of ['sendInitialEvents', 'resourceVersionMatch']) query.delete(name);
+    query.set('resourceVersion', `${view.revision}`);
+    pass(
+      { ...request, query: `${query}` },
+      { ...client, open: (id, status, headers) => client.open(id, status, headers, result.watch.initial) },
+    );
+  }
+
+  return {
+    intercept,
+    servedStale: () => servedStale,
+    stall(resource, view) {
+      stall = { resource, view };
+    },
+    resume(how) {
+      stall = null;
+      for (const [id, { client, backlog }] of stalled) {
+        if (how === 'catch-up') backlog.forEach((work) => work());
+        else {
+          client.chunk(id, expiredLine);
+          client.end(id);
+          // The server forgets a response that has ended, so the peer won't hear of it otherwise.
+          for (const { life } of cluster.world.machines) life?.clients.relay.tell({ type: 'request-closed', id });
+        }
+      }
+      stalled.clear();
+    },
+  };
+}
+
+export function targetOf(path: string, state: State): ResourceRoute | null {
+  const found = route(path, registryOf(state));
+  return !isProblem(found) && found.type === 'resource' ? found : null;
+}
+
+/** The changes that a successful write made. It was sent when the cluster was at revision `since`. */
+export function changesOfWrite(
+  state: State,
+  since: Revision,
+  target: ResourceRoute,
+  responseBody: string,
+): readonly Change[] {
+  if (
+    !['', 'status', 'scale', 'eviction', 'resize', 'approval', 'ephemeralcontainers', 'finalize'].includes(
+      target.subresource,
+    )
+  ) {
+    return [];
+  }
+  const name = target.name || createdName(responseBody);
+  const prefix = objectKey(target.resourceName, target.namespace, name);
+  const changes = changesSince(state, since, prefix);
+  if (changes === 'expired') return [];
+  if (name === '') return changes.filter(beginsDeletion);
+  const own = changes.filter(({ key }) => key === prefix);
+  // A controller may have changed the object again while the reply was on its way.
+  const version = /"resourceVersion":"(\d+)"/.exec(responseBody)?.[1];
+  const change = own.find(({ revision }) => `${revision}` === version) ?? own.find(beginsDeletion) ?? own[0];
+  return change === undefined ? [] : [change];
+}
+
+export const beginsDeletion = ({ type, object, previous }: Change): boolean =>
+  previous?.metadata.deletionTimestamp === undefined &&
+  (type === 'DELETED' || object.metadata.deletionTimestamp !== undefined);
+
+/** Empty if the response is a list, as that of deleting a collection is. */
+function createdName(body: string): string {
+  try {
+    return (JSON.parse(body) as { metadata?: { name?: string } }).metadata?.name ?? '';
+  } catch {
+    return '';
+  }
+}

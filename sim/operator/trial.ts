@@ -1,0 +1,275 @@
+// One run: takes the operator through the scenario's stages on a new cluster, with at most one fault.
+
+import { contentsOf } from '../../cluster/state/state.ts';
+import type { State } from '../../cluster/state/state.ts';
+import { get } from '../../cluster/state/query.ts';
+import type { ObjectKey } from '../../cluster/ids.ts';
+import type { Cluster } from '../scenario/runner/cluster.ts';
+import { watchExpectation } from '../scenario/runner/expectations.ts';
+import { startMeasuring } from '../scenario/runner/measure.ts';
+import type { ProgramSpec, Scenario } from '../scenario/load.ts';
+import { saveKubeconfig } from '../serve/credentials.ts';
+import type { Credentials } from '../serve/credentials.ts';
+import { openGateway } from '../serve/gateway.ts';
+import { operatorLimits } from '../serve/limits.ts';
+import { withLiveCluster } from '../serve/live.ts';
+import type { Baseline, Difference } from './baseline.ts';
+import { createPerformer } from './performance.ts';
+import type { Performance } from './performance.ts';
+import { newRun } from './records.ts';
+import type { OperatorFault, Run } from './records.ts';
+import { createSession, Failure } from './session.ts';
+import type { Session } from './session.ts';
+import type { Stage } from './stages.ts';
+import { createSupervisor } from './supervisor.ts';
+import type { Supervisor } from './supervisor.ts';
+import { endState, neverSettles, stuck, unmet } from './symptoms.ts';
+import type { Place } from './symptoms.ts';
+
+export interface Bench {
+  readonly scenario: Scenario;
+  readonly stages: readonly Stage[];
+  readonly program: ProgramSpec;
+  readonly credentials: Credentials;
+  readonly kubeconfig: string;
+  readonly realTime: boolean;
+  readonly ignore: readonly string[];
+}
+
+export interface Trial {
+  readonly seed: number;
+  readonly logFile: string;
+  /** Null in the first clean runs. */
+  readonly baseline: Baseline | null;
+  readonly fault: OperatorFault | null;
+  /** Silence that ends a stage whose outcome is new. After the fault, `patienceMs` is needed instead. */
+  readonly settleMs: number;
+  readonly patienceMs: number;
+  /** The signatures of symptoms that have outlasted `patienceMs` before. `settleMs` is enough for them. */
+  readonly known: ReadonlySet<string>;
+  /** Makes this a control run: it waits `patienceMs` at this stage, to see if a clean run moves on too, and then ends. */
+  readonly controlStage?: number;
+}
+
+export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
+  const { scenario, credentials, kubeconfig } = bench,
+    run = newRun();
+  const operator = createSupervisor(bench.program, kubeconfig, trial.logFile);
+  const onUnscriptedExec = (command: string): void => void run.unscriptedExecs.add(command);
+  await withLiveCluster({ ...scenario, seed: trial.seed }, { credentials, onUnscriptedExec }, async (cluster, pace) => {
+    pace.start(1, operatorLimits.tickMsMax);
+    const session = createSession(cluster, pace, {
+      ...trial,
+      run,
+      operator,
+      realTime: bench.realTime,
+      ignore: bench.ignore,
+    });
+    const gateway = await openGateway(cluster, pace, { credentials, intercept: session.tap.intercept });
+    try {
+      saveKubeconfig(kubeconfig, credentials, gateway.url);
+      await play({ bench, trial, cluster, session, operator, run });
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      run.symptom = error.symptom;
+      run.hasStalled = session.silence.hasStalled();
+      operator.note(error.message);
+    } finally {
+      await operator.kill();
+      await gateway.close();
+    }
+  }).finally(operator.close);
+  return run;
+}
+
+interface Play {
+  readonly bench: Bench;
+  readonly trial: Trial;
+  readonly cluster: Cluster;
+  readonly session: Session;
+  readonly operator: Supervisor;
+  readonly run: Run;
+}
+
+async function play(context: Play): Promise<void> {
+  const {
+    bench: { scenario, stages },
+    trial: { fault, controlStage },
+    cluster,
+    session,
+    operator,
+    run,
+  } = context;
+  const perform = createPerformer({ ...cluster, client: session.journal.client });
+  const judges = scenario.expect.map((each, i) =>
+    watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
+  );
+  const viewSoFar = fault?.type === 'stale-view' ? captureView(cluster, fault) : null;
+  const blind = fault !== null && 'lastStage' in fault ? fault : null;
+  let measured: ReturnType<typeof startMeasuring> | null = null;
+
+  for (const [number, stage] of stages.entries()) {
+    const place = { stage: number, title: stage.title };
+    session.beginStage(place, stage.lengthMs);
+    const view = viewSoFar?.(number);
+    if (number === 0) await session.restart();
+    if (number === blind?.stage) {
+      session.strike(blind.type === 'downtime' ? 'stopping the operator' : `stalling its watches of ${blind.resource}`);
+      if (blind.type === 'downtime') await operator.kill();
+      else session.tap.stall(blind.resource);
+    }
+    const performance = perform(stage);
+    if (blind !== null && number >= blind.stage && number <= blind.lastStage) {
+      await until(
+        context,
+        place,
+        () => session.silence.ms() >= operatorLimits.briefMs && session.silence.isClusterIdle(),
+      );
+      if (number < blind.lastStage) {
+        // The next step can't be taken behind the operator's back if this one needs the operator.
+        if (!performance.hasActed()) return void (run.struck = null);
+        run.checkpoints.push(session.journal.checkpoint());
+        continue;
+      }
+      if (blind.type === 'downtime') await session.restart();
+      else session.tap.resume('expire');
+      session.silence.reset();
+    }
+    await settle(context, place, performance);
+    if (fault?.type === 'stale-view' && number === fault.stage) {
+      if (!(await showStaleView(context, place, fault.resource, view?.()))) return;
+      await settle(context, place, performance);
+    }
+    run.checkpoints.push(session.journal.checkpoint());
+    if (number === 0) run.startupWatches = new Set(run.watched);
+    if (number === 0 && judges.length > 0) measured = startMeasuring(cluster);
+    if (number === controlStage || (fault !== null && number >= fault.stage && run.struck === null)) return;
+  }
+  const measures = measured?.();
+  const failed = judges
+    .flatMap((judge) => (measures === undefined ? [] : judge(measures)))
+    .filter(({ passed }) => !passed);
+  if (failed.length > 0) throw new Failure(unmet({ stage: stages.length - 1, title: '' }, failed));
+}
+
+/** Returns a function to call as each stage begins, whose result reads the view as far as it is known. */
+function captureView(
+  cluster: Cluster,
+  { viewStage, viewAfter }: Extract<OperatorFault, { type: 'stale-view' }>,
+): (stage: number) => () => State | undefined {
+  let view: State | undefined,
+    current = 0;
+  cluster.events.on('commit', (changes) => {
+    if (current === viewStage && changes.some(({ key }) => key === viewAfter)) view ??= contentsOf(cluster.state());
+  });
+  return (stage) => {
+    current = stage;
+    if (stage === viewStage && viewAfter === null) view = contentsOf(cluster.state());
+    return () => view;
+  };
+}
+
+/** Restarts the operator on a cache that lags, and lets that catch up. False if the operator never read from it. */
+async function showStaleView(context: Play, place: Place, resource: string, view: State | undefined): Promise<boolean> {
+  const { session, operator, run, trial } = context,
+    { tap, silence } = session;
+  if (view === undefined) return false;
+  await operator.kill();
+  session.strike(`serving ${resource} as of revision ${view.revision}`);
+  tap.stall(resource, view);
+  await session.restart();
+  await until(
+    context,
+    place,
+    () =>
+      session.isConnected() &&
+      silence.ms() >= (session.isUp() && tap.servedStale() ? operatorLimits.afterFaultBriefMs : trial.settleMs),
+  );
+  operator.note('the cache catches up');
+  tap.resume('catch-up');
+  silence.reset();
+  if (!tap.servedStale()) run.struck = null;
+  return tap.servedStale();
+}
+
+/** Waits until the stage's outcome is final, and throws `Failure` if it is wrong. */
+async function settle(context: Play, place: Place, performance: Performance): Promise<void> {
+  const {
+    bench,
+    trial: { baseline, settleMs, patienceMs, known, controlStage },
+    cluster,
+    session,
+    run,
+  } = context;
+  const { silence, journal } = session;
+  let comparedAt = -1,
+    differences: Difference[] = [];
+
+  await until(context, place, () => {
+    const silentMs = silence.ms(),
+      isFaulty = run.struck !== null;
+    // What the operator does about a fault may come late, and after the last stage nobody would see it.
+    const mayActLate = isFaulty && (run.struck?.stage === place.stage || place.stage === bench.stages.length - 1);
+    const briefMs = mayActLate ? Math.min(settleMs, operatorLimits.afterFaultBriefMs) : operatorLimits.briefMs;
+    if (silentMs < briefMs || !session.isConnected() || !silence.isClusterIdle()) return false;
+    if (baseline !== null && comparedAt !== cluster.state().revision) {
+      comparedAt = cluster.state().revision;
+      differences = baseline.differences(place.stage, journal.checkpoint()).filter((each) => !isExcused(context, each));
+    }
+    const obstacle = performance.obstacle(),
+      isUsual = baseline !== null && differences.length === 0;
+    if (place.stage === controlStage && silentMs < patienceMs) return false;
+    if (obstacle === null && isUsual && session.isUp()) return true;
+    if (silentMs < settleMs) return false;
+    // A wait may be for a passing state, which the fault has skipped.
+    if (isFaulty && isUsual && performance.hasActed()) return true;
+    if (!isFaulty && obstacle === null) {
+      baseline?.add(place.stage, journal.checkpoint());
+      return true;
+    }
+    const symptom =
+      obstacle === null || (isFaulty && performance.hasActed())
+        ? endState(place, differences, Math.max(silentMs, patienceMs))
+        : stuck(place, obstacle.step, obstacle.reason, Math.max(silentMs, patienceMs));
+    const limitMs = isFaulty ? patienceMs : Math.max(patienceMs, operatorLimits.waitMs);
+    if (silentMs >= limitMs || known.has(symptom.signature)) throw new Failure(symptom);
+    return false;
+  });
+}
+
+/** An operator that never saw a stage has no reason to create what only that stage called for. */
+function isExcused({ trial: { fault, baseline } }: Play, { id, isMissing }: Difference): boolean {
+  if (!isMissing || fault === null || !('lastStage' in fault) || fault.lastStage === fault.stage) return false;
+  return (
+    baseline?.runs.some(({ checkpoints, writes }) => {
+      const before = checkpoints[fault.stage - 1],
+        after = checkpoints[fault.stage];
+      const isNew = (key: ObjectKey): boolean =>
+        before !== undefined &&
+        after !== undefined &&
+        get(before.state, key) === null &&
+        get(after.state, key) !== null;
+      return writes.some(({ key }) => baseline.idOf(key) === id && isNew(key));
+    }) ?? false
+  );
+}
+
+async function until({ session, run, trial }: Play, place: Place, isDone: () => boolean): Promise<void> {
+  const { silence } = session,
+    { stageMsMax, waitMs } = operatorLimits;
+  const sinceMs = silence.stageMs(),
+    writesBefore = run.writes.length;
+  while (!isDone()) {
+    await session.tick();
+    const elapsedMs = silence.stageMs() - sinceMs,
+      last = run.writes.at(-1),
+      count = run.writes.length - writesBefore;
+    // Silence that has begun is allowed to run its course.
+    if (elapsedMs - silence.ms() < Math.max(stageMsMax, waitMs, 3 * trial.patienceMs)) continue;
+    throw new Failure(
+      last !== undefined && count > 0
+        ? neverSettles(place, last, count, elapsedMs)
+        : stuck(place, place.title, 'the cluster was still changing by itself', 0),
+    );
+  }
+}

@@ -1,0 +1,140 @@
+// Finds the applications in a cluster's state. An application is a long-running workload that no other workload
+// controls: a Deployment, StatefulSet, DaemonSet, ReplicaSet or bare pod.
+
+import { objectKey, resourceName } from '../../../cluster/ids.ts';
+import type { ResourceName } from '../../../cluster/ids.ts';
+import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type {
+  Condition,
+  KubeEvent,
+  KubeObject,
+  LabelSelector,
+  Pod,
+  PodTemplateSpec,
+} from '../../../cluster/objects/types.ts';
+import { dependents, get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Cluster } from './cluster.ts';
+
+export interface Workload extends KubeObject {
+  readonly spec: {
+    readonly replicas?: number;
+    readonly minReadySeconds?: number;
+    readonly selector?: LabelSelector;
+    readonly template?: PodTemplateSpec;
+  };
+  readonly status?: { readonly conditions?: readonly Condition[]; readonly updatedReplicas?: number };
+}
+
+export interface ReplicaCounts {
+  readonly desired: number;
+  /** Replicas that clients can use. */
+  readonly ready: number;
+  /** Replicas that the API calls ready. It lags behind a failure. */
+  readonly reported: number;
+}
+
+const workloadResources = new Map<string, ResourceName>([
+  ['apps/v1/Deployment', resources.deployments],
+  ['apps/v1/StatefulSet', resourceName('apps/statefulsets')],
+  ['apps/v1/DaemonSet', resourceName('apps/daemonsets')],
+  ['apps/v1/ReplicaSet', resources.replicaSets],
+  ['batch/v1/Job', resources.jobs],
+  ['v1/Pod', resources.pods],
+]);
+
+const resourceOf = ({ apiVersion, kind }: Omit<KubeObject, 'metadata'>): ResourceName | undefined =>
+  workloadResources.get(`${apiVersion}/${kind}`);
+
+export const isWorkload = (object: Omit<KubeObject, 'metadata'>): boolean => resourceOf(object) !== undefined;
+
+/** `default/Deployment/web`. */
+export const applicationId = ({ kind, metadata }: KubeObject): string =>
+  `${metadata.namespace}/${kind}/${metadata.name}`;
+
+export const listApplications = (state: State): Workload[] =>
+  [...workloadResources.values()]
+    .flatMap((resource) => list<Workload>(state, resource))
+    .filter((workload) => applicationOf(state, workload) === workload);
+
+/** The application that the object is, or is part of. */
+export function applicationOf(state: State, object: KubeObject): Workload | null {
+  if (!isWorkload(object) || runsToCompletion(object)) return null;
+  const reference = controllerOf(object);
+  const resource = reference === null ? undefined : resourceOf(reference);
+  const canBeControlled =
+    object.kind === 'Pod'
+      ? reference?.kind !== 'Pod'
+      : object.kind === 'ReplicaSet' && reference?.kind === 'Deployment';
+  if (reference === null || resource === undefined || !canBeControlled) return object as Workload;
+  const owner = get(state, objectKey(resource, object.metadata.namespace ?? '', reference.name));
+  return owner === null ? null : applicationOf(state, owner);
+}
+
+/** The stored version, or null once it is deleted. */
+export function currentVersion(state: State, workload: Workload): Workload | null {
+  const resource = resourceOf(workload);
+  const { namespace = '', name } = workload.metadata;
+  return resource === undefined ? null : get<Workload>(state, objectKey(resource, namespace, name));
+}
+
+export function podsOf(state: State, workload: Workload): Pod[] {
+  const owned = (owner: KubeObject, kind: string): KubeObject[] =>
+    dependents(state, owner.metadata.uid)
+      .map(({ object }) => object)
+      .filter((object) => object.kind === kind);
+  if (workload.kind === 'Pod') return [currentVersion(state, workload) ?? []].flat() as Pod[];
+  return [workload, ...owned(workload, 'ReplicaSet')].flatMap((owner) => owned(owner, 'Pod')) as Pod[];
+}
+
+/** Work that is meant to end has no replicas to keep up. */
+export const runsToCompletion = (workload: KubeObject): boolean =>
+  workload.kind === 'Job' || (workload.kind === 'Pod' && (workload as Pod).spec.restartPolicy !== 'Always');
+
+export const isAvailable = (cluster: Cluster, pod: Pod): boolean =>
+  isActive(pod) && isReady(pod) && !cluster.offline.has(pod.spec.nodeName ?? '') && cluster.programs.isServing(pod);
+
+export function countReplicas(cluster: Cluster, workload: Workload): ReplicaCounts {
+  const pods = podsOf(cluster.state(), workload);
+  return {
+    desired: desiredReplicas(cluster, workload, pods),
+    ready: pods.filter((pod) => isAvailable(cluster, pod)).length,
+    reported: pods.filter((pod) => isActive(pod) && isReady(pod)).length,
+  };
+}
+
+function desiredReplicas(cluster: Cluster, workload: Workload, pods: readonly Pod[]): number {
+  // An evicted bare pod is missing, whereas a deleted workload is no longer wanted.
+  if (workload.kind === 'Pod') return 1;
+  const current = currentVersion(cluster.state(), workload);
+  if (current === null) return 0;
+  // A node that is down needs no daemon.
+  if (workload.kind === 'DaemonSet') return pods.filter(({ spec }) => !cluster.offline.has(spec.nodeName ?? '')).length;
+  return current.spec.replicas ?? 1;
+}
+
+/** Why a replica is missing, in the words of the scheduler, kubelet or controller. */
+export function missingReason(cluster: Cluster, workload: Workload): string {
+  const pod = podsOf(cluster.state(), workload).find((each) => isActive(each) && !isAvailable(cluster, each));
+  if (pod === undefined) {
+    const conditions = currentVersion(cluster.state(), workload)?.status?.conditions;
+    return (
+      conditionOf(conditions, 'ReplicaFailure')?.message ?? lastWarning(cluster, workload) ?? 'it has too few pods'
+    );
+  }
+  const { conditions, initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const waiting = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.waiting?.message);
+  return (
+    conditionOf(conditions, 'PodScheduled')?.message ??
+    waiting?.state?.waiting?.message ??
+    lastWarning(cluster, pod) ??
+    `pod ${pod.metadata.name} is not ready`
+  );
+}
+
+const lastWarning = (cluster: Cluster, { metadata }: KubeObject): string | undefined =>
+  list<KubeEvent>(cluster.state(), resources.events, metadata.namespace).findLast(
+    ({ type, involvedObject }) => type === 'Warning' && involvedObject.uid === metadata.uid,
+  )?.message;

@@ -1,0 +1,142 @@
+// Applies manifests to a simulated cluster through its API, as `kubectl apply --server-side` would.
+
+import { registryOf } from '../../../cluster/api/routing/registry.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import type { YamlPath } from '../../../cluster/objects/yaml.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
+import type { ObjectInput } from '../../../sdk/client.ts';
+import { BadInput } from '../../world/artefact.ts';
+import { scenarioLimits } from '../limits.ts';
+import type { Manifest } from '../manifests.ts';
+import { checkSize } from '../size.ts';
+import { isWorkload } from './applications.ts';
+import type { Cluster } from './cluster.ts';
+
+/** These would make the API call programs that don't really run. */
+const callsOut = new Set(['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration', 'APIService']);
+/** Time for the controllers to give new namespaces their service accounts and to establish new CRDs. */
+const establishMs = 500;
+const retryMs = 500;
+/** Concurrent writes share their rounds of replication, which saves most of the events of a restore. */
+const createdAtOnceMax = 50;
+
+export const isSkipped = ({ object }: Manifest): boolean => callsOut.has(object.kind);
+
+/** Definitions go first and workloads last. Missing namespaces are created. Only `apply` keeps the order. */
+export async function applyManifests(
+  cluster: Cluster,
+  manifests: readonly Manifest[],
+  verb: 'apply' | 'create' = 'apply',
+): Promise<void> {
+  const stages = Object.groupBy(
+    manifests.filter((each) => !isSkipped(each)),
+    ({ object }) => {
+      if (object.kind === 'Namespace' || object.kind === 'CustomResourceDefinition') return 'definitions';
+      return isWorkload(object) ? 'workloads' : 'others';
+    },
+  );
+  const definitions = [...missingNamespaces(cluster, manifests), ...(stages.definitions ?? [])];
+  for (const manifest of definitions) await writeManifest(cluster, manifest, 'apply');
+  if (definitions.length > 0) await cluster.sleep(establishMs);
+  for (const manifest of stages.others ?? []) await writeManifest(cluster, manifest, 'apply');
+  const { workloads = [] } = stages;
+  const batchSize = verb === 'create' ? createdAtOnceMax : 1;
+  for (let first = 0; first < workloads.length; first += batchSize) {
+    await Promise.all(workloads.slice(first, first + batchSize).map((each) => writeManifest(cluster, each, verb)));
+  }
+}
+
+function missingNamespaces(cluster: Cluster, manifests: readonly Manifest[]): Manifest[] {
+  const users = new Map(manifests.map((each) => [each.object.metadata.namespace || 'default', each]));
+  return [...users]
+    .filter(([name]) => get(cluster.state(), keyOf(resources.namespaces, { metadata: { name } })) === null)
+    .map(([name, { locate }]) => ({
+      object: { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
+      locate: () => locate(['metadata', 'namespace']),
+    }));
+}
+
+/** Rejects with `BadInput`, which names the field's line, if the API refuses the write. */
+export async function writeManifest(
+  cluster: Cluster,
+  { object, locate }: Manifest,
+  verb: 'apply' | 'create' | 'patch' | 'delete',
+): Promise<void> {
+  if (verb !== 'delete') checkSize(cluster.spec.nodes, { object, locate });
+  const method = object.metadata.name === undefined ? 'create' : verb;
+  try {
+    await retrying<unknown>(cluster, () =>
+      method === 'patch'
+        ? mergeInto(cluster, scoped(cluster, object))
+        : cluster.client[method](scoped(cluster, object)),
+    );
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    throw new BadInput(`${locate(fieldAtFault(error, object))}: ${error.message}`);
+  }
+}
+
+/** A strategic merge patch, as kubectl's default, or a JSON merge patch for custom resources, which have no other. */
+async function mergeInto({ client }: Cluster, object: ObjectInput): Promise<void> {
+  const { namespace, name = '' } = object.metadata;
+  const url = `${await client.pathOf(object, namespace || 'default')}/${encodeURIComponent(name)}`;
+  const send = (path: string, type: string): Promise<unknown> =>
+    client.request(
+      'PATCH',
+      `${path}?fieldManager=shoal-sim&fieldValidation=Strict`,
+      object,
+      `application/${type}+json`,
+    );
+  const merge = (path: string): Promise<unknown> =>
+    send(path, 'strategic-merge-patch').catch((error: unknown) => {
+      if (error instanceof ApiError && error.code === 415) return send(path, 'merge-patch');
+      throw error;
+    });
+  await merge(url);
+  // A kind without this subresource has taken its status already.
+  if ('status' in object) await merge(`${url}/status`).catch(nullIfMissing);
+}
+
+/** Charts often put a namespace on cluster-scoped objects. kubectl drops it. */
+function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
+  const resource = registryOf(cluster.state()).byKind(object.apiVersion, object.kind);
+  return resource?.namespaced === false
+    ? { ...object, metadata: { ...object.metadata, namespace: undefined } }
+    : object;
+}
+
+export function fieldAtFault({ reason, details, message }: ApiError, object: unknown): YamlPath {
+  if (reason === 'NoKindMatch') return ['kind'];
+  const named = /unknown field "([^"]+)"|struct field \w*\.(\S+)| \.(\S+): /.exec(message)?.slice(1).find(Boolean);
+  const cause = details?.causes?.[0]?.field;
+  const steps = ((cause === 'patch' ? named : cause) ?? named ?? '').match(/(?<=\[)[^\]]+|[^.[\]]+/g) ?? [];
+  let value = object;
+  return steps.map((step) => {
+    const key = Array.isArray(value) ? indexIn(value, step) : step;
+    value = (value as Record<string, unknown> | null)?.[key];
+    return key;
+  });
+}
+
+/** The API names an item of a list by its position, or by its key: `name="web"`. */
+function indexIn(items: readonly unknown[], step: string): string | number {
+  const [, key, wanted] = /^(\w+)="?([^",]*)/.exec(step) ?? [];
+  const index = key === undefined ? Number(step) : items.findIndex((item) => String(at(item, key)) === wanted);
+  return index >= 0 ? index : step;
+}
+
+/** Repeats a call while the cluster is unavailable. */
+export async function retrying<T>(cluster: Cluster, call: () => Promise<T>): Promise<T> {
+  const deadlineMs = cluster.nowMs() + scenarioLimits.durationMsMax;
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      const refused = error instanceof ApiError && error.code !== 503 && error.code !== 504;
+      if (refused || cluster.nowMs() > deadlineMs) throw error;
+      await cluster.sleep(retryMs);
+    }
+  }
+}

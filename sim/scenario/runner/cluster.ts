@@ -1,0 +1,181 @@
+// A simulated cluster with a scenario's nodes. It runs the real peers without the oracles, which assume the default
+// policy and timings and would cost much of the run time.
+
+import { EventEmitter } from 'node:events';
+import { assert, present } from '../../../cluster/assert.ts';
+import { quorum } from '../../../cluster/log/voters.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { createState } from '../../../cluster/state/state.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Change } from '../../../cluster/state/types.ts';
+import { changesSince } from '../../../cluster/state/watch.ts';
+import { createClient } from '../../../sdk/client.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { sleep } from '../../../sdk/environment.ts';
+import { createChecker } from '../../world/check/checker.ts';
+import type { Checker, Observed } from '../../world/check/checker.ts';
+import { loadPolicy } from '../../world/policy/load.ts';
+import { worldEpochMs } from '../../world/ports/clock.ts';
+import { quietPlan } from '../../world/quiet-plan.ts';
+import type { ClusterSpec } from '../load.ts';
+import type { Machine, NodeSetup } from '../../world/machine.ts';
+import { createWorld } from '../../world/world.ts';
+import type { World } from '../../world/world.ts';
+import { createLoop } from './loop.ts';
+import type { Loop, PaceFunction } from './loop.ts';
+import { createPrograms } from './programs.ts';
+import type { Programs } from './programs.ts';
+import { createTransport } from './transport.ts';
+import { isWorker, membersOf, reservedLabels } from '../nodes.ts';
+
+interface ClusterEvents {
+  commit: [changes: readonly Change[]];
+  /** A container of the pod finished starting up, or ended. */
+  containers: [pod: Pod];
+  /** Just before a fault takes effect on these nodes, and when it is over. */
+  fault: [nodes: readonly string[], phase: 'begin' | 'end'];
+  /** Just before a fault hits this pod alone. */
+  podFault: [pod: Pod];
+  /** `offline` changed. */
+  reachability: [];
+}
+
+export interface Cluster {
+  readonly spec: ClusterSpec;
+  readonly world: World;
+  readonly loop: Loop;
+  readonly programs: Programs;
+  readonly events: EventEmitter<ClusterEvents>;
+  /** An administrator's client. */
+  readonly client: Client;
+  /** Nodes that are switched off or isolated, with the number of faults that make them so. */
+  readonly offline: Map<string, number>;
+  /** The newest state that any peer has applied. */
+  state(): State;
+  nowMs(): number;
+  sleep(ms: number): Promise<void>;
+  machine(node: string): Machine;
+  /** The members that can answer clients. */
+  responsive(): Machine[];
+  /** The leader, if clients and a quorum of voters can reach it. */
+  leader(): Machine | undefined;
+}
+
+/** What a cluster needs in order to serve real clients. */
+export interface LiveSetup {
+  readonly pace: PaceFunction;
+  /** The wall time at which the simulation begins. */
+  readonly epochMs: number;
+  readonly config: NodeSetup['config'];
+  readonly host: NodeSetup['host'];
+}
+
+/** Starts the peers, and advances simulated time until `script` is done. */
+export async function withCluster<T>(
+  spec: ClusterSpec,
+  script: (cluster: Cluster) => Promise<T>,
+  live?: LiveSetup,
+): Promise<T> {
+  const scheduler = await loadPolicy(spec.scheduler, spec.baseDir);
+  try {
+    const cluster = createCluster(spec, scheduler.policy, live);
+    for (const { number } of cluster.world.machines) cluster.world.start(number);
+    return await cluster.loop.drive(script(cluster), live?.pace);
+  } finally {
+    scheduler.close();
+  }
+}
+
+function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, live: LiveSetup | undefined): Cluster {
+  const events = new EventEmitter<ClusterEvents>().setMaxListeners(0);
+  const offline = new Map<string, number>();
+  let newest = createState();
+  let { revision } = newest;
+  const state = (): State => newest;
+  const nowMs = (): number => world.heap.nowMs();
+
+  const programs = createPrograms(spec.images, {
+    state,
+    nowMs,
+    after: (ms, work) => world.heap.at(nowMs() + ms, work),
+    changed: (pod) => events.emit('containers', pod),
+  });
+  const epochMs = live?.epochMs ?? worldEpochMs;
+  const host = { ...programs.host, ...live?.host, wallMs: () => Math.floor(epochMs + nowMs()) };
+  const workers = spec.nodes.filter(isWorker);
+  const nodes = [...membersOf(spec.nodes), ...workers].map((node) => {
+    const { name, capacity } = node,
+      reserved = reservedLabels(node);
+    const labels = Object.fromEntries(Object.entries(node.labels).filter(([key]) => !(key in reserved)));
+    return {
+      name,
+      voter: spec.voters.includes(name),
+      config: { capacity, labels, schedulingPolicy, ...live?.config },
+      host,
+    };
+  });
+  const clocks = nodes.map(() => ({ driftPpm: 0, wallSkewMs: epochMs - worldEpochMs }));
+  const world: World = createWorld(
+    {
+      ...quietPlan({ seed: spec.seed, peers: nodes.length }),
+      clocks,
+      ...(workers.length > 0 && { workers: workers.length }),
+    },
+    { nodes: nodes.sort((a, b) => Number(b.voter) - Number(a.voter)), createChecker: () => observer(follow) },
+  );
+  const loop = createLoop(world, epochMs);
+  const byName = new Map(world.machines.map((machine) => [machine.name, machine]));
+
+  function follow(peer: Observed): void {
+    if (peer.state().revision <= revision) return;
+    newest = peer.state();
+    const changes = changesSince(newest, revision);
+    assert(changes !== 'expired', 'the first peer to apply an entry has its changes');
+    revision = newest.revision;
+    events.emit('commit', changes);
+  }
+
+  const responsive = (): Machine[] =>
+    world.machines.filter(
+      (machine) => machine.life?.paused === false && !machine.isWorker && !offline.has(machine.name),
+    );
+
+  function leader(): Machine | undefined {
+    const candidates = responsive();
+    return candidates.find(({ life }) => {
+      const log = life?.peer.log();
+      return (
+        log?.role === 'leader' &&
+        log.ready &&
+        candidates.filter(({ id }) => log.voters.includes(id)).length >= quorum(log.voters.length)
+      );
+    });
+  }
+
+  return {
+    spec,
+    world,
+    loop,
+    programs,
+    events,
+    offline,
+    state,
+    nowMs,
+    responsive,
+    leader,
+    client: createClient(createTransport(world, loop, leader), 'shoal-sim'),
+    sleep: (ms) => sleep(loop, ms),
+    machine: (node) => present(byName.get(node), `node ${node}`),
+  };
+}
+
+/** A checker that checks nothing, and shows each peer to `after` once it has handled an event. */
+export function observer(after: (peer: Observed) => void): Checker {
+  const ignore = (): void => {};
+  const silenced = Object.entries(createChecker(ignore, [])).map(([name, member]) => [
+    name,
+    typeof member === 'function' ? ignore : member,
+  ]);
+  return { ...Object.fromEntries(silenced), after };
+}

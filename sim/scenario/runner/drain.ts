@@ -1,0 +1,33 @@
+// Drains a node like `kubectl drain --ignore-daemonsets --delete-emptydir-data --force`.
+
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { podsOnNode } from '../../../cluster/state/query.ts';
+import type { Cluster } from './cluster.ts';
+import { patchNode } from './setup.ts';
+
+/** kubectl's interval. */
+const evictionRetryMs = 5_000;
+
+export const podsToDrain = (cluster: Cluster, node: string): Pod[] =>
+  podsOnNode(cluster.state(), node).filter((pod) => isActive(pod) && controllerOf(pod)?.kind !== 'DaemonSet');
+
+export async function drain(cluster: Cluster, node: string, isOver: () => boolean): Promise<void> {
+  await patchNode(cluster, node, { unschedulable: true });
+  // A pod that tolerates the cordon may come back. kubectl evicts only the pods that it found at first.
+  const found = new Set(podsToDrain(cluster, node).map(({ metadata }) => metadata.uid));
+  while (!isOver()) {
+    const left = podsToDrain(cluster, node).filter(({ metadata }) => found.has(metadata.uid));
+    if (left.length === 0) return;
+    await Promise.allSettled(
+      left.map(({ metadata: { namespace, name } }) => {
+        const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name } };
+        return cluster.client.request('POST', `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
+      }),
+    );
+    await cluster.sleep(evictionRetryMs);
+  }
+  // The cordon may have been committed after the fault ended.
+  await patchNode(cluster, node, { unschedulable: false });
+}

@@ -1,0 +1,116 @@
+// Carries out a scenario's faults. They may overlap: a node recovers when the last one on it ends.
+
+import type { Fault } from '../../world/faults/plan.ts';
+import type { FaultAction } from '../faults.ts';
+import type { Machine } from '../../world/machine.ts';
+import type { Cluster } from './cluster.ts';
+import { drain } from './drain.ts';
+import { patchNode } from './setup.ts';
+
+type Undo = () => void;
+export type Inject = (action: FaultAction, nodes: readonly string[]) => Undo;
+
+/** How long a clean stop may take before the power goes off anyway. */
+const shutdownMsMax = 30_000;
+const shutdownPollMs = 50;
+
+export function createInjector(cluster: Cluster): Inject {
+  const { world, loop, events } = cluster;
+  const paused = new Map<string, number>();
+  const draining = new Map<string, number>();
+
+  function isolate(machines: readonly Machine[]): Undo {
+    const inside = machines.map(({ number }) => number);
+    const outside = world.machines.map(({ number }) => number).filter((number) => !inside.includes(number));
+    const partition: Fault = { kind: 'partition', a: inside, b: outside, direction: 'both', atMs: 0, forMs: Infinity };
+    const update = (change: 1 | -1): void => {
+      for (const { name } of machines) adjust(cluster.offline, name, change);
+      world.layLinks();
+      events.emit('reachability');
+    };
+    world.inForce.set(partition, cluster.nowMs());
+    update(1);
+    return () => {
+      world.inForce.delete(partition);
+      update(-1);
+    };
+  }
+
+  function holdDown(machine: Machine): Undo {
+    machine.holds += 1;
+    return () => {
+      machine.holds -= 1;
+      world.start(machine.number);
+      if (paused.has(machine.name)) world.pause(machine.number);
+    };
+  }
+
+  function crash(machine: Machine, power = false): Undo {
+    world.crash(machine.number, power);
+    return holdDown(machine);
+  }
+
+  // A node without power doesn't close its connections, so the others have to notice its silence.
+  const kill = (machines: readonly Machine[]): Undo =>
+    together([isolate(machines), ...machines.map((machine) => crash(machine, true))]);
+
+  function shutdown(machine: Machine): Undo {
+    const undos = [holdDown(machine)];
+    const deadlineMs = cluster.nowMs() + shutdownMsMax;
+    world.retire(machine.number);
+    let cancel = loop.after(shutdownPollMs, function powerOff(): void {
+      if (machine.life !== null && cluster.nowMs() < deadlineMs) cancel = loop.after(shutdownPollMs, powerOff);
+      else undos.push(kill([machine]));
+    });
+    return () => together([cancel, ...undos])();
+  }
+
+  function pause({ name, number }: Machine): Undo {
+    adjust(paused, name, 1);
+    world.pause(number);
+    return () => {
+      if (adjust(paused, name, -1) === 0) world.resume(number);
+    };
+  }
+
+  function startDrain({ name }: Machine): Undo {
+    if (adjust(draining, name, 1) === 1) loop.spawn(drain(cluster, name, () => !draining.has(name)));
+    return () => {
+      if (adjust(draining, name, -1) === 0) loop.spawn(patchNode(cluster, name, { unschedulable: false }));
+    };
+  }
+
+  const each =
+    (begin: (machine: Machine) => Undo) =>
+    (machines: readonly Machine[]): Undo =>
+      together(machines.map((machine) => begin(machine)));
+  const actions = {
+    kill,
+    isolate,
+    crash: each(crash),
+    shutdown: each(shutdown),
+    pause: each(pause),
+    drain: each(startDrain),
+  };
+
+  return (action, nodes) => {
+    events.emit('fault', nodes, 'begin');
+    const undo = actions[action](nodes.map(cluster.machine));
+    return () => {
+      undo();
+      events.emit('fault', nodes, 'end');
+    };
+  };
+}
+
+const together =
+  (undos: readonly Undo[]): Undo =>
+  () =>
+    undos.forEach((undo) => undo());
+
+function adjust(counts: Map<string, number>, name: string, change: 1 | -1): number {
+  const count = (counts.get(name) ?? 0) + change;
+  if (count === 0) counts.delete(name);
+  else counts.set(name, count);
+  return count;
+}

@@ -1,0 +1,45 @@
+// Kills a pod, or crashes its containers.
+
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { hash32, hashText } from '../../../cluster/random.ts';
+import { ApiError } from '../../../sdk/client.ts';
+import { parsePodTarget } from '../pod-target.ts';
+import { retrying } from './apply.ts';
+import type { Cluster } from './cluster.ts';
+import { selectObjects } from './select.ts';
+
+export type PodFault = 'kill' | 'crash';
+
+/** The exit code of a process that got SIGKILL. */
+const killedCode = 137;
+
+/** The pod on a node that the target names. Among several, the seed and the time choose. */
+export function findPod(cluster: Cluster, target: string): Pod | undefined {
+  const query = parsePodTarget(target);
+  if (query === null) return undefined;
+  const pods = (selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query }) ?? []).filter(
+    (pod) => isActive(pod) && pod.spec.nodeName !== undefined,
+  );
+  return pods[hash32(cluster.spec.seed, hashText(target), Math.floor(cluster.nowMs())) % pods.length];
+}
+
+export async function injectPodFault(cluster: Cluster, fault: PodFault, pod: Pod): Promise<void> {
+  const { namespace, name, uid } = pod.metadata;
+  cluster.events.emit('podFault', pod);
+  if (fault === 'crash') {
+    const { host } = cluster.machine(pod.spec.nodeName ?? '');
+    for (const container of host.inspect().containers)
+      if (container.pod.uid === uid) host.exit(container.id, killedCode);
+    return;
+  }
+  const options = { gracePeriodSeconds: 0, preconditions: { uid } };
+  try {
+    await retrying(cluster, () =>
+      cluster.client.request('DELETE', `/api/v1/namespaces/${namespace}/pods/${name}`, options),
+    );
+  } catch (error) {
+    const wasGone = error instanceof ApiError && (error.code === 404 || error.code === 409);
+    if (!wasGone) throw error;
+  }
+}

@@ -1,0 +1,105 @@
+// What users' containers do in a scenario. No image is really run: a container starts, serves after its start-up
+// time, and exits if it is an init container or belongs to a pod that runs to completion.
+
+import { RE2JS } from 're2js';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { ContainerSpec, PodIdentity } from '../../../cluster/ports.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { SimHostOptions } from '../../world/ports/containers.ts';
+import { behaviourOf } from '../../world/ports/containers/behaviour.ts';
+import type { Behaviour } from '../../world/ports/containers/behaviour.ts';
+import type { ImageRule } from '../schema.ts';
+
+export const defaultTimesMs = { pull: 0, startup: 2_000, init: 1_000, job: 30_000 } as const;
+
+export interface Programs {
+  readonly host: Partial<SimHostOptions>;
+  /** Whether the pod's containers really run and have started up, whatever its status says. */
+  isServing(pod: Pod): boolean;
+  /** When the last pull, start-up or init container that has begun so far ends. */
+  busyUntilMs(): number;
+  wasUsed(rule: ImageRule): boolean;
+}
+
+export interface ProgramDependencies {
+  state(): State;
+  nowMs(): number;
+  after(ms: number, work: () => void): void;
+  /** `isServing` may have changed for this pod. */
+  changed(pod: Pod): void;
+}
+
+export function createPrograms(rules: readonly ImageRule[], dependencies: ProgramDependencies): Programs {
+  const { state, nowMs, after, changed } = dependencies;
+  const matchers = rules.map((rule) => ({ rule, pattern: patternOf(rule.match) }));
+  const rulesByImage = new Map<string, ImageRule[]>();
+  /** Of running containers, by pod uid and container name. */
+  const servingFromMs = new Map<string, number>();
+  let busyUntilMs = 0;
+
+  function timeOf(image: string, phase: 'pull' | 'startup' | 'run'): number | undefined {
+    const matching =
+      rulesByImage.get(image) ?? matchers.filter(({ pattern }) => pattern.matches(image)).map(({ rule }) => rule);
+    rulesByImage.set(image, matching);
+    return matching.find((rule) => rule[phase] !== undefined)?.[phase];
+  }
+
+  function busyFor(ms: number): number {
+    busyUntilMs = Math.max(busyUntilMs, nowMs() + ms);
+    return ms;
+  }
+
+  const startupMs = (image: string): number => timeOf(image, 'startup') ?? defaultTimesMs.startup;
+  const podOf = (metadata: PodIdentity): Pod | null => get<Pod>(state(), keyOf(resources.pods, { metadata }));
+
+  function runMs({ pod, name, image }: ContainerSpec): number | null {
+    const spec = podOf(pod)?.spec;
+    const init = spec?.initContainers?.find((container) => container.name === name);
+    if (init === undefined)
+      return spec?.restartPolicy === 'Always' ? null : (timeOf(image, 'run') ?? defaultTimesMs.job);
+    return init.restartPolicy === 'Always' ? null : busyFor(timeOf(image, 'run') ?? defaultTimesMs.init);
+  }
+
+  function behaviour(spec: ContainerSpec): Behaviour {
+    const scripted = behaviourOf(spec);
+    return { ...scripted, servesAfterMs: startupMs(spec.image), exitAfterMs: scripted.exitAfterMs ?? runMs(spec) };
+  }
+
+  function notify(identity: PodIdentity): void {
+    const pod = podOf(identity);
+    if (pod !== null) changed(pod);
+  }
+
+  return {
+    host: {
+      behaviourOf: behaviour,
+      pullMs: (image, cached) => (cached ? 0 : busyFor(timeOf(image, 'pull') ?? defaultTimesMs.pull)),
+      observe(what, { pod, name, image, attempt }) {
+        const key = `${pod.uid}/${name}`;
+        if (what !== 'started') {
+          servingFromMs.delete(key);
+          return notify(pod);
+        }
+        // A crash loop is not progress worth waiting for.
+        if (attempt === 0) busyFor(startupMs(image));
+        servingFromMs.set(key, nowMs() + startupMs(image));
+        after(startupMs(image), () => notify(pod));
+      },
+    },
+    isServing: ({ metadata, spec }) =>
+      spec.containers.every(({ name }) => (servingFromMs.get(`${metadata.uid}/${name}`) ?? Infinity) <= nowMs()),
+    busyUntilMs: () => busyUntilMs,
+    wasUsed: (rule) => [...rulesByImage.values()].some((matching) => matching.includes(rule)),
+  };
+}
+
+/** `nginx` also matches `nginx:1.27` and `nginx@sha256:…`. */
+export const patternOf = (glob: string): RE2JS =>
+  RE2JS.compile(
+    `${glob
+      .split('*')
+      .map((part) => RE2JS.quote(part))
+      .join('.*')}([:@][^/]*)?`,
+  );

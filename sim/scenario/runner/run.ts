@@ -1,0 +1,156 @@
+// Runs a scenario: starts the cluster and its applications, plays the timeline, and judges the result.
+
+import { resources } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { BadInput } from '../../world/artefact.ts';
+import { scenarioLimits } from '../limits.ts';
+import { loadScenario } from '../load.ts';
+import type { Scenario, ScenarioSource } from '../load.ts';
+import { countReplicas, listApplications, missingReason } from './applications.ts';
+import { applyManifests, isSkipped } from './apply.ts';
+import { withCluster } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
+import { hostController } from './controllers.ts';
+import { watchCheck, watchExpectation } from './expectations.ts';
+import type { Check } from './expectations.ts';
+import { startMeasuring } from './measure.ts';
+import { displayName, toSeconds } from './result.ts';
+import type { ScenarioResult } from './result.ts';
+import { prepareNodes, settle } from './setup.ts';
+import { playTimeline } from './timeline.ts';
+
+export interface RunOptions {
+  /** Overrides the scenario's seed. */
+  readonly seed?: number | undefined;
+  /** Checks that must hold after every commit, by description. */
+  readonly always?: Readonly<Record<string, Check>>;
+  /** Checks that must hold at the end. */
+  readonly finally?: Readonly<Record<string, Check>>;
+  /** Called about once a real second. */
+  readonly onProgress?: (progress: RunProgress) => void;
+}
+
+export interface RunProgress {
+  /** Simulated time since the applications started. Null until they have. */
+  readonly elapsedMs: number | null;
+  readonly pods: number;
+}
+
+const progressMs = 1_000;
+
+/** Resolves whether or not the expectations held; see `passed`. Rejects with `BadInput` if the scenario is wrong. */
+export async function runScenario(source: ScenarioSource, options: RunOptions = {}): Promise<ScenarioResult> {
+  return runLoaded(await loadScenario(source), options);
+}
+
+export function runLoaded(scenario: Scenario, options: RunOptions): Promise<ScenarioResult> {
+  const { seed = scenario.seed } = options;
+  if (!Number.isSafeInteger(seed) || seed < 0) throw new BadInput(`the seed must be a whole number, not ${seed}`);
+  if (scenario.program !== undefined) {
+    throw new BadInput(
+      `${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim test\``,
+    );
+  }
+  let stopProgress = (): void => {};
+  return withCluster({ ...scenario, seed }, (cluster) => {
+    let originMs: number | null = null;
+    const timer = setInterval(
+      () =>
+        options.onProgress?.({
+          elapsedMs: originMs === null ? null : cluster.nowMs() - originMs,
+          pods: list(cluster.state(), resources.pods).length,
+        }),
+      progressMs,
+    ).unref();
+    stopProgress = () => clearInterval(timer);
+    return play(cluster, scenario, options, () => {
+      originMs = cluster.nowMs();
+    });
+  }).finally(() => stopProgress());
+}
+
+async function play(
+  cluster: Cluster,
+  scenario: Scenario,
+  options: RunOptions,
+  onReady: () => void,
+): Promise<ScenarioResult> {
+  await prepareNodes(cluster);
+  await applyManifests(cluster, scenario.manifests);
+  const judges = [
+    ...scenario.expect.map((each, i) =>
+      watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
+    ),
+    ...(['always', 'finally'] as const).flatMap((when) =>
+      Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when)),
+    ),
+  ];
+  const log: { atMs: number; message: string }[] = [];
+  const controllers = scenario.controllers.map((controller) =>
+    hostController(cluster, controller, (message) => {
+      if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
+    }),
+  );
+  await settle(cluster);
+  const warnings = setupWarnings(cluster, scenario);
+
+  onReady();
+  const originMs = cluster.nowMs();
+  const measured = startMeasuring(cluster);
+  const timeline = await playTimeline(cluster, scenario);
+  const measures = measured();
+  const verdicts = controllers.map((verdict) => verdict());
+  const expectations = [
+    ...judges.flatMap((judge) => judge(measures)),
+    ...timeline.expectations,
+    ...verdicts.flatMap(({ failures }) => failures),
+  ];
+  return {
+    name: scenario.name,
+    seed: cluster.spec.seed,
+    passed: expectations.every(({ passed }) => passed),
+    durationSeconds: toSeconds(scenario.durationMs),
+    ...measures,
+    faults: timeline.faults,
+    expectations,
+    controllers: verdicts.map(({ result }) => result),
+    warnings: [
+      ...warnings,
+      ...timeline.warnings,
+      ...verdicts.flatMap((each) => each.warnings),
+      ...imageWarnings(cluster, scenario),
+    ],
+    log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
+    placements: placementsOf(cluster),
+    trace: cluster.world.hash(),
+  };
+}
+
+export function setupWarnings(cluster: Cluster, { manifests, changes }: Scenario): string[] {
+  const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
+    .filter(isSkipped)
+    .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
+  const unready = listApplications(cluster.state()).flatMap((workload) => {
+    const { ready, desired } = countReplicas(cluster, workload);
+    if (ready >= desired) return [];
+    const name = displayName(workload.metadata);
+    return `${name} had ${ready} of ${desired} replicas ready before any fault: ${missingReason(cluster, workload)}`;
+  });
+  return [...skipped, ...unready];
+}
+
+export const imageWarnings = (cluster: Cluster, { images, locate }: Scenario): string[] =>
+  images.flatMap((rule, i) =>
+    cluster.programs.wasUsed(rule) ? [] : `${locate(['images', i])}: "${rule.match}" matched no container's image`,
+  );
+
+function placementsOf(cluster: Cluster): Record<string, string> {
+  const pods = list<Pod>(cluster.state(), resources.pods).filter(isActive);
+  return Object.fromEntries(
+    pods.flatMap(({ metadata, spec: { nodeName } }) =>
+      nodeName === undefined ? [] : [[`${metadata.namespace}/${metadata.name}`, nodeName]],
+    ),
+  );
+}

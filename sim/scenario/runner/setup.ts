@@ -1,0 +1,102 @@
+// Brings a new cluster to the point where faults begin: nodes configured, and applications as ready as they get.
+
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { timingsConfigMap } from '../../../cluster/state/timings.ts';
+import { readyStatus } from '../../../actors/leader/node/lifecycle.ts';
+import { scenarioLimits } from '../limits.ts';
+import { countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
+import { retrying } from './apply.ts';
+import type { Cluster } from './cluster.ts';
+import { reservedLabels } from '../nodes.ts';
+
+const pollMs = 250;
+/** Longer than controllers take to react to each other. */
+const quietMs = 1_000;
+
+export async function prepareNodes(cluster: Cluster): Promise<void> {
+  const { nodes, timings } = cluster.spec;
+  const ready = (): Node[] =>
+    list<Node>(cluster.state(), resources.nodes).filter((node) => readyStatus(node) === 'True');
+  await waitUntil(cluster, () => cluster.leader() !== undefined && ready().length === nodes.length);
+  for (const { name, taints, unschedulable = false } of nodes) {
+    if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
+  }
+  for (const node of nodes) {
+    const metadata = { name: node.name, labels: reservedLabels(node) };
+    if (Object.keys(metadata.labels).length > 0)
+      await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata }, { metadata }));
+  }
+  if (timings === undefined) return;
+  const data = Object.fromEntries(Object.entries(timings).map(([key, seconds]) => [key, String(seconds)]));
+  await cluster.client.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });
+}
+
+export async function patchNode(cluster: Cluster, name: string, spec: Node['spec']): Promise<void> {
+  await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata: { name } }, { spec }));
+}
+
+export async function waitUntil(cluster: Cluster, condition: () => boolean): Promise<void> {
+  const deadlineMs = cluster.nowMs() + scenarioLimits.setupMsMax;
+  while (!condition() && cluster.nowMs() < deadlineMs) await cluster.sleep(pollMs);
+}
+
+export interface SettleOptions {
+  /** Whether the cluster is where it should be. By default: every application is fully ready. */
+  readonly isDone?: () => boolean;
+  /** A time until which something is known to be pending. */
+  readonly pendingUntilMs?: () => number;
+}
+
+/** Waits until the cluster is done and quiet, or has stopped making progress. */
+export async function settle(cluster: Cluster, options: SettleOptions = {}): Promise<void> {
+  const { isDone = () => allReady(cluster), pendingUntilMs = () => 0 } = options;
+  const milestones = new Set<string>();
+  let progressMs = cluster.nowMs();
+  let pods: readonly Pod[] = [];
+  await waitUntil(cluster, () => {
+    const known = milestones.size;
+    const current = list<Pod>(cluster.state(), resources.pods);
+    if (current !== pods) {
+      pods = current;
+      for (const pod of pods.filter(({ spec }) => spec.restartPolicy === 'Always')) {
+        milestones.add(
+          `${pod.metadata.uid} ${pod.spec.nodeName} ${pod.status?.phase} ${isReady(pod)} ${isActive(pod)}`,
+        );
+      }
+    }
+    if (milestones.size > known) progressMs = cluster.nowMs();
+    if (cluster.nowMs() < progressMs + quietMs) return false;
+    if (isDone()) return true;
+    const idleMs = cluster.nowMs() - Math.max(progressMs, cluster.programs.busyUntilMs(), pendingUntilMs());
+    return idleMs > scenarioLimits.stuckAfterMs && idleMs > scenarioLimits.stuckAfterMs + longestDelayMs(cluster, pods);
+  });
+}
+
+function allReady(cluster: Cluster): boolean {
+  return listApplications(cluster.state()).every((workload) => {
+    const { desired, ready } = countReplicas(cluster, workload);
+    return (
+      ready === desired &&
+      podsOf(cluster.state(), workload).filter(isActive).length === desired &&
+      (workload.status?.updatedReplicas ?? desired) === desired
+    );
+  });
+}
+
+/** How long probes and `minReadySeconds` can hold things up without any visible change. */
+export function longestDelayMs(cluster: Cluster, pods: readonly Pod[]): number {
+  const probeSeconds = pods
+    .filter((pod) => !isAvailable(cluster, pod))
+    .flatMap(({ spec }) => [...(spec.initContainers ?? []), ...spec.containers])
+    .flatMap(({ startupProbe, readinessProbe }) => [startupProbe ?? {}, readinessProbe ?? {}])
+    .map(
+      ({ initialDelaySeconds = 0, periodSeconds = 0, successThreshold = 1 }) =>
+        initialDelaySeconds + periodSeconds * successThreshold,
+    );
+  const readySeconds = listApplications(cluster.state()).map(({ spec }) => spec.minReadySeconds ?? 0);
+  return [...probeSeconds, ...readySeconds].reduce((a, b) => Math.max(a, b), 0) * 1000;
+}

@@ -1,0 +1,110 @@
+// Carries out one step of a scenario.
+
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { BadInput } from '../../world/artefact.ts';
+import type { Manifest } from '../manifests.ts';
+import type { Step } from '../steps.ts';
+import { applyManifests, isSkipped, writeManifest } from './apply.ts';
+import type { Cluster } from './cluster.ts';
+import { findPod, injectPodFault } from './pod-faults.ts';
+import { selectObjects, unknownKind } from './select.ts';
+import { stillThere, waitingReason } from './wait.ts';
+
+export interface RunningStep {
+  /** Resolves to null once the step has finished, or to why it failed. Rejects with `BadInput` if it is wrong. */
+  readonly done: Promise<string | null>;
+  /** What the step is waiting for now, or null if that is only time or the API. */
+  obstacle(): string | null;
+}
+
+/** Starts the step now, whatever its `atMs`. */
+export function startStep(cluster: Cluster, step: Step): RunningStep {
+  let obstacle = (): string | null => null;
+
+  function waitWhile(reason: () => string | null, timeoutMs: number): Promise<string | null> {
+    obstacle = reason;
+    return waitForCommit(cluster, reason, timeoutMs);
+  }
+
+  async function run(): Promise<string | null> {
+    switch (step.action) {
+      case 'apply':
+        return applyManifests(cluster, step.manifests).then(() => null);
+      case 'sleep':
+        return cluster.sleep(step.forMs).then(() => null);
+      case 'patch':
+        return patch(cluster, step.manifests);
+      case 'wait':
+        return waitWhile(() => waitingReason(cluster.state(), step.wait), step.timeoutMs);
+      case 'delete':
+        return waitWhile(await remove(cluster, step.manifests), step.timeoutMs);
+      default: {
+        const pod = findPod(cluster, step.target);
+        if (pod === undefined) return 'no such pod was running';
+        return injectPodFault(cluster, step.action, pod).then(() => null);
+      }
+    }
+  }
+
+  return { done: run(), obstacle: () => obstacle() };
+}
+
+/** Resolves to null at the first commit after which `reason` gives null, or to the reason at the timeout. */
+function waitForCommit(cluster: Cluster, reason: () => string | null, timeoutMs: number): Promise<string | null> {
+  if (reason() === null) return Promise.resolve(null);
+  return new Promise((resolve) => {
+    const cancel = timeoutMs === Infinity ? undefined : cluster.loop.after(timeoutMs, () => finish(reason()));
+    function finish(outcome: string | null): void {
+      cancel?.();
+      cluster.events.off('commit', look);
+      cluster.loop.wake();
+      resolve(outcome);
+    }
+    function look(): void {
+      if (reason() === null) finish(null);
+    }
+    cluster.events.on('commit', look);
+  });
+}
+
+function current(cluster: Cluster, { object, locate }: Manifest): KubeObject | undefined {
+  const {
+    apiVersion,
+    kind,
+    metadata: { namespace, name },
+  } = object;
+  if (name === undefined) throw new BadInput(`${locate(['metadata', 'name'])}: this field is required`);
+  return selectObjects(cluster.state(), { apiVersion, kind, namespace: namespace || 'default', name })?.[0];
+}
+
+function absence(cluster: Cluster, { object, locate }: Manifest): string {
+  const isServed = selectObjects(cluster.state(), { apiVersion: object.apiVersion, kind: object.kind }) !== null;
+  if (!isServed) throw new BadInput(`${locate(['kind'])}: ${unknownKind(object)}`);
+  return `there is no ${object.kind} ${object.metadata.name}`;
+}
+
+async function patch(cluster: Cluster, manifests: readonly Manifest[]): Promise<string | null> {
+  for (const manifest of manifests.filter((each) => !isSkipped(each))) {
+    if (current(cluster, manifest) === undefined) return absence(cluster, manifest);
+    await writeManifest(cluster, manifest, 'patch');
+  }
+  return null;
+}
+
+/** Asks for the deletions. The function that it resolves to says which object is left, or null. */
+async function remove(cluster: Cluster, manifests: readonly Manifest[]): Promise<() => string | null> {
+  const doomed = manifests
+    .filter((each) => !isSkipped(each))
+    .map((manifest) => {
+      const uid = current(cluster, manifest)?.metadata.uid;
+      return { manifest, uid, missing: uid === undefined ? absence(cluster, manifest) : null };
+    });
+  for (const { manifest, uid } of doomed) if (uid !== undefined) await writeManifest(cluster, manifest, 'delete');
+  // A controller may already have made a new object of the same name.
+  return () =>
+    doomed.flatMap(({ manifest, uid, missing }) => {
+      const object = current(cluster, manifest);
+      if (object === undefined || object.metadata.uid !== uid) return missing ?? [];
+      return `${manifest.object.kind} ${object.metadata.name} ${stillThere(object)}`;
+    })[0] ?? null;
+}

@@ -1,0 +1,48 @@
+// Whether the objects that a step waits for have reached its goal.
+
+import { resultsOf } from '../../../cluster/api/custom/jsonpath.ts';
+import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { Json } from '../../../cluster/objects/json.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Wait, WaitGoal } from '../steps.ts';
+import { selectObjects, unknownKind } from './select.ts';
+
+/** Why the wait goes on, or null if it is over. */
+export function waitingReason(state: State, wait: Wait): string | null {
+  const objects = selectObjects(state, wait);
+  if (objects === null) return unknownKind(wait);
+  if (objects.length === 0) return wait.for.type === 'delete' ? null : `there is no such ${wait.kind}`;
+  for (const object of objects) {
+    const reason = shortfall(object, wait.for);
+    if (reason !== null) return `${wait.kind} ${object.metadata.name} ${reason}`;
+  }
+  return null;
+}
+
+export function stillThere({ metadata: { finalizers = [], deletionTimestamp } }: KubeObject): string {
+  const isHeld = deletionTimestamp !== undefined && finalizers.length > 0;
+  return isHeld ? `is held by the finalizer ${finalizers.join(', ')}` : 'still exists';
+}
+
+function shortfall(object: KubeObject, goal: WaitGoal): string | null {
+  if (goal.type === 'condition') return conditionShortfall(object, goal.condition, goal.status);
+  if (goal.type !== 'jsonpath') return goal.type === 'create' ? null : stillThere(object);
+  const values = resultsOf(goal.path, object as unknown as Json).map((value) =>
+    typeof value === 'string' ? value : JSON.stringify(value),
+  );
+  if (values.length === 0) return 'has no such field';
+  return goal.value === null || values.every((value) => value === goal.value) ? null : `has ${values.join(', ')}`;
+}
+
+/** As in kubectl, case doesn't matter, and a condition about an earlier generation doesn't count. */
+function conditionShortfall(object: KubeObject, type: string, wanted: string): string | null {
+  const same = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
+  const condition = listAt(object, 'status.conditions').find((each) => same(textAt(each, 'type'), type));
+  if (condition === undefined) return `has no condition ${type}`;
+  const observed =
+    numberAt(condition, 'observedGeneration') ?? numberAt(object, 'status.observedGeneration') ?? Infinity;
+  if (observed < (object.metadata.generation ?? 0)) return 'has a status that is older than its spec';
+  const status = textAt(condition, 'status');
+  return same(status, wanted) ? null : `has ${type}=${status}`;
+}

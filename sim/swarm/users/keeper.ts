@@ -1,0 +1,70 @@
+// A user of replicated volumes: a StatefulSet and a Deployment whose pods write all the time, and are restarted,
+// rolled out and given more space. It also has copies compared.
+
+import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import type { World } from '../../world/world.ts';
+import type { UserClient, UserOptions } from './client.ts';
+import { pick } from './pick.ts';
+import { inProject, patch, post, remove } from './project.ts';
+
+export function startKeeper(client: UserClient, world: World, options: UserOptions): void {
+  const { random } = client,
+    { plan } = world;
+  const claim = {
+    storageClassName: 'replicated',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+  };
+  const workload = (app: string, volumes: readonly object[]): object => ({
+    replicas: 1,
+    selector: { matchLabels: { app } },
+    template: {
+      metadata: { labels: { app } },
+      spec: {
+        terminationGracePeriodSeconds: 2,
+        volumes,
+        containers: [{ name: app, image: 'shoal/keeper:1', volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
+      },
+    },
+  });
+  const set = {
+    metadata: { name: 'db' },
+    spec: { ...workload('db', []), volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] },
+  };
+  const deployment = {
+    metadata: { name: 'files' },
+    spec: workload('files', [{ name: 'data', persistentVolumeClaim: { claimName: 'files' } }]),
+  };
+  // Where machines are lost for good, a volume may rightly never work again.
+  const mayBeLost =
+    plan.core !== undefined || plan.faults.some(({ kind }) => ['replace', 'leave', 'upgrade'].includes(kind));
+  let gibibytes = 1;
+  world.replication.writeUntil(options.untilMs);
+  inProject(client, options, 'replicated', mayBeLost ? 'scratch' : 'kept', ({ path, attempt, repeat }) => {
+    attempt(post(path('statefulsets', 'apps/v1'), set), () => {});
+    if (random.chance(1, 2)) {
+      attempt(post(path('persistentvolumeclaims'), { metadata: { name: 'files' }, spec: claim }), () =>
+        attempt(post(path('deployments', 'apps/v1'), deployment), () => {}),
+      );
+    }
+    repeat(10_000, 60_000, () =>
+      pick(random, [
+        () => remove(path('pods/db-0')),
+        () =>
+          post(`${volumesPath}/compare`, {
+            volume: list(world.checker.history.state, volumeRecords)[0]?.metadata.name,
+          }),
+        () =>
+          patch(path('deployments/files', 'apps/v1'), {
+            spec: { template: { metadata: { annotations: { round: String(random.below(3)) } } } },
+          }),
+        () =>
+          patch(path('persistentvolumeclaims/data-db-0'), {
+            spec: { resources: { requests: { storage: `${(gibibytes += 1)}Gi` } } },
+          }),
+      ])(),
+    );
+  });
+}

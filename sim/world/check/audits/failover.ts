@@ -1,0 +1,131 @@
+// What the leader does about failed nodes: taints, eviction times and rebalancing (docs/failures.md).
+
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { ConfigMap, Node, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
+import { isOver, isReady, isWell } from '../facts/phases.ts';
+import { deletes, firstFinding } from './audit.ts';
+import type { Audit, AuditContext, Commit } from './audit.ts';
+import { allContainers, conditionOf, isDeleting, nameOf, ownerOf, podsOwnedBy, timeOf } from '../facts/objects.ts';
+import type { View } from '../facts/view.ts';
+
+const oracle = 'fails-over-as-told';
+const outageTaints = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
+
+export function auditFailover({ report, drift }: AuditContext): Audit {
+  /** When each node's pods were first evicted in its latest outage. */
+  let batches: readonly { readonly outage: string; readonly term: number; readonly atMs: number }[] = [];
+
+  /** At most two nodes in 10 s, so five take more than one interval. */
+  function judgeRate(commit: Commit, pod: Pod): void {
+    const node = commit.view.get<Node>(resources.nodes, '', pod.spec.nodeName);
+    const outage = `${pod.spec.nodeName} ${node && conditionOf(node, 'Ready')?.lastTransitionTime}`;
+    if (batches.some((each) => each.outage === outage) || commit.view.list(resources.nodes).length > 20) return;
+    batches = [...batches.slice(-4), { outage, term: commit.term, atMs: commit.appendedMs }];
+    const [first] = batches;
+    if (batches.length < 5 || first?.term !== commit.term || commit.appendedMs - first.atMs > 9_000 * (1 - drift)) {
+      return;
+    }
+    report(oracle, 'pods were evicted from five nodes within 10 s; expected the eviction interval to spread that out');
+  }
+
+  return {
+    committed(commit) {
+      if (!commit.byLeader) return;
+      for (const edit of commit.of<Pod>(resources.pods)) {
+        const { object: pod, before } = edit,
+          reason = conditionOf(pod, 'DisruptionTarget')?.reason;
+        if (!deletes(edit) || before === null || conditionOf(before, 'DisruptionTarget')?.status === 'True') continue;
+        if (reason === 'EvictionByEvictionAPI') {
+          commit.justify(oracle, `${nameOf(pod)} was evicted for rebalancing`, (view) => rebalancing(view, before));
+        }
+        if (reason !== 'DeletionByTaintManager') continue;
+        commit.justify(oracle, `${nameOf(pod)} was evicted`, (view) => eviction(view, before, commit.wallMs));
+        if (hasDefaultTolerations(before)) judgeRate(commit, pod);
+      }
+    },
+    unsettled: (view) =>
+      firstFinding(oracle, view.list<Node>(resources.nodes), (node) => {
+        if (conditionOf(node, 'Ready')?.status !== 'Unknown') return null;
+        const effects = (node.spec?.taints ?? [])
+          .filter(({ key }) => key === outageTaints[1])
+          .map(({ effect }) => effect);
+        if (effects.toSorted().join() !== 'NoExecute,NoSchedule') {
+          return `node ${nameOf(node)} is unreachable, but lacks the NoSchedule or NoExecute taint`;
+        }
+        const ready = view
+          .list<Pod>(resources.pods)
+          .find((pod) => pod.spec.nodeName === nameOf(node) && isReady(pod) && !isOver(pod));
+        return ready === undefined
+          ? null
+          : `${nameOf(ready)} is still reported ready on the unreachable node ${nameOf(node)}`;
+      }),
+  };
+}
+
+function setting(view: View, key: string, standard: number): number {
+  return Number(view.get<ConfigMap>(resources.configMaps, 'kube-system', 'shoal-timings')?.data?.[key] ?? standard);
+}
+
+function isReplaceable(pod: Pod): boolean {
+  const written = allContainers(pod)
+    .flatMap(({ volumeMounts = [] }) => volumeMounts)
+    .filter(({ readOnly }) => !readOnly);
+  const hasData = pod.spec.volumes?.some(
+    (volume) =>
+      volume.persistentVolumeClaim !== undefined ||
+      (('hostPath' in volume || 'nfs' in volume) && written.some(({ name }) => name === volume.name)),
+  );
+  return ['ReplicaSet', 'ReplicationController'].includes(ownerOf(pod)?.kind ?? '') && !hasData;
+}
+
+/** Simulated users write their own tolerations without a key, or with other times than the defaults. */
+const hasDefaultTolerations = ({ spec: { tolerations = [] } }: Pod): boolean =>
+  tolerations.filter(
+    ({ key = '', tolerationSeconds = 0 }) => outageTaints.includes(key) && [5, 300].includes(tolerationSeconds),
+  ).length === 2 && tolerations.every(({ key }) => key !== undefined);
+
+function eviction(view: View, pod: Pod, wallMs: number): string | null {
+  const nodes = view.list<Node>(resources.nodes),
+    node = nodes.find((each) => nameOf(each) === pod.spec.nodeName);
+  const taints = node?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? [];
+  if (node === undefined || taints.length === 0) return 'its node has no NoExecute taint';
+  if (taints.some(({ key }) => !outageTaints.includes(key))) return null;
+  if (ownerOf(pod)?.kind === 'DaemonSet') return `a DaemonSet's pod stays through an outage`;
+  const down = nodes.filter((each) => !isReady(each)).length;
+  if (down === nodes.length || (down >= 3 && down >= nodes.length * 0.55)) {
+    return `${down} of ${nodes.length} nodes are down, which should stop evictions`;
+  }
+  if (!hasDefaultTolerations(pod)) return null;
+  const isRestarting = node.metadata.annotations?.['shoal.dev/restarting'] !== undefined;
+  const seconds = Math.max(
+    isReplaceable(pod) ? setting(view, 'tolerationSeconds', 5) : 300,
+    isRestarting ? setting(view, 'restartGraceSeconds', 120) : 0,
+  );
+  const taintedMs = wallMs - Math.min(...taints.map(({ timeAdded }) => timeOf(timeAdded)));
+  return taintedMs >= seconds * 1_000
+    ? null
+    : `it tolerates the taint for ${seconds} s, and its node was tainted only ${Math.round(taintedMs)} ms ago`;
+}
+
+function rebalancing(view: View, pod: Pod): string | null {
+  const { namespace, annotations, creationTimestamp } = pod.metadata;
+  if (setting(view, 'rebalanceIntervalSeconds', 0) === 0) return 'rebalancing is off';
+  const set = view.get<ReplicaSet>(resources.replicaSets, namespace, ownerOf(pod)?.name);
+  if (set === null || !isReplaceable(pod) || annotations?.['shoal.dev/rebalance'] === 'false') {
+    return 'this pod may not be moved';
+  }
+  const pods = podsOwnedBy(view, set).filter((each) => !isOver(each));
+  if (pods.length !== set.spec.replicas || pods.some(isDeleting) || !pods.every(isWell)) {
+    return 'not all replicas are available';
+  }
+  const countOn = (name: string | undefined): number => pods.filter(({ spec }) => spec.nodeName === name).length;
+  const hasTarget = view
+    .list<Node>(resources.nodes)
+    .some(
+      (node) =>
+        isReady(node) &&
+        countOn(nameOf(node)) <= countOn(pod.spec.nodeName) - 2 &&
+        timeOf(conditionOf(node, 'Ready')?.lastTransitionTime) > timeOf(creationTimestamp),
+    );
+  return hasTarget ? null : 'no node that has returned has at least two replicas fewer';
+}

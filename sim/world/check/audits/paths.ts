@@ -1,0 +1,41 @@
+// A node stops sending requests over a broken path, as long as it has an endpoint of its own (docs/networking.md).
+
+import { isReady } from '../facts/phases.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { firstFinding, lasting } from './audit.ts';
+import type { Audit, AuditContext } from './audit.ts';
+
+/** These can make peers take each other for dead, and then they don't probe the path. */
+const gossipFaults = ['flap', 'links', 'clog', 'swizzle', 'cut-leader', 'cut-elected', 'ring', 'partition'];
+
+export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
+  // Probes start with the feature level, which a run with upgrades may not reach.
+  if (plan.faults.some(({ kind }) => kind === 'upgrade')) return {};
+  return {
+    drift(node, view) {
+      if (
+        plan.faults.some(
+          ({ kind, atMs, forMs }) => gossipFaults.includes(kind) && atMs <= nowMs() && nowMs() < atMs + forMs + 30_000,
+        )
+      )
+        return null;
+      const broken = nodes().filter((other) => other !== node && other.isRunning() && !node.reaches(other.name));
+      const silent = nodes().filter((other) => broken.includes(other) || !other.isRunning());
+      // A node that fails to reach most others suspects itself.
+      if (broken.length === 0 || 2 * silent.length >= nodes().length - 1) return null;
+      return lasting(
+        20_000 / (1 - drift),
+        firstFinding('avoids-broken-paths', broken, ({ name, run }) => {
+          const known = view.get<Node>(resources.nodes, '', name);
+          const route = node
+            .routes()
+            .find(({ backends }) => [name, node.name].every((home) => backends.some((each) => each.node === home)));
+          return route === undefined || known === null || !isReady(known)
+            ? null
+            : `the node still routes ${route.name} to ${name} (run ${run}), although its pods can't reach that node`;
+        }),
+      );
+    },
+  };
+}

@@ -1,0 +1,42 @@
+// Audits that replicated volumes heal once the faults are over, and that nothing is left of deleted ones.
+
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import type { Audit, AuditContext } from './audit.ts';
+
+export function auditReplicatedVolumes({ history, nodes }: AuditContext): Audit {
+  function missing({
+    metadata: { name },
+    phase,
+    copies,
+    retired,
+    wantedCopies,
+    checkpoint,
+  }: VolumeRecord): string | null {
+    const live = nodes()
+      .filter(({ lost }) => !lost)
+      .map((node) => node.name);
+    const lingering = retired.find(({ node }) => live.includes(node));
+    if (lingering !== undefined) return `${lingering.node} has not deleted its copy of volume ${name}`;
+    if (phase === 'deleted' || live.length < nodes().length) return null;
+    const open = list<Node>(history.state, resources.nodes).filter(({ spec }) => spec?.unschedulable !== true).length;
+    const inSync = copies.filter((copy) => copy.inSync).length,
+      expected = Math.min(wantedCopies, open);
+    if (phase !== 'open' && (checkpoint > 0 || open > 1)) return `volume ${name} is still ${phase}`;
+    return inSync < expected || copies.length > wantedCopies
+      ? `volume ${name} has ${inSync} of ${copies.length} copies in sync; expected ${expected}`
+      : null;
+  }
+
+  return {
+    unsettled() {
+      const what = list<VolumeRecord>(history.state, volumeRecords)
+        .map(missing)
+        .find((each) => each !== null);
+      return what === undefined ? null : { oracle: 'volumes-heal', what };
+    },
+  };
+}

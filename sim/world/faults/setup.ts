@@ -1,0 +1,27 @@
+// Draws how a run's cluster is set up. A plan without a setup, as from an earlier release, has none of this.
+
+import { createRandom, hash32 } from '../../../cluster/random.ts';
+
+export const schedulerPolicies = ['random', 'best-fit', 'dot-product', 'packing', 'custom'] as const;
+
+/** With any setup, nodes have zones, devices, reserves and old images, and measure their pressure. */
+export interface ClusterSetup {
+  /** The cluster has a CA and token keys. `expiring`: the leader has to rotate them at once. */
+  readonly authority?: 'fresh' | 'expiring';
+  /** Containers get /etc/hosts and /etc/resolv.conf. */
+  readonly etcFiles?: true;
+  readonly scheduler?: (typeof schedulerPolicies)[number];
+}
+
+/** Signing tokens and writing files for every pod is slow, so most runs do without. */
+export function drawSetup(seed: number, users: 'all' | readonly string[]): ClusterSetup {
+  const random = createRandom(hash32(seed, 0x73657475));
+  const has = (user: string): boolean => users === 'all' || users.includes(user);
+  const authority = random.chance(1, 3) ? 'expiring' : 'fresh';
+  const scheduler = schedulerPolicies[random.below(5 * schedulerPolicies.length)];
+  return {
+    ...(has('signer') && { authority }),
+    ...(has('mounter') && { etcFiles: true }),
+    ...(scheduler && { scheduler }),
+  };
+}

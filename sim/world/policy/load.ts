@@ -1,0 +1,103 @@
+// The `scheduler` section of scenarios and experiments, and the policy that it names.
+
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { z } from 'zod';
+import {
+  builtInPolicies,
+  checkPolicy,
+  optionalFilters,
+  scoreNames,
+  tieRules,
+} from '../../../actors/leader/scheduler/policies.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import { BadInput } from '../artefact.ts';
+import { startProgram } from './program.ts';
+
+export type SchedulerSpec = string | SchedulerSettings;
+
+export interface SchedulerSettings extends Omit<SchedulingPolicy, 'filter' | 'score' | 'evaluate' | 'onError'> {
+  readonly policy?: string;
+  readonly module?: string;
+  readonly program?: readonly string[];
+  readonly nodePods?: boolean;
+}
+
+/** The schema of a `scheduler` section that may name any of these built-in policies. */
+export function schedulerSchemaFor(names: readonly string[]): z.ZodType<SchedulerSpec, SchedulerSpec> {
+  const settings = z
+    .strictObject({
+      policy: z.enum(names).exactOptional().describe('A built-in policy.'),
+      module: z.string().min(1).exactOptional().describe('A TypeScript or JavaScript file that exports a policy.'),
+      program: z.array(z.string().min(1)).min(1).exactOptional().describe('A command that speaks JSON lines.'),
+      nodePods: z.boolean().exactOptional().describe("Send each node's pods to the program."),
+      weights: z
+        .strictObject(Object.fromEntries(scoreNames.map((name) => [name, z.number().exactOptional()])))
+        .exactOptional()
+        .describe('Weights of scores. 0 turns one off.'),
+      disabledFilters: z.array(z.enum(optionalFilters)).exactOptional(),
+      ties: z.enum(tieRules).exactOptional(),
+      percentageOfNodesToScore: z.number().min(1).max(100).exactOptional(),
+    })
+    .refine(
+      ({ policy, module, program }) => [policy, module, program].filter(Boolean).length <= 1,
+      'give only one of policy, module and program',
+    )
+    .refine(
+      ({ nodePods, program }) => nodePods === undefined || program !== undefined,
+      'nodePods is for a program; a module can always read node.pods',
+    );
+  return z.union([z.enum(names), settings], `expected ${names.join(', ')}, or a mapping with module or program`);
+}
+
+export const schedulerSchema = schedulerSchemaFor([...builtInPolicies.keys()]);
+
+export interface LoadedPolicy {
+  readonly policy: SchedulingPolicy;
+  /** Ends the policy's program. Throws `BadInput` if the policy ever failed, since the run then proves nothing. */
+  close(): void;
+}
+
+/** Modules are found, and programs run, in `baseDir`. */
+export async function loadPolicy(
+  spec: SchedulerSpec | undefined,
+  baseDir: string,
+  builtIns = builtInPolicies,
+): Promise<LoadedPolicy> {
+  const {
+    policy: name = 'default',
+    module,
+    program,
+    nodePods,
+    ...settings
+  }: SchedulerSettings = typeof spec === 'string' ? { policy: spec } : (spec ?? {});
+  const base = module === undefined ? builtIns.get(name) : await importPolicy(resolve(baseDir, module));
+  const running = program === undefined ? null : startProgram(program, baseDir, undefined, nodePods);
+  let failure: string | null = null;
+  return {
+    policy: {
+      ...base,
+      ...settings,
+      ...(running === null ? {} : { evaluate: running.evaluate }),
+      weights: { ...base?.weights, ...settings.weights },
+      onError(message) {
+        failure ??= message;
+        base?.onError?.(message);
+      },
+    },
+    close() {
+      running?.close();
+      if (failure !== null) throw new BadInput(`${module ?? program?.join(' ') ?? name}: ${failure}`);
+    },
+  };
+}
+
+async function importPolicy(file: string): Promise<SchedulingPolicy> {
+  if (!existsSync(file)) throw new BadInput(`cannot load the scheduling policy ${file}: no such file`);
+  try {
+    return checkPolicy((await import(pathToFileURL(file).href)).default);
+  } catch (error) {
+    throw new BadInput(`cannot load the scheduling policy ${file}: ${(error as Error).message}`);
+  }
+}

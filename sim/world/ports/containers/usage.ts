@@ -1,0 +1,24 @@
+// What simulated programs use: as much as their environment says, from their start on, all the time. The
+// machine uses that and a little for itself.
+
+import type { RuntimeUsage } from '../../../../cluster/usage.ts';
+import type { SimContainer } from './host.ts';
+
+/** The machine's own: thousandths of a core, and bytes. */
+const ownCpuMilli = 50, ownMemoryBytes = 256 * 1024 * 1024;
+
+export function usageOf(running: readonly SimContainer[], nowMs: number, detailed = false): RuntimeUsage {
+  const containers = running.map(({ id, startedAtMs, behaviour }) => ({
+    id, cpuUs: Math.max(0, nowMs - startedAtMs) * behaviour.cpuMilli, memoryBytes: behaviour.memoryBytes,
+    ...detailed && {
+      details: { threads: 1, disks: [{ device: '/dev/sda', readBytes: 0, writtenBytes: behaviour.diskBytes }] },
+    },
+  }));
+  // Whole microseconds: a millisecond has as many of them as a core has thousandths.
+  const cpuUs = containers.reduce((sum, each) => sum + each.cpuUs, nowMs * ownCpuMilli);
+  const memoryBytes = containers.reduce((sum, each) => sum + each.memoryBytes, ownMemoryBytes);
+  const idle = { bytes: 0, packets: 0, errors: 0, dropped: 0 };
+  const sandboxes = [...new Set(running.map(({ sandbox }) => sandbox))]
+    .map((id) => ({ id, interfaces: [{ name: 'eth0', receive: idle, transmit: idle }] }));
+  return { machine: { cpuUs, memoryBytes }, containers, ...detailed && { sandboxes } };
+}

@@ -1,0 +1,69 @@
+// The pod network port of the simulator: a node's plan, and the addresses that it hands out.
+
+import { formatAddress, parseAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
+import { defaultNetworkConfig, networkConfigObject } from '../../../cluster/objects/network-config.ts';
+import type { Lan } from '../../../cluster/objects/node-lans.ts';
+import type { WireguardHost } from '../../../cluster/objects/node-wireguard.ts';
+import type { NetworkPlan, PodNetworkPort } from '../../../cluster/ports/pod-network.ts';
+
+export interface SimPodNetwork {
+  readonly port: PodNetworkPort;
+  /** The plan in force. It outlives the peer, but not a power failure. */
+  plan(): NetworkPlan | null;
+  /**
+   * Null while the node has no subnet or no free address. Unlike the real adapter, this gives every new sandbox
+   * a new address, which is the harder case for the kubelet and the endpoints.
+   */
+  allocate(inUse: ReadonlySet<string>): string | null;
+  powerOff(): void;
+}
+
+/** Has room for 16,384 nodes. */
+export const simNetworkConfig = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' });
+
+/** A node on a real host serves DNS on its bridge, and reports the ports that the host's programs listen on. */
+const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6005/TCP'] };
+
+export function createSimPodNetwork(hasHost = false): SimPodNetwork {
+  let plan: NetworkPlan | null = null,
+    next = 0;
+  return {
+    port: {
+      configure(given) {
+        plan = given;
+      },
+      lans: () => lansIn(plan),
+      wireguard: () => wireguardIn(plan),
+      ...(hasHost && onRealHost),
+    },
+    plan: () => plan,
+    allocate(inUse) {
+      const subnet = plan?.self?.subnet;
+      if (!subnet) return null;
+      const usable = subnet.size - 3;
+      for (let tries = 0; tries < usable; tries++) {
+        const ip = formatAddress(subnet.base + 2 + (next++ % usable));
+        if (!inUse.has(ip)) return ip;
+      }
+      return null;
+    },
+    powerOff() {
+      plan = null;
+    },
+  };
+}
+
+/** Each host is on the /16 around its address. Only floating addresses and the choice of paths depend on that here. */
+function lansIn(plan: NetworkPlan | null): readonly Lan[] | null {
+  const address = plan?.self?.address ?? '',
+    number = parseAddress(address);
+  if (number === null || (plan?.config?.virtualIP ?? plan?.config?.loadBalancerRange ?? plan?.routing) === undefined)
+    return null;
+  return [{ range: subnetAround(number, 16), address }];
+}
+
+/** The key only has to be well formed, and different for each node. */
+function wireguardIn(plan: NetworkPlan | null): WireguardHost | null {
+  if (plan?.routing === undefined || plan.self === null) return null;
+  return { publicKey: `${String(parseAddress(plan.self.address)).padStart(42, 'A')}A=`, problem: null, mtu: 1_440 };
+}

@@ -1,0 +1,73 @@
+// The pressure port of the simulator. A node has plenty of everything, unless a program outside the cluster takes it.
+
+import type { HostEvent } from '../../../cluster/ports/host.ts';
+import type { PressurePort, PressureSignal, Supply } from '../../../cluster/ports/pressure.ts';
+import type { SimScheduler } from './heap.ts';
+
+/** `images`: their disk is full enough for a collection, but not for DiskPressure. */
+export type Shortage = 'memory' | 'disk' | 'pids' | 'images';
+
+/** The last reading that showed a shortage, which run of the peer got it, and how many that run has had. */
+export interface Sighting {
+  readonly atMs: number;
+  readonly run: number;
+  readonly count: number;
+}
+
+export interface SimPressure {
+  open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
+  /** Returns a function that ends the shortage. */
+  begin(shortage: Shortage): () => void;
+  lastSeen(shortage: Shortage): Sighting | undefined;
+}
+
+/** In the unit of the signal: little enough that one pod's files can make up for it. */
+const missing = 500;
+const gibibyte = 2 ** 30;
+
+export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (container: string) => number): SimPressure {
+  const shortages: Shortage[] = [];
+  const seen = new Map<Shortage, Sighting>();
+
+  function signals(): Record<PressureSignal, Supply> {
+    const supply = (
+      shortage: Shortage | null,
+      capacity: number,
+      threshold: number,
+      available = capacity / 2,
+    ): Supply => ({
+      capacity,
+      threshold,
+      available: shortage !== null && shortages.includes(shortage) ? threshold - missing : available,
+    });
+    return {
+      'memory.available': supply('memory', 4 * gibibyte, 100 * 2 ** 20),
+      'pid.available': supply('pids', 32_768, 1_000),
+      'nodefs.available': supply('disk', 20 * gibibyte, gibibyte),
+      'imagefs.available': supply('disk', 20 * gibibyte, gibibyte, (shortages.includes('images') ? 2 : 10) * gibibyte),
+      'nodefs.inodesFree': supply(null, 1_000_000, 10_000),
+      'imagefs.inodesFree': supply(null, 1_000_000, 10_000),
+    };
+  }
+
+  return {
+    open: (run, deliver) => ({
+      measure(op, containers) {
+        for (const shortage of new Set(shortages)) {
+          const last = seen.get(shortage);
+          seen.set(shortage, { atMs: scheduler.nowMs(), run, count: last?.run === run ? last.count + 1 : 1 });
+        }
+        const event = {
+          signals: signals(),
+          diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),
+        };
+        scheduler.at(scheduler.nowMs() + 1, () => deliver({ type: 'host', port: 'pressure', op, event }));
+      },
+    }),
+    begin(shortage) {
+      shortages.push(shortage);
+      return () => void shortages.splice(shortages.indexOf(shortage), 1);
+    },
+    lastSeen: (shortage) => seen.get(shortage),
+  };
+}

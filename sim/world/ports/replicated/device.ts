@@ -1,0 +1,168 @@
+// The simulated writer and front of a replicated volume on one node. The writer sends each write and flush to all of
+// its stores, separately. The front keeps a request until a writer has answered it.
+
+import type { Tick } from '../../../../cluster/objects/replicated-volume.ts';
+import type { StoreTarget, WriterStatus } from '../../../../cluster/ports/replicated-storage.ts';
+import { sendRequest } from './network.ts';
+import type { StorageFabric, StorageHost } from './network.ts';
+import { flushFile, writeBlock } from './store.ts';
+import type { Store } from './store.ts';
+
+export type DiskRequest =
+  | { readonly type: 'write'; readonly block: number; readonly value: number }
+  | { readonly type: 'flush' }
+  | { readonly type: 'tick'; readonly tick: Tick }
+  | { readonly type: 'read' };
+
+/** A read gives all blocks. Null is an I/O error. */
+export type DiskAnswer = readonly number[] | null;
+
+export interface Writer {
+  readonly epoch: number;
+  submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
+  /** Waits for the writes under way, then flushes. */
+  drain(done: (ok: boolean) => void): void;
+  tick(done: (ok: boolean) => void): void;
+  status(): WriterStatus;
+  kill(): void;
+}
+
+export interface WriterOptions {
+  readonly epoch: number;
+  readonly key: string;
+  readonly stores: readonly StoreTarget[];
+}
+
+export function startWriter(
+  fabric: StorageFabric,
+  from: StorageHost,
+  volume: string,
+  { epoch, key, stores }: WriterOptions,
+): Writer {
+  const pending = new Set<object>(),
+    failedNodes = new Set<string>();
+  const drains = new Set<{ readonly awaited: Set<object>; readonly done: (ok: boolean) => void }>();
+  let isAlive = true,
+    progressMs = 0,
+    writes = 0,
+    ticks = 0;
+  const ticking = new Set<(ok: boolean) => void>();
+
+  function submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void {
+    const token = {},
+      targets = request.type === 'read' ? stores.slice(0, 1) : stores;
+    let open = targets.length,
+      answer: DiskAnswer = [];
+    // Ticks don't pass through the device.
+    const isTick = request.type === 'tick';
+    if (pending.size === 0) progressMs = fabric.nowMs();
+    if (!isTick) pending.add(token);
+    for (const target of targets) {
+      sendRequest(fabric, {
+        from,
+        volume,
+        target,
+        key,
+        isWanted: () => isAlive,
+        perform: (store) => perform(store, request),
+        done(result) {
+          if (result === 'error' && !isTick) failedNodes.add(target.node);
+          if (answer !== null) answer = result === 'error' ? null : result;
+          open -= 1;
+          if (open > 0) return;
+          if (isTick) return done(answer);
+          if (request.type !== 'read') writes += 1;
+          pending.delete(token);
+          progressMs = fabric.nowMs();
+          for (const { awaited } of drains) if (awaited.delete(token) && awaited.size === 0) finishDrains();
+          done(answer);
+        },
+      });
+    }
+  }
+
+  function finishDrains(): void {
+    submit({ type: 'flush' }, () => {
+      for (const drain of drains)
+        if (drain.awaited.size === 0 && drains.delete(drain)) drain.done(failedNodes.size === 0);
+    });
+  }
+
+  return {
+    epoch,
+    submit,
+    drain(done) {
+      drains.add({ awaited: new Set(pending), done });
+      if (pending.size === 0) finishDrains();
+    },
+    tick(done) {
+      if (ticking.size > 0) return done(false);
+      ticking.add(done);
+      submit({ type: 'tick', tick: { epoch, count: ticks + 1 } }, (answer) => {
+        ticking.delete(done);
+        if (answer !== null) ticks += 1;
+        done(answer !== null);
+      });
+    },
+    status: () => ({
+      epoch,
+      writes,
+      stalledMs: pending.size === 0 ? 0 : Math.floor(fabric.nowMs() - progressMs),
+      failedNodes: [...failedNodes].sort(),
+    }),
+    kill() {
+      isAlive = false;
+      for (const { done } of drains) done(false);
+      for (const done of ticking) done(false);
+      drains.clear();
+      ticking.clear();
+    },
+  };
+}
+
+function perform(store: Store, request: DiskRequest): readonly number[] {
+  if (request.type === 'write') writeBlock(store, request.block, request.value);
+  else if (request.type === 'tick') store.file.tick = request.tick;
+  else if (request.type === 'flush') flushFile(store.file);
+  return [...store.file.blocks];
+}
+
+export interface Front {
+  readonly attachment: string;
+  path: string | null;
+  failure: string | null;
+  submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
+  /** Sends all unanswered requests to a new writer. */
+  reconnect(): void;
+  /** Every request fails from now on. */
+  fail(why: string): void;
+}
+
+export function startFront(attachment: string, writer: () => Writer | null): Front {
+  const held = new Set<{ readonly request: DiskRequest; readonly done: (answer: DiskAnswer) => void }>();
+
+  function send(entry: { readonly request: DiskRequest; readonly done: (answer: DiskAnswer) => void }): void {
+    writer()?.submit(entry.request, (answer) => {
+      if (answer === null) front.fail('the file system has seen an I/O error');
+      else if (held.delete(entry)) entry.done(answer);
+    });
+  }
+
+  const front: Front = {
+    attachment,
+    path: null,
+    failure: null,
+    submit(request, done) {
+      if (front.failure !== null) return done(null);
+      const entry = { request, done };
+      held.add(entry);
+      send(entry);
+    },
+    reconnect: () => held.forEach(send),
+    fail(why) {
+      front.failure ??= why;
+      for (const entry of held) if (held.delete(entry)) entry.done(null);
+    },
+  };
+  return front;
+}

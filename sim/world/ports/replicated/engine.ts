@@ -1,0 +1,280 @@
+// The engine of replicated volumes on a simulated node. What it runs outlives the peer, but not a power cut.
+
+import type { VolumeUse } from '../../../../cluster/objects/volume-use.ts';
+import type { HostEvent } from '../../../../cluster/ports/host.ts';
+import type {
+  DeviceCall,
+  ReplicatedStoragePort,
+  StorageCall,
+  StorageReply,
+  StorageResult,
+  StorageStatus,
+  StoreCall,
+} from '../../../../cluster/ports/replicated-storage.ts';
+import { startFront, startWriter } from './device.ts';
+import type { Front, Writer } from './device.ts';
+import { createFileSystem } from './file-system.ts';
+import type { DiskWitness, FileSystem } from './file-system.ts';
+import type { StorageFabric, StorageHost } from './network.ts';
+import { blockBytes, cutPower, newCopyFile } from './store.ts';
+import type { CopyFile, Store } from './store.ts';
+import { transfer } from './transfers.ts';
+
+export interface SimEngine extends StorageHost {
+  /** The port for a new run of the peer. */
+  open(deliver: (event: HostEvent<'replicatedStorage'>) => void): ReplicatedStoragePort;
+  /** By `volume/copy`. */
+  readonly files: Map<string, CopyFile>;
+  isInstalled: boolean;
+  diskBytes: number;
+  /** Of every file system that is mounted here. */
+  use: VolumeUse;
+  /** A pod has been given this directory. */
+  given(path: string, pod: string): void;
+  /** Kills that process of one volume, or of all. */
+  kill(part: 'store' | 'writer' | 'front', volume?: string): void;
+  /** The volumes that have a process here. */
+  volumes(): readonly string[];
+  powerOff(): void;
+}
+
+export interface EngineOptions {
+  readonly name: string;
+  readonly fabric: StorageFabric;
+  hostIP(): string;
+  runs(pod: string): boolean;
+  /** The time until a program's next writes, or null if programs don't write any more. */
+  pauseMs(): number | null;
+  witness(volume: string, attachment: string): DiskWitness;
+  deletes(volume: string, copy: string): void;
+}
+
+interface Device {
+  readonly front: Front;
+  readonly fileSystem: FileSystem;
+  readonly pods: Set<string>;
+}
+type Reply = (reply: StorageReply) => void;
+
+const ok: StorageReply = { ok: true };
+const failure = (message: string): StorageReply => ({ ok: false, message });
+const latencyMs = 2;
+
+export function createSimEngine(options: EngineOptions): SimEngine {
+  const { name, fabric } = options;
+  const files = new Map<string, CopyFile>(),
+    stores = new Map<string, Store>();
+  const writers = new Map<string, Writer>(),
+    devices = new Map<string, Device>();
+  let boots = 0,
+    changed: (volume: string) => void = () => {};
+
+  const freeBytes = (): number =>
+    engine.diskBytes - [...files.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
+  function perform(call: StorageCall, reply: Reply): void {
+    if (call.call === 'list') return reply({ ok: true, volumes: engine.volumes() });
+    if (call.call === 'status') return reply({ ok: true, status: statusOf(call.volume) });
+    if (call.call === 'list-copies') return reply({ ok: true, files: listCopies() });
+    if (call.call === 'measure') return reply(measure(call.volume));
+    if (!engine.isInstalled) return reply(failure('qemu-storage-daemon is not installed'));
+    switch (call.call) {
+      case 'capacity':
+        return reply({ ok: true, freeBytes: freeBytes() });
+      case 'open-store':
+      case 'serve':
+      case 'mark':
+      case 'unmark':
+      case 'close-store':
+      case 'delete-copy':
+        return reply(storeCall(call.volume, call));
+      case 'publish':
+      case 'resync':
+      case 'compare':
+      case 'vote':
+      case 'probe':
+        return transfer({ fabric, host: engine, volume: call.volume, reply }, call);
+      case 'start-writer':
+      case 'stop-writer':
+        stopWriter(call.volume);
+        if (call.call === 'start-writer') writers.set(call.volume, startWriter(fabric, engine, call.volume, call));
+        devices.get(call.volume)?.front.reconnect();
+        return reply(ok);
+      default:
+        return deviceCall(call.volume, call, reply);
+    }
+  }
+
+  function listCopies(): NonNullable<StorageResult['files']> {
+    return [...files.keys()].sort().map((path) => {
+      const [volume = '', id = ''] = path.split('/');
+      return { volume, id, sizeBytes: files.get(path)?.sizeBytes ?? 0, writtenAtMs: 0 };
+    });
+  }
+
+  const measure = (volume: string): StorageReply =>
+    devices.get(volume)?.front.path ? { ok: true, use: engine.use } : failure('it is not mounted');
+
+  function statusOf(volume: string): StorageStatus {
+    const store = stores.get(volume),
+      front = devices.get(volume)?.front;
+    return {
+      store:
+        store === undefined
+          ? null
+          : {
+              copy: store.copy,
+              run: store.run,
+              address: { host: store.host, port: store.port },
+              export: store.export,
+              marks: Object.fromEntries([...store.marks].map(([mark, blocks]) => [mark, blocks.size * blockBytes])),
+              lastSerial: store.file.lastSerial,
+              tick: store.tick,
+              hasMoved: store.host !== options.hostIP(),
+              progress: [],
+            },
+      writer: writers.get(volume)?.status() ?? null,
+      front: front === undefined ? null : { attachment: front.attachment, path: front.path, failure: front.failure },
+    };
+  }
+
+  function storeCall(volume: string, call: StoreCall): StorageReply {
+    const store = stores.get(volume);
+    if (call.call === 'open-store')
+      return store?.copy === call.copy && store.host === options.hostIP() ? ok : openStore(volume, call);
+    if (call.call === 'close-store' || call.call === 'delete-copy') {
+      if (call.call === 'close-store' || store?.copy === call.copy) stores.delete(volume);
+      if (call.call === 'delete-copy' && files.delete(`${volume}/${call.copy}`)) options.deletes(volume, call.copy);
+      return ok;
+    }
+    if (store === undefined || engine.faults.paused > 0) return failure('the store does not answer');
+    if (call.call === 'serve') {
+      if (call.sizeBytes - store.file.sizeBytes > freeBytes()) return failure('no space left on device');
+      store.file.sizeBytes = Math.max(store.file.sizeBytes, call.sizeBytes);
+      if (store.export !== call.export)
+        Object.assign(store, { export: call.export, key: call.key, published: null, tick: store.file.tick });
+    } else if (call.call === 'unmark') {
+      for (const mark of call.marks) store.marks.delete(mark);
+    } else if (!store.marks.has(call.mark)) {
+      store.file.lastSerial = call.serial ?? store.file.lastSerial;
+      store.marks.set(call.mark, new Set());
+    }
+    return ok;
+  }
+
+  function openStore(
+    volume: string,
+    { copy, sizeBytes, create }: StoreCall & { readonly call: 'open-store' },
+  ): StorageReply {
+    const path = `${volume}/${copy}`;
+    if (!files.has(path) && !create)
+      return { ok: false, reason: 'missing', message: `the file of copy ${copy} is missing` };
+    if (!files.has(path) && sizeBytes > freeBytes()) return failure('no space left on device');
+    const file = files.get(path) ?? newCopyFile(sizeBytes);
+    files.set(path, file);
+    // A restarted store gets its old port, so that only its name and key keep an old writer out.
+    stores.set(volume, {
+      copy,
+      file,
+      run: fabric.random.u32().toString(16),
+      host: options.hostIP(),
+      port: 10_809,
+      tick: file.tick,
+      export: null,
+      key: '',
+      marks: new Map(),
+      published: null,
+    });
+    return ok;
+  }
+
+  function stopWriter(volume: string): void {
+    writers.get(volume)?.kill();
+    writers.delete(volume);
+  }
+
+  function deviceCall(volume: string, call: DeviceCall, reply: Reply): void {
+    const device = devices.get(volume),
+      writer = writers.get(volume);
+    if (call.call === 'flush' || call.call === 'tick') {
+      if (writer?.epoch !== call.epoch) return reply(failure('the writer is gone'));
+      if (call.call === 'tick') return writer.tick((isStored) => reply(isStored ? ok : failure('the tick has failed')));
+      if (fabric.random.chance(1, 4)) return reply({ ok: false, reason: 'busy', message: 'the device is never idle' });
+      return writer.drain((isFlushed) => reply(isFlushed ? ok : failure('the writer has failed')));
+    }
+    if (call.call === 'start-front') {
+      if (device !== undefined)
+        return reply(device.front.attachment === call.attachment ? ok : failure('another front runs'));
+      if (writer !== undefined) devices.set(volume, newDevice(volume, call.attachment));
+      return reply(writer === undefined ? failure('there is no writer') : ok);
+    }
+    if (device === undefined)
+      return reply(call.call === 'detach' || call.call === 'sync' ? ok : failure('there is no front'));
+    const { front, fileSystem } = device;
+    if (call.call === 'format') return fileSystem.format(reply);
+    if (call.call === 'mount') return fileSystem.mount(`/replicated/${volume}/${front.attachment}`, reply);
+    if (call.call === 'sync') return fileSystem.sync(reply);
+    const remove = (result: StorageReply): void => {
+      if (result.ok && devices.get(volume) === device) devices.delete(volume);
+      front.fail('the device was removed');
+      reply(result);
+    };
+    if (call.force) remove(ok);
+    else {
+      const isClean = (): boolean => writer === writers.get(volume) && writer?.status().failedNodes.length === 0;
+      fileSystem.sync((result) =>
+        remove(result.ok && writer && isClean() ? { ok: true, cleanEpoch: writer.epoch } : result),
+      );
+    }
+  }
+
+  function newDevice(volume: string, attachment: string): Device {
+    const front = startFront(attachment, () => writers.get(volume) ?? null),
+      pods = new Set<string>();
+    const program = { isRunning: () => [...pods].some(options.runs), pauseMs: options.pauseMs };
+    return { front, pods, fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program) };
+  }
+
+  const engine: SimEngine = {
+    name,
+    files,
+    stores,
+    hostIP: options.hostIP,
+    faults: { 'bad-disk': 0, paused: 0, isolated: 0 },
+    isInstalled: true,
+    use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },
+    diskBytes: 2 ** 44,
+    open(deliver) {
+      changed = (volume) => deliver({ type: 'host', port: 'replicatedStorage', event: { changed: volume } });
+      return {
+        call(op, call) {
+          const boot = boots;
+          const reply: Reply = (event) =>
+            fabric.later(latencyMs, () => deliver({ type: 'host', port: 'replicatedStorage', op, event }));
+          fabric.later(latencyMs, () =>
+            boot === boots ? perform(call, reply) : reply(failure('the engine was reset')),
+          );
+        },
+      };
+    },
+    given(path, pod) {
+      for (const { front, pods } of devices.values()) if (front.path === path) pods.add(pod);
+    },
+    kill(part, only) {
+      for (const volume of engine.volumes().filter((each) => each === (only ?? each))) {
+        if (part === 'store') stores.delete(volume);
+        else if (part === 'writer') stopWriter(volume);
+        else devices.get(volume)?.front.fail('its front has died');
+        fabric.later(latencyMs, () => changed(volume));
+      }
+    },
+    volumes: () => [...new Set([...stores.keys(), ...writers.keys(), ...devices.keys()])].sort(),
+    powerOff() {
+      boots += 1;
+      for (const part of ['store', 'writer', 'front'] as const) engine.kill(part);
+      devices.clear();
+      for (const file of files.values()) cutPower(file, fabric.random);
+    },
+  };
+  return engine;
+}

@@ -1,0 +1,70 @@
+// A simulated copy of a replicated volume, and the store that serves it. A block holds the number of the write that
+// filled it. Writes are volatile until they are flushed, and marks live only as long as their store.
+
+import type { Tick } from '../../../../cluster/objects/replicated-volume.ts';
+import type { Hashes } from '../../../../cluster/objects/volume-votes.ts';
+import type { Random } from '../../../../cluster/random.ts';
+
+export const blockCount = 16;
+/** What a block counts for, whatever the volume's size. Four changed blocks call for a checkpoint. */
+export const blockBytes = 8 * 2 ** 20;
+export const allBlocks: readonly number[] = Array.from({ length: blockCount }, (_, block) => block);
+/** Only the format writes it, so that damage to it stays. */
+export const coldBlock = blockCount - 1;
+/** Damage is negative, and no two cases are alike. */
+export const isDamage = (value: number | undefined): boolean => (value ?? 0) < 0;
+
+export interface CopyFile {
+  /** What a read returns. */
+  blocks: number[];
+  /** What is certain to survive a power cut. */
+  durable: number[];
+  sizeBytes: number;
+  lastSerial: number;
+  tick: Tick;
+  /** Its disk has been put back, and no epoch has opened on it since. */
+  isRolledBack: boolean;
+}
+
+export interface Store {
+  readonly copy: string;
+  readonly file: CopyFile;
+  readonly run: string;
+  readonly port: number;
+  export: string | null;
+  key: string;
+  readonly marks: Map<string, Set<number>>;
+  readonly host: string;
+  /** The file's tick at the store's start or last fence. */
+  tick: Tick;
+  published: { readonly changed?: readonly number[]; readonly hashes?: Hashes } | null;
+}
+
+export const newCopyFile = (sizeBytes: number): CopyFile => ({
+  blocks: allBlocks.map(() => 0),
+  durable: allBlocks.map(() => 0),
+  sizeBytes,
+  lastSerial: 0,
+  tick: { epoch: 0, count: 0 },
+  isRolledBack: false,
+});
+
+export const hashesOf = ({ blocks }: CopyFile): Hashes =>
+  Object.fromEntries(blocks.flatMap((value, block) => (value === 0 ? [] : [[block, String(value)]])));
+
+export function writeBlock({ file, marks }: Store, block: number, value: number): void {
+  file.blocks[block] = value;
+  for (const changed of marks.values()) changed.add(block);
+}
+
+export function flushFile(file: CopyFile): void {
+  file.durable = [...file.blocks];
+}
+
+/** Each block that was not flushed may or may not have reached the disk. */
+export function cutPower(file: CopyFile, random: Random): void {
+  file.blocks = file.blocks.map((value, block) =>
+    value === file.durable[block] || random.chance(1, 3) ? value : (file.durable[block] ?? 0),
+  );
+  flushFile(file);
+}

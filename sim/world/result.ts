@@ -1,0 +1,28 @@
+// What a run under a fault plan found.
+
+import type { Canary } from './canary.ts';
+import type { MarkCounts } from './check/marks.ts';
+import type { Violation } from './check/oracle.ts';
+import type { FaultPlan } from './faults/plan.ts';
+import type { World } from './world.ts';
+
+export interface RunResult {
+  readonly plan: FaultPlan;
+  readonly violation: Violation | null;
+  readonly hash: string;
+  readonly events: number;
+  readonly simulatedMs: number;
+  /** How long after the end of faults everything was as desired; null if it never was. */
+  readonly settledAfterMs: number | null;
+  readonly entries: number;
+  readonly messages: number;
+  /** Rare states that were reached, and how often. */
+  readonly marks: MarkCounts;
+  /** Histories of a key that were too long to judge whether one order explains them. */
+  readonly undecided: number;
+  readonly canary: Canary | null;
+  /** Who used the cluster, by name. */
+  readonly users: readonly string[];
+  /** For the report of a violation. */
+  readonly world: World;
+}
