@@ -1,4 +1,4 @@
-# A pod that moves by itself when its node is lost, and never runs twice. See docs/fencing.md.
+# A pod that moves by itself when its node is lost, and never runs twice. See docs/guides/fencing.md.
 #
 #   kubectl apply -f examples/fenced.yaml
 #   kubectl get pod singleton-0 -o wide --watch     # then kill the peer on that node

@@ -1,5 +1,5 @@
 // `npm run bench kubernetes KUBECONFIG [PART...]`: the same work for Shoal and for another cluster, by turns.
-// Shoal is started here. The other cluster must be a throwaway one on this machine. docs/performance.md has the method.
+// Shoal is started here. The other cluster must be a throwaway one on this machine. docs/reference/performance.md has the method.
 
 import { availableParallelism } from 'node:os';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';

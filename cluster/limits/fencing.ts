@@ -1,4 +1,4 @@
-// Limits of fenced failover. docs/fencing.md has the safety argument that rests on them.
+// Limits of fenced failover. docs/guides/fencing.md has the safety argument that rests on them.
 
 export const fencingLimits = {
   /** A shorter lease could expire during an ordinary leader election. */

@@ -1,4 +1,4 @@
-# Prometheus alert rules for one Shoal cluster, scraped as the job "shoal". See docs/monitoring.md.
+# Prometheus alert rules for one Shoal cluster, scraped as the job "shoal". See docs/operating/monitoring.md.
 groups:
   - name: shoal
     rules:

@@ -43,7 +43,7 @@ export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
 
 export type VerifyFlags = SourceFlags;
 
-const volumesNote = 'The contents of volumes are not included. See "Volumes" in docs/backup.md.';
+const volumesNote = 'The contents of volumes are not included. See "Volumes" in docs/operating/backup.md.';
 
 export async function save(file: string, flags: SaveFlags): Promise<void> {
   const { volumes, repository, claim, maxPause, repositoryPasswordFile } = flags;

@@ -140,7 +140,7 @@ export async function compare(claim: string, flags: CompareFlags): Promise<void>
   throw new Error(
     outvoted.length > 0 && undecidedBytes === 0
       ? `the copies differ: the others outvote that on ${outvoted.join(' and ')}, which is being repaired; check its disk`
-      : 'the copies differ; see `shoal volume` and docs/replicated-volumes.md',
+      : 'the copies differ; see `shoal volume` and docs/guides/replicated-volumes.md',
   );
 }
 

@@ -18,7 +18,7 @@ export function labCommand(): Command {
     lab
       .command(name, { isDefault: name === 'run' })
       .description(description)
-      .argument('<experiment>', 'a YAML file; see docs/lab.md and examples/lab')
+      .argument('<experiment>', 'a YAML file; see docs/simulating/lab.md and examples/lab')
       .option('--data <dir>', "the folder that holds the traces (default: the experiment's folder)");
   const out = new Option('--out <dir>', 'the folder for results (default: EXPERIMENT-results)');
   const workers = new Option('--workers <n>', 'runs at a time')

@@ -67,7 +67,7 @@ function testCommand(): Command {
   return new Command('test')
     .description('look for bugs in an operator by running it under crashes, lost replies and stale views')
     .usage('[options] <scenario> [-- command...]')
-    .argument('<scenario>', 'the steps to take the operator through; see docs/operators.md')
+    .argument('<scenario>', 'the steps to take the operator through; see docs/simulating/operators.md')
     .argument('[command...]', "the operator, which gets KUBECONFIG (default: the scenario's program)")
     .option(
       '--budget <duration>',

@@ -61,7 +61,7 @@ function seenOf(of: Readonly<Record<string, Seen>>, key: string): Seen | undefin
 function opening({ follower, leaderKilled }: Results): string[] {
   return [
     '# Conformance', '',
-    'Every conformance test of Kubernetes v1.36 and its saved result. See docs/conformance.md.', '',
+    'Every conformance test of Kubernetes v1.36 and its saved result. See docs/reference/conformance.md.', '',
     '- **Leader killed**: a run in which the leader is killed with SIGKILL half-way through.',
     '- **Own**: a test of the project’s own that names the conformance test and tries what it asks of the',
     '  API; it may be less than all of what the official test does.',

@@ -1,4 +1,4 @@
-// Differences from Kubernetes that are intended or accepted. docs/kubernetes.md lists them for users.
+// Differences from Kubernetes that are intended or accepted. docs/reference/kubernetes.md lists them for users.
 
 export const known = [
   {

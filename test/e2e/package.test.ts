@@ -125,9 +125,9 @@ online('the package has the dashboard, already bundled', async () => {
   assert.match(await run(project, 'node', '--input-type=module', '--eval', script), 'Replicated log');
 });
 
-online('the examples and the code in docs/library.md type-check and run against the installed package', async () => {
+online('the examples and the code in docs/simulating/library.md type-check and run against the installed package', async () => {
   cpSync(join(project, 'node_modules', 'shoal', 'examples'), join(project, 'examples'), { recursive: true });
-  const [scenarioTest, controller] = readFileSync(join(root, 'docs', 'library.md'), 'utf8').match(/(?<=```ts\n)[^`]+/g);
+  const [scenarioTest, controller] = readFileSync(join(root, 'docs', 'simulating', 'library.md'), 'utf8').match(/(?<=```ts\n)[^`]+/g);
   writeFileSync(join(project, 'scenario.mts'), scenarioTest);
   writeFileSync(join(project, 'controller.mts'), controller);
   const compilerOptions = {

@@ -1,5 +1,5 @@
 // Backs up three hosts under write load, destroys them, and restores on three others in another network: a web
-// Deployment, and a StatefulSet whose volume is saved as docs/backup.md describes. Needs root and Docker.
+// Deployment, and a StatefulSet whose volume is saved as docs/operating/backup.md describes. Needs root and Docker.
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';

@@ -90,7 +90,7 @@ test('a rerun replaces only its own results', () => {
   assert.equal(follower, { A: passed, B: failed });
 });
 
-const page = (name) => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
+const page = (name) => readFileSync(new URL(`../../../docs/reference/${name}.md`, import.meta.url), 'utf8');
 
 test('every test has an official pass or an own test, and the docs count them separately', () => {
   const tests = conformanceTests(), { follower } = readResults(), docs = page('conformance');

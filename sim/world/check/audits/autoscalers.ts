@@ -1,4 +1,4 @@
-// HorizontalPodAutoscalers: bounds, metrics, tolerance, rate policies and stabilization (docs/workloads.md).
+// HorizontalPodAutoscalers: bounds, metrics, tolerance, rate policies and stabilization (docs/guides/workloads.md).
 
 import { autoscalers } from '../../../../cluster/objects/autoscaler.ts';
 import type { Autoscaler, MetricSource, MetricValue, ScalingRules } from '../../../../cluster/objects/autoscaler.ts';

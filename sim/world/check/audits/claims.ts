@@ -1,4 +1,4 @@
-// Claims and volumes: matching, protection, reclaiming, and that data is neither lost nor invented (docs/storage.md).
+// Claims and volumes: matching, protection, reclaiming, and that data is neither lost nor invented (docs/guides/storage.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/storage.ts';

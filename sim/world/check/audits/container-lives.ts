@@ -1,4 +1,4 @@
-// A container's life on its node: when it is probed, why it may be stopped, and how soon it restarts (docs/pods.md).
+// A container's life on its node: when it is probed, why it may be stopped, and how soon it restarts (docs/guides/pods.md).
 
 import { objectKey } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';

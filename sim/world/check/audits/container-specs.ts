@@ -1,4 +1,4 @@
-// What the kubelet asks of the runtime for a pod: images, resources, security and resizes (docs/pods.md).
+// What the kubelet asks of the runtime for a pod: images, resources, security and resizes (docs/guides/pods.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Container, Node, Pod } from '../../../../cluster/objects/types.ts';

@@ -1,4 +1,4 @@
-// CronJobs: schedules, time zones, deadlines, suspension and history limits (docs/workloads.md).
+// CronJobs: schedules, time zones, deadlines, suspension and history limits (docs/guides/workloads.md).
 
 import type { CronJob, Job } from '../../../../cluster/objects/job.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';

@@ -1,4 +1,4 @@
-// DaemonSets: one pod on each eligible node, and updates within maxUnavailable and maxSurge (docs/workloads.md).
+// DaemonSets: one pod on each eligible node, and updates within maxUnavailable and maxSurge (docs/guides/workloads.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod, Taint } from '../../../../cluster/objects/types.ts';

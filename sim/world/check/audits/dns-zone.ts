@@ -1,4 +1,4 @@
-// Every record that cluster DNS must serve for a namespace, written out from the table in docs/dns.md.
+// Every record that cluster DNS must serve for a namespace, written out from the table in docs/guides/dns.md.
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';

@@ -1,4 +1,4 @@
-// Node pressure, storage limits and image collection (docs/pods.md, docs/nodes.md).
+// Node pressure, storage limits and image collection (docs/guides/pods.md, docs/operating/nodes.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';

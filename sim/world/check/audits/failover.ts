@@ -1,4 +1,4 @@
-// What the leader does about failed nodes: taints, eviction times and rebalancing (docs/failures.md).
+// What the leader does about failed nodes: taints, eviction times and rebalancing (docs/operating/failures.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';

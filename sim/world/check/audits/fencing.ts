@@ -1,4 +1,4 @@
-// Fenced failover, by the true time: a pod runs only under its lease, and is replaced only after it (docs/fencing.md).
+// Fenced failover, by the true time: a pod runs only under its lease, and is replaced only after it (docs/guides/fencing.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/storage.ts';

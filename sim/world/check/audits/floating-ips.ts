@@ -1,4 +1,4 @@
-// Floating addresses: each has one owner, and clients reach it at one healthy node on its LAN (docs/floating-ips.md).
+// Floating addresses: each has one owner, and clients reach it at one healthy node on its LAN (docs/guides/floating-ips.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node, Service } from '../../../../cluster/objects/types.ts';

@@ -1,4 +1,4 @@
-// What the leader keeps for users: definitions of custom resources, certificates, tokens and the CA (docs/security.md).
+// What the leader keeps for users: definitions of custom resources, certificates, tokens and the CA (docs/operating/security.md).
 
 import { X509Certificate } from 'node:crypto';
 import { resourceName } from '../../../../cluster/ids.ts';

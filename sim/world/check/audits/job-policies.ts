@@ -1,4 +1,4 @@
-// Jobs: back-off limits, failure and success policies, indexes and deadlines (docs/workloads.md).
+// Jobs: back-off limits, failure and success policies, indexes and deadlines (docs/guides/workloads.md).
 
 import type { FailureRule, Job } from '../../../../cluster/objects/job.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';

@@ -1,4 +1,4 @@
-// What a node mounts into containers, and that the files follow their sources (docs/storage.md, docs/dns.md).
+// What a node mounts into containers, and that the files follow their sources (docs/guides/storage.md, docs/guides/dns.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';

@@ -1,4 +1,4 @@
-// Each node's pod network plan against the NetworkPolicies, host ports and nodes in its state (docs/networking.md).
+// Each node's pod network plan against the NetworkPolicies, host ports and nodes in its state (docs/guides/networking.md).
 
 import { networkPolicies } from '../../../../cluster/objects/network-policy.ts';
 import type { NetworkPolicy, PolicyPeer, PolicyPort, PolicyType } from '../../../../cluster/objects/network-policy.ts';

@@ -1,4 +1,4 @@
-// A node stops sending requests over a broken path, as long as it has an endpoint of its own (docs/networking.md).
+// A node stops sending requests over a broken path, as long as it has an endpoint of its own (docs/guides/networking.md).
 
 import { isReady } from '../facts/phases.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';

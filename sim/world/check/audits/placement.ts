@@ -1,4 +1,4 @@
-// The scheduler's filters and decisive preferences, worked out by brute force (docs/scheduling.md).
+// The scheduler's filters and decisive preferences, worked out by brute force (docs/guides/scheduling.md).
 //
 // The scheduler also counts bindings that aren't committed yet. So a decision is judged only if its pod was the only
 // one of its namespace without a node, and no pod of that namespace and no node changed meanwhile.

@@ -1,4 +1,4 @@
-// Services: each node's routes, load balancers' addresses, and the slices that mirror Endpoints (docs/networking.md).
+// Services: each node's routes, load balancers' addresses, and the slices that mirror Endpoints (docs/guides/networking.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type {

@@ -1,4 +1,4 @@
-// StatefulSets: order, identity, rolling updates and the retention of claims (docs/workloads.md).
+// StatefulSets: order, identity, rolling updates and the retention of claims (docs/guides/workloads.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/storage.ts';

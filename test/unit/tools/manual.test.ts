@@ -1,0 +1,51 @@
+// The manual's links lead somewhere, the index names every page, and the product names only pages that exist.
+
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+
+const pages = globSync('docs/**/*.md');
+const read = (path) => readFileSync(path, 'utf8');
+
+const linksOf = (page) =>
+  [...read(page).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)].map(([, path, anchor]) => ({
+    target: path === '' ? page : join(dirname(page), path),
+    anchor,
+  }));
+
+const anchorsOf = (page) =>
+  [...read(page).matchAll(/^#+ (.+)/gm)].map(([, heading]) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+
+test('every link leads to a file and a heading that exist', () => {
+  const broken = [...pages, ...globSync('*.md')].flatMap((page) =>
+    linksOf(page)
+      .filter(({ target, anchor }) => !existsSync(target) || (anchor && !anchorsOf(target).includes(anchor)))
+      .map(({ target, anchor = '' }) => `${page} links to ${target}#${anchor}`),
+  );
+  assert.equal(broken, []);
+});
+
+test('the index names every page', () => {
+  const listed = new Set(['docs/README.md', ...linksOf('docs/README.md').map(({ target }) => target)]);
+  assert.equal(
+    pages.filter((page) => !listed.has(page)),
+    [],
+  );
+});
+
+test('messages, comments and examples name pages that exist', () => {
+  const missing = globSync('{actors,cluster,runtime,sdk,sim,bench,examples}/**/*.{ts,tsx,yaml}').flatMap((file) =>
+    (read(file).match(/(?<![\w/])docs\/[\w/-]+\.md/g) ?? [])
+      .filter((page) => !existsSync(page))
+      .map((page) => `${file} names ${page}`),
+  );
+  assert.equal(missing, []);
+});
+
+test.run();
