@@ -8,8 +8,8 @@ import { kubeconfigKey } from '../api/http/key-format.ts';
 import type { Document } from 'yaml';
 import { textAt } from '../../cluster/objects/fields.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
-import { findKubeconfigs, readKubeconfig } from '../client/kubeconfig-files.ts';
-import { pemOf } from '../client/kubeconfig.ts';
+import { chooseContext } from '../client/kubeconfig-choice.ts';
+import { pemOf } from '../client/kubeconfig-files.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { replaceFile } from '../host/replace-file.ts';
 import { readTextFile } from '../host/text-file.ts';
@@ -35,8 +35,8 @@ export function openCredentials(flags: ClientFlags): Credentials {
 
 /** Null if the context signs in another way, such as with a token. */
 export function findCredentials(flags: ClientFlags): Credentials | null {
-  const config = readKubeconfig(findKubeconfigs(flags)),
-    { cluster, user } = config.context(flags.context);
+  const { config, context } = chooseContext(flags),
+    { cluster, user } = context;
   const pem = user && pemOf(user, 'client-certificate');
   if (user === undefined || pem === undefined) return null;
   const path = realpathSync(user.path);

@@ -32,7 +32,7 @@ import { hello } from './hello.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
 import { awaitRedundancy } from './redundancy.ts';
-import { runningPeer } from '../admin/pid.ts';
+import { runningPeer } from '../host/pid.ts';
 import { releaseTrafficOf, removePods } from '../admin/remove-pods.ts';
 import { makeToken } from './token.ts';
 import { ownKubeletDirs } from '../host/kubelet-dirs.ts';

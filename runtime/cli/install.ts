@@ -24,7 +24,7 @@ import { openLocalClient } from '../client/requests.ts';
 import { examine } from '../admin/doctor/examine.ts';
 import { awaitRedundancy } from './redundancy.ts';
 import { shutdownGrace } from './host-shutdown.ts';
-import { runningPeer } from '../admin/pid.ts';
+import { runningPeer } from '../host/pid.ts';
 import { writeServiceFiles } from '../admin/service-files.ts';
 import { environmentText, serviceName, servicePaths, unitText } from '../admin/service-unit.ts';
 import { givenToken } from './token-flags.ts';

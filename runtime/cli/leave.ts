@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { owningPeer } from '../api/http/revocation.ts';
 import { agreed } from './ask.ts';
-import { localWorker } from '../client/kubeconfig-files.ts';
+import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient, openLocalClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { findCredentials } from './credentials.ts';

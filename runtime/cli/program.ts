@@ -109,7 +109,7 @@ function endpointOption(): Option {
 function clientFlags(command: Command): Command {
   return command
     .option('--kubeconfig <file>',
-      'the kubeconfig to use (default: $KUBECONFIG, .shoal/kubeconfig, or the local peer\'s)')
+      'the kubeconfig to use (default: $KUBECONFIG, .shoal/kubeconfig, the local peer\'s, or ~/.kube/config)')
     .addOption(new Option('--dir <dir>', 'use the kubeconfig in this data directory').conflicts('kubeconfig'))
     .option('--context <name>', 'the kubeconfig context of the peer to contact');
 }

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { removeLeftovers } from '../admin/leftovers.ts';
-import { runningPeer } from '../admin/pid.ts';
+import { runningPeer } from '../host/pid.ts';
 import { removePeer } from '../admin/remove-peer.ts';
 import { isLinuxRoot } from '../host/command.ts';
 import { holdsPeer } from '../host/ownership.ts';

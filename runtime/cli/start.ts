@@ -29,7 +29,7 @@ import { oidcSettings } from './oidc-flags.ts';
 import type { OidcFlags } from './oidc-flags.ts';
 import { refuseApiPort, refuseUnreachable, wasGivenUp } from '../admin/join-checks.ts';
 import { chooseAddress, watchAddress } from '../admin/node-address.ts';
-import { runningPeer } from '../admin/pid.ts';
+import { runningPeer } from '../host/pid.ts';
 import { removePods } from '../admin/remove-pods.ts';
 import { backupSettings } from './backup-flags.ts';
 import type { BackupFlags } from './backup-flags.ts';

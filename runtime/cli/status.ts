@@ -4,7 +4,7 @@ import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { describeBackups } from './backup-status.ts';
 import { certificateWarnings } from './certs.ts';
-import { localWorker } from '../client/kubeconfig-files.ts';
+import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { floatingIpColumns, floatingIpRows } from './floating-ips.ts';

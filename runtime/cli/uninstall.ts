@@ -6,7 +6,7 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { readSettings } from '../peer/settings.ts';
 import { agreed } from './ask.ts';
 import { closeFirewall } from '../admin/firewall/host-firewall.ts';
-import { runningPeer } from '../admin/pid.ts';
+import { runningPeer } from '../host/pid.ts';
 import { removePeer } from '../admin/remove-peer.ts';
 import { removeServiceConfig, removeServiceUnit } from '../admin/service-files.ts';
 import { removeIfEmpty } from '../host/ownership.ts';

@@ -35,5 +35,5 @@ export function runController(controller: Controller, options: ControllerOptions
 
 function transportFor(options: ConnectOptions): Transport {
   const inPod = options.kubeconfig || options.context || process.env['KUBECONFIG'] ? null : inClusterEndpoint();
-  return createHttpTransport(inPod ?? endpointOf(options));
+  return createHttpTransport(inPod ?? endpointOf({ ...options, anyCluster: true }));
 }

@@ -1,24 +1,11 @@
-// Finds kubeconfig files and merges them as kubectl does: the first file to define a name wins.
+// Reads kubeconfig files and merges them as kubectl does: the first file to define a name wins.
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import { workerKubeconfig } from '../host/data-layout.ts';
-import { defaultDir } from '../host/default-dir.ts';
+import { readTextFile } from '../host/text-file.ts';
 import { readYamlDocuments } from '../host/yaml-file.ts';
-
-export interface KubeconfigFlags {
-  readonly kubeconfig?: string;
-  /** A peer's directory, or that of `shoal dev`: its kubeconfig is used. */
-  readonly dir?: string;
-  readonly context?: string;
-  /** Instead of the context's: another peer of the same cluster. */
-  readonly server?: string;
-  /** Also use ~/.kube/config and $HTTPS_PROXY, for a command that also works on Kubernetes. */
-  readonly orKubectl?: boolean;
-}
 
 export interface Entry {
   readonly name: string;
@@ -95,60 +82,20 @@ function readConfig(path: string): unknown {
   return config;
 }
 
-/** The flags lead to a worker's directory, and to no kubeconfig. */
-class OnlyWorker extends Error {
-  readonly dir: string;
-  constructor(dir: string) {
-    super(`${dir} holds a worker, which has no administrator's kubeconfig; run this on a member, or pass --kubeconfig`);
-    this.dir = dir;
-  }
+/** From `FIELD-data`, or from the file that `FIELD` names. */
+export function pemOf({ path, fields }: Entry, field: string): Buffer | undefined {
+  const inline = textAt(fields, `${field}-data`),
+    file = textAt(fields, field);
+  if (inline !== '') return Buffer.from(inline, 'base64');
+  return file === '' ? undefined : Buffer.from(readTextFile(resolve(dirname(path), file)));
 }
 
-/** The directory of the worker that the flags lead to, if they lead to no kubeconfig. */
-export function localWorker(flags: KubeconfigFlags): string | null {
+export const isShoalAuthority = (base64: string): boolean => isSignedByShoal(Buffer.from(base64, 'base64'));
+
+/** True for the CA itself too. */
+export function isSignedByShoal(pem: Buffer | undefined): boolean {
   try {
-    findKubeconfigs(flags);
-    return null;
-  } catch (error) {
-    if (error instanceof OnlyWorker) return error.dir;
-    throw error;
-  }
-}
-
-export function findKubeconfigs({ kubeconfig, dir, context, orKubectl }: KubeconfigFlags): [string, ...string[]] {
-  if (kubeconfig !== undefined) return [kubeconfig];
-  if (dir !== undefined) {
-    if (existsSync(join(dir, 'kubeconfig'))) return [join(dir, 'kubeconfig')];
-    if (existsSync(workerKubeconfig(dir))) throw new OnlyWorker(dir);
-    throw new Error(`no readable kubeconfig in ${dir}; --dir takes the directory of a member or of \`shoal dev\``);
-  }
-  // If none of the named files exists, the defaults would lead to another cluster.
-  const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
-  const kubectls = join(homedir(), '.kube', 'config'),
-    defaults = ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig'), ...(orKubectl ? [kubectls] : [])];
-  const candidates = named.length > 0 ? named : defaults;
-  const [first, ...rest] = candidates.filter((path) => existsSync(path));
-  if (first !== undefined) return named.length > 0 ? [first, ...rest] : [first];
-  if (named.length === 0 && leadsToShoal(kubectls, context)) return [kubectls];
-  if (named.length === 0 && existsSync(workerKubeconfig(defaultDir()))) throw new OnlyWorker(defaultDir());
-  throw new Error(
-    named.length > 0
-      ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
-      : "no kubeconfig found; name one with --kubeconfig, or a peer's directory with --dir",
-  );
-}
-
-/** As after `shoal add`. A context of any other cluster is none of Shoal's business. */
-function leadsToShoal(path: string, name: string | undefined): boolean {
-  if (!existsSync(path)) return false;
-  const { contexts, currentContext } = readKubeconfig([path]),
-    context = contexts.find((each) => each.name === (name ?? currentContext));
-  return isShoalAuthority(textAt(context?.cluster.fields, 'certificate-authority-data'));
-}
-
-export function isShoalAuthority(base64: string): boolean {
-  try {
-    return new X509Certificate(Buffer.from(base64, 'base64')).subject.split('\n').includes('CN=shoal-ca');
+    return pem !== undefined && new X509Certificate(pem).issuer.split('\n').includes('CN=shoal-ca');
   } catch {
     return false;
   }

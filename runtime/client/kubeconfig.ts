@@ -7,8 +7,10 @@ import { at, fieldsOf, listAt, textAt } from '../../cluster/objects/fields.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { createExecPlugin } from './exec-plugin.ts';
 import type { ExecPlugin } from './exec-plugin.ts';
-import { findKubeconfigs, isShoalAuthority, readKubeconfig } from './kubeconfig-files.ts';
-import type { Context, Entry, KubeconfigFlags } from './kubeconfig-files.ts';
+import { chooseContext, isShoalContext } from './kubeconfig-choice.ts';
+import type { KubeconfigFlags } from './kubeconfig-choice.ts';
+import { isShoalAuthority, pemOf, readKubeconfig } from './kubeconfig-files.ts';
+import type { Context, Entry } from './kubeconfig-files.ts';
 import { isProxyUrl, proxyFromEnvironment } from './proxy.ts';
 
 export interface Endpoint {
@@ -41,9 +43,7 @@ const serviceAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** It leads to the cluster's other peers too, unless `flags` names a context or a server. */
 export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
-  const paths = findKubeconfigs(flags),
-    config = readKubeconfig(paths),
-    context = config.context(flags.context);
+  const { paths, config, context } = chooseContext(flags);
   const server = flags.server ?? serverOf(context);
   if (!/^https?:\/\//.test(server)) {
     throw new Error(`${context.cluster.path}: the server of "${context.name}" must be an http or https URL`);
@@ -52,8 +52,7 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   const isPinned = flags.context !== undefined || flags.server !== undefined;
   const plugin = createExecPlugin();
   // Shoal's commands reach their own clusters directly.
-  const isForeign =
-    flags.orKubectl === true && !isShoalAuthority(textAt(context.cluster.fields, 'certificate-authority-data'));
+  const isForeign = flags.orKubectl === true && !isShoalContext(context);
   const proxy = isForeign ? proxyFromEnvironment(server) : '';
   return {
     servers: [...new Set([server, ...(isPinned ? [] : peers.map(serverOf))])],
@@ -116,14 +115,6 @@ function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin, defaultPr
         ),
       });
   return { ...connection, ...identity, headers: headersOf(user.fields) };
-}
-
-/** From `FIELD-data`, or from the file that `FIELD` names. */
-export function pemOf({ path, fields }: Entry, field: string): Buffer | undefined {
-  const inline = textAt(fields, `${field}-data`),
-    file = textAt(fields, field);
-  if (inline !== '') return Buffer.from(inline, 'base64');
-  return file === '' ? undefined : Buffer.from(readTextFile(resolve(dirname(path), file)));
 }
 
 function tokenOf({ name, path, fields }: Entry): string {

@@ -3,8 +3,8 @@
 import type { IncomingMessage } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
 import { workerKubeconfig } from '../host/data-layout.ts';
-import { localWorker } from './kubeconfig-files.ts';
-import type { KubeconfigFlags } from './kubeconfig-files.ts';
+import { localWorker } from './kubeconfig-choice.ts';
+import type { KubeconfigFlags } from './kubeconfig-choice.ts';
 import { endpointOf } from './kubeconfig.ts';
 import type { Endpoint } from './kubeconfig.ts';
 import { openRequest } from './open-request.ts';

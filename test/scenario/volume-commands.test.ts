@@ -15,7 +15,7 @@ import { claims, database, sets, workload } from './replicated.ts';
 import { accepted } from './world.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-volume-commands-')),
-  flags = { kubeconfig: join(dir, 'kubeconfig'), namespace: 'default', output: 'text', yes: true };
+  flags = { kubeconfig: join(dir, 'kubeconfig'), namespace: 'default', output: 'text', yes: true, context: 'test' };
 let scene;
 
 const server = createServer(async (request, response) => {

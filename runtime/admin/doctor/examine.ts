@@ -19,7 +19,7 @@ import { isLinuxRoot } from '../../host/command.ts';
 import { readSettings } from '../../peer/settings.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { mustBeFree } from '../../host/free-port.ts';
-import { runningPeer } from '../pid.ts';
+import { runningPeer } from '../../host/pid.ts';
 
 export async function examine(dir: string, settings: Settings, member: string | undefined): Promise<Finding[]> {
   const ports = (protocol: string): number[] =>

@@ -16,7 +16,7 @@ import { deviceOf } from '../../host/interfaces.ts';
 import { vxlanOverhead } from '../../network/podnetwork/topology.ts';
 import { initialNetworkConfig } from '../../peer/network-settings.ts';
 import type { Settings } from '../../peer/settings.ts';
-import { runningPeer } from '../pid.ts';
+import { runningPeer } from '../../host/pid.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';

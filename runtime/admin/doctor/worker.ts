@@ -3,7 +3,7 @@
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { openLocalClient } from '../../client/requests.ts';
-import { runningPeer } from '../pid.ts';
+import { runningPeer } from '../../host/pid.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 

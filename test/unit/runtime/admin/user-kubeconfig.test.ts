@@ -9,7 +9,6 @@ import { parse } from 'yaml';
 import { chooseServers } from '../../../../runtime/admin/ssh/api-servers.ts';
 import { kubeconfigPath, readSavedCluster, saveCluster } from '../../../../runtime/admin/ssh/user-kubeconfig.ts';
 import { createAuthority } from '../../../../runtime/api/http/certificates.ts';
-import { findKubeconfigs } from '../../../../runtime/client/kubeconfig-files.ts';
 
 const ca = Buffer.from((await createAuthority('test')).cert).toString('base64');
 const entries = (...nodes) => ({
@@ -127,25 +126,6 @@ test('of several files, the one with the cluster is used, and never one that a p
   saveCluster(path, 'shoal', entries());
   assert.is(kubeconfigPath('shoal', { KUBECONFIG: `${other}:${path}` }), path);
   assert.is(kubeconfigPath('shoal', { KUBECONFIG: dev }), join(homedir(), '.kube', 'config'));
-});
-
-test("Shoal's commands fall back to ~/.kube/config only for a context of Shoal", () => {
-  const { env } = process,
-    config = join(dir, '.kube', 'config'),
-    before = { HOME: env.HOME, KUBECONFIG: env.KUBECONFIG ?? '' },
-    cwd = process.cwd();
-  mkdirSync(join(dir, '.kube'));
-  writeFileSync(config, theirs);
-  saveCluster(config, 'shoal', entries());
-  Object.assign(env, { HOME: dir, KUBECONFIG: '' });
-  process.chdir(dir);
-  try {
-    assert.equal(findKubeconfigs({ context: 'shoal' }), [config]);
-    assert.throws(() => findKubeconfigs({}), /no kubeconfig found/);
-  } finally {
-    Object.assign(env, before);
-    process.chdir(cwd);
-  }
 });
 
 test('a member that is out of reach at its own address is reached where ssh found it', async () => {

@@ -1,5 +1,6 @@
 // The command line and the library read the kubeconfigs that kubectl reads.
 
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createProxy } from 'node:http';
@@ -9,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { newAuthority } from '../../../../cluster/api/certificates/selfsigned.ts';
 import { createAuthority, issueClient, issueServing } from '../../../../runtime/api/http/certificates.ts';
 import { writeKubeconfig } from '../../../../runtime/api/http/kubeconfig.ts';
 import { findCredentials, openCredentials } from '../../../../runtime/cli/credentials.ts';
@@ -53,7 +55,8 @@ const config = (user, cluster = {}) => ({
   ],
   users: [{ name: 'u', user }],
 });
-const seen = (...args) => openClient({ kubeconfig: save('config', config(...args)) }).json('GET', '/x');
+const seen = (...args) =>
+  openClient({ kubeconfig: save('config', config(...args)), anyCluster: true }).json('GET', '/x');
 function merging(...files) {
   process.env.KUBECONFIG = files
     .map((content, n) => (content === null ? join(dir, 'missing') : save(`merged-${n}/config`, content)))
@@ -201,7 +204,7 @@ test('an incomplete kubeconfig gets a message that names the file and what it la
     [{ ...whole, users: [null] }, 'has no user "u"'],
   ]) {
     assert.throws(
-      () => openClient(merging(content)),
+      () => openClient({ ...merging(content), anyCluster: true }),
       (error) => error.message.startsWith(`${dir}/merged-0/config ${message}`),
       message,
     );
@@ -212,11 +215,13 @@ test('a token follows to other servers only under a CA of Shoal', async () => {
   const servers = ({ cert }) => {
     const whole = config({ token: 't' }, { 'certificate-authority-data': base64(cert) });
     const clusters = [{ name: 'd', cluster: { ...whole.clusters[0].cluster, server: 'https://127.0.0.2' } }];
-    return endpointOf(merging(whole, { clusters, contexts: [{ name: 'y', context: { cluster: 'd', user: 'u' } }] }))
-      .servers;
+    return endpointOf({
+      ...merging(whole, { clusters, contexts: [{ name: 'y', context: { cluster: 'd', user: 'u' } }] }),
+      anyCluster: true,
+    }).servers;
   };
   assert.equal(servers(authority), [address, 'https://127.0.0.2']);
-  assert.equal(servers(await issueClient(authority, 'company', [])), [address]);
+  assert.equal(servers(newAuthority('company', randomUUID, Date.now())), [address]);
 });
 
 test('a renewal edits the files that define the user and the cluster', async () => {

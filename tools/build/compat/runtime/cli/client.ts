@@ -1,7 +1,7 @@
 // What the command line's own kubeconfig reader exported.
 
-import { findKubeconfigs } from '../../../../../runtime/client/kubeconfig-files.ts';
-import type { KubeconfigFlags } from '../../../../../runtime/client/kubeconfig-files.ts';
+import { findKubeconfigs } from '../../../../../runtime/client/kubeconfig-choice.ts';
+import type { KubeconfigFlags } from '../../../../../runtime/client/kubeconfig-choice.ts';
 
 export interface Kubeconfig {
   readonly 'current-context': string;

@@ -4,5 +4,9 @@ import { endpointOf } from '../../../../../runtime/client/kubeconfig.ts';
 import type { Endpoint } from '../../../../../runtime/client/kubeconfig.ts';
 
 export function kubeconfigEndpoint(path: string, contextName: string | undefined): Endpoint {
-  return endpointOf({ kubeconfig: path, ...(contextName === undefined ? {} : { context: contextName }) });
+  return endpointOf({
+    kubeconfig: path,
+    anyCluster: true,
+    ...(contextName === undefined ? {} : { context: contextName }),
+  });
 }
