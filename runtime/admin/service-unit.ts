@@ -75,7 +75,7 @@ WantedBy=multi-user.target
 /** Null if `shoal install` didn't write this unit. */
 export const dataDirectoryOf = (unit: string): string | null => /^X-DataDirectory=(.+)$/m.exec(unit)?.[1] ?? null;
 
-const inherited = 'DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)|HTTPS_PROXY|https_proxy|NO_PROXY|no_proxy';
+const inherited = 'DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)|HTTPS?_PROXY|https?_proxy|NO_PROXY|no_proxy';
 
 /** The variables that the peer must see as the installer does, as an EnvironmentFile. Empty if none is set. */
 export function environmentText(env: NodeJS.ProcessEnv): string {

@@ -9,12 +9,14 @@
 import { Agent, request as httpsRequest } from 'node:https';
 import type { RequestOptions } from 'node:https';
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { limits } from '../../cluster/limits.ts';
 import type {
   OutboundEvent, OutboundFailure, OutboundPort, OutboundRequest, OutboundResult,
 } from '../../cluster/ports.ts';
-import { openConnection } from './outbound/connect.ts';
-import type { Environment } from './outbound/proxy-settings.ts';
+import { openConnection } from '../host/http/connect.ts';
+import { isClusterName, proxyFor } from '../host/http/proxy-settings.ts';
+import type { Environment } from '../host/http/proxy-settings.ts';
 
 export interface Outbound extends OutboundPort {
   /** Ends all calls; nothing more comes of them. */
@@ -48,7 +50,7 @@ export function createOutbound(deliver: (event: OutboundEvent) => void, env: Env
     agent.createConnection = (options, done) => {
       const { call } = options as CallOptions;
       call.connecting = new AbortController();
-      openConnection(call.request, env, call.connecting.signal).finally(() => { call.connecting = null; })
+      connect(call.request, env, call.connecting.signal).finally(() => { call.connecting = null; })
         .then((socket) => done?.(null, socket), (error: Error) => done?.(error, undefined as never));
       return undefined;
     };
@@ -169,6 +171,15 @@ export function createOutbound(deliver: (event: OutboundEvent) => void, env: Env
       pooled.destroy();
     },
   };
+}
+
+async function connect(request: OutboundRequest, env: Environment, signal: AbortSignal): Promise<Socket> {
+  const { address, serverName, caBundle, identity, unverified } = request;
+  const ca = caBundle === null ? undefined : Buffer.from(caBundle, 'base64');
+  // The endpoints of a Service are called directly.
+  const proxy = isClusterName(serverName) ? null : proxyFor(address, env);
+  const tls = { ...identity, ca, servername: serverName, insecure: unverified };
+  return openConnection({ address, proxy, tls }, signal);
 }
 
 function abort({ connecting, sent }: Call): void {

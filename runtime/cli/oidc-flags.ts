@@ -24,7 +24,7 @@ export function addOidcFlags(command: Command): Command {
     .option('--oidc-issuer-url <url>', 'accept ID tokens of this OpenID provider; "" turns that off', issuerUrl)
     .option('--oidc-client-id <id>', 'the client that ID tokens must be issued for')
     .option('--oidc-client-secret-file <file>', "that client's secret, if the dashboard's sign-in needs one")
-    .option('--oidc-ca-file <file>', "the CA of the provider's certificate (default: the usual public CAs)")
+    .option('--oidc-ca-file <file>', "the CA of the provider's certificate (default: the host's CAs)")
     .option('--oidc-username-claim <claim>', 'the claim that holds the user name (default: sub)')
     .option('--oidc-username-prefix <prefix>', 'put before user names; - for none (default: "ISSUER#", none for email)')
     .option('--oidc-groups-claim <claim>', 'the claim that holds the groups (default: none)')

@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { at, fieldsOf, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { parseProxy, proxyForUrl } from '../host/http/proxy-settings.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { createExecPlugin } from './exec-plugin.ts';
 import type { ExecPlugin } from './exec-plugin.ts';
@@ -11,7 +12,6 @@ import { chooseContext, isShoalContext } from './kubeconfig-choice.ts';
 import type { KubeconfigFlags } from './kubeconfig-choice.ts';
 import { isShoalAuthority, pemOf, readKubeconfig } from './kubeconfig-files.ts';
 import type { Context, Entry } from './kubeconfig-files.ts';
-import { isProxyUrl, proxyFromEnvironment } from './proxy.ts';
 
 export interface Endpoint {
   /** The first is tried first. */
@@ -53,7 +53,7 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   const plugin = createExecPlugin();
   // Shoal's commands reach their own clusters directly.
   const isForeign = flags.orKubectl === true && !isShoalContext(context);
-  const proxy = isForeign ? proxyFromEnvironment(server) : '';
+  const proxy = isForeign ? (proxyForUrl(new URL(server), process.env)?.href ?? '') : '';
   return {
     servers: [...new Set([server, ...(isPinned ? [] : peers.map(serverOf))])],
     contexts: [context, ...peers].map(({ name }) => name),
@@ -93,9 +93,8 @@ function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin, defaultPr
   const ca = pemOf(cluster, 'certificate-authority'),
     servername = textAt(cluster.fields, 'tls-server-name') || undefined;
   const insecure = at(cluster.fields, 'insecure-skip-tls-verify') === true,
-    proxyUrl = textAt(cluster.fields, 'proxy-url') || defaultProxy;
-  if (proxyUrl !== '' && !isProxyUrl(proxyUrl))
-    throw new Error(`${cluster.path}: a proxy's URL must be http, https or socks5`);
+    ownProxy = textAt(cluster.fields, 'proxy-url');
+  const proxyUrl = ownProxy === '' ? defaultProxy : parseProxy(ownProxy, `${cluster.path}: proxy-url`).href;
   const connection = { ca, servername, insecure, proxyUrl };
   if (user === undefined) return { ...connection, token: '' };
   const own = { cert: pemOf(user, 'client-certificate'), key: pemOf(user, 'client-key'), token: tokenOf(user) };

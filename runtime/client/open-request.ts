@@ -2,15 +2,16 @@
 
 import http from 'node:http';
 import https from 'node:https';
+import { startRequest } from '../host/http/request.ts';
+import { tlsOptions } from '../host/http/trust.ts';
 import type { Endpoint } from './kubeconfig.ts';
-import { proxyAgent } from './proxy.ts';
 
 /** `server` may have a path of its own, as behind a gateway. The caller ends the request. */
 export function openRequest(
   endpoint: Endpoint,
   server: string,
   path: string,
-  options: http.RequestOptions,
+  options: Omit<http.RequestOptions, 'headers'> & { headers?: http.OutgoingHttpHeaders },
 ): http.ClientRequest {
   const url = new URL(`${server.replace(/\/$/, '')}${path}`),
     isSecure = url.protocol === 'https:';
@@ -20,14 +21,20 @@ export function openRequest(
     ...options.headers,
     ...(isSecure ? { ...identity, ...(token === '' ? {} : { authorization: `Bearer ${token}` }) } : {}),
   };
-  const { request, Agent } = isSecure ? https : http;
-  return request(url, {
-    ...options,
-    ...tls,
-    headers,
-    ...(insecure ? { rejectUnauthorized: false } : {}),
-    ...(proxyUrl === '' ? {} : { agent: proxyAgent(proxyUrl, Agent) }),
-  }).on('response', ({ statusCode }) => {
+  // Direct requests use Node's pool of connections.
+  const request =
+    proxyUrl !== ''
+      ? startRequest(url, { ...options, headers, proxy: new URL(proxyUrl), tls: { ...tls, insecure } })
+      : isSecure
+        ? https.request(url, {
+            ...tlsOptions(tls),
+            ...options,
+            headers,
+            servername: tls.servername,
+            ...(insecure ? { rejectUnauthorized: false } : {}),
+          })
+        : http.request(url, { ...options, headers });
+  return request.on('response', ({ statusCode }) => {
     if (statusCode === 401) endpoint.rejected?.();
   });
 }

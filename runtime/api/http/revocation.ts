@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { parseToken } from '../../../cluster/api/access/jwt.ts';
 import { clientAuthorities } from '../../../cluster/api/certificates/trust.ts';
 import type { TrustedCertificates } from '../../../cluster/api/certificates/trust.ts';
-import { verifyChain } from '../certificate-chain.ts';
+import { verifyChain } from '../../host/certificate-chain.ts';
 
 export interface Revocations {
   isCertificateRevoked(certificate: X509Certificate): boolean;

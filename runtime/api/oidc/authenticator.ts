@@ -1,7 +1,6 @@
 // Verifies the ID tokens of an OpenID provider. Loaded only by a peer that has --oidc-issuer-url.
 
 import { X509Certificate } from 'node:crypto';
-import { Agent } from 'node:https';
 import { decodeJwt, errors, jwtVerify } from 'jose';
 import type { JWTPayload } from 'jose';
 import { oidcLimits } from '../../../cluster/limits/oidc.ts';
@@ -9,6 +8,7 @@ import type { UserInfo } from '../../../cluster/protocol/request.ts';
 import { readTextFile } from '../../host/text-file.ts';
 import type { TokenIssuer } from '../http/token-issuer.ts';
 import { userOf } from './claims.ts';
+import { jsonFetcher } from './fetch-json.ts';
 import { watchIssuer } from './issuer.ts';
 import type { OidcSettings } from './settings.ts';
 import { createSignIn } from './sign-in.ts';
@@ -17,8 +17,9 @@ import { createSignIn } from './sign-in.ts';
 export function createAuthenticator(settings: OidcSettings, log: (line: string) => void): TokenIssuer {
   const { issuerUrl, clientId, caFile, clientSecretFile, signingAlgs = ['RS256'] } = settings;
   const secret = clientSecretFile === undefined ? null : readTextFile(clientSecretFile).trim();
-  const agent = new Agent({ ...(caFile === undefined ? {} : { ca: readAuthorities(caFile) }), proxyEnv: process.env });
-  const issuer = watchIssuer(issuerUrl, agent, log);
+  const closed = new AbortController();
+  const fetchJson = jsonFetcher({ ca: caFile && readAuthorities(caFile), signal: closed.signal });
+  const issuer = watchIssuer(issuerUrl, fetchJson, log);
   const loggedAtMs = new Map<string, number>();
 
   async function claimsOf(token: string): Promise<JWTPayload> {
@@ -68,10 +69,10 @@ export function createAuthenticator(settings: OidcSettings, log: (line: string) 
   return {
     hasIssued: (token) => issuerOf(token) === issuerUrl,
     userOf: (token) => verify(token).catch(explain),
-    signIn: createSignIn({ settings, secret, issuer, agent, verify }),
+    signIn: createSignIn({ settings, secret, issuer, fetchJson, verify }),
     close() {
       issuer.close();
-      agent.destroy();
+      closed.abort();
     },
   };
 }
@@ -87,8 +88,8 @@ function issuerOf(token: string): string | undefined {
   }
 }
 
-function readAuthorities(file: string): string[] {
+function readAuthorities(file: string): string {
   const blocks = readTextFile(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   if (blocks.length === 0) throw new Error(`--oidc-ca-file: ${file} holds no certificate in PEM format`);
-  return blocks.map((block) => new X509Certificate(block).toString());
+  return blocks.map((block) => new X509Certificate(block).toString()).join('');
 }

@@ -1,13 +1,12 @@
 // Keeps an OpenID provider's discovery document and keys. While it is unreachable, the last ones stay in force.
 
-import type { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLocalJWKSet } from 'jose';
 import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose';
 import { oidcLimits } from '../../../cluster/limits/oidc.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { Fields } from '../../../cluster/objects/fields.ts';
-import { fetchJson } from './fetch-json.ts';
+import type { FetchJson } from './fetch-json.ts';
 
 export interface Provider {
   readonly document: Fields;
@@ -22,7 +21,7 @@ export interface Issuer {
   close(): void;
 }
 
-export function watchIssuer(url: string, agent: Agent, log: (line: string) => void): Issuer {
+export function watchIssuer(url: string, fetchJson: FetchJson, log: (line: string) => void): Issuer {
   let provider: Provider | null = null,
     pending: Promise<void> | null = null;
   let fetchedAtMs = -Infinity,
@@ -32,11 +31,11 @@ export function watchIssuer(url: string, agent: Agent, log: (line: string) => vo
   async function load(): Promise<void> {
     await sleep(Math.max(0, fetchedAtMs + oidcLimits.cooldownMs - performance.now()));
     try {
-      const document = await fetchJson(`${url.replace(/\/$/, '')}/.well-known/openid-configuration`, agent);
+      const document = await fetchJson(`${url.replace(/\/$/, '')}/.well-known/openid-configuration`);
       const named = textAt(document, 'issuer');
       if (named !== url)
         throw new Error(`it calls itself ${JSON.stringify(named)}; --oidc-issuer-url must be exactly that`);
-      const keys = await fetchJson(textAt(document, 'jwks_uri'), agent);
+      const keys = await fetchJson(textAt(document, 'jwks_uri'));
       provider = { document, keys: createLocalJWKSet(keys as unknown as JSONWebKeySet) };
       if (problem !== '') log(`the OpenID provider ${url} answers again`);
       problem = '';

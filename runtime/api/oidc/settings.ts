@@ -5,7 +5,7 @@ export interface OidcSettings {
   readonly clientId: string;
   /** Only for the dashboard's sign-in, with a provider that has no public clients. */
   readonly clientSecretFile?: string | undefined;
-  /** Without it, Node's built-in CAs are trusted. */
+  /** Without it, the host's CAs are trusted. */
   readonly caFile?: string | undefined;
   readonly usernameClaim?: string | undefined;
   /** `-` for none. By default the issuer's URL and `#`, unless the claim is `email`. */

@@ -1,12 +1,11 @@
 // The peer's part in the dashboard's sign-in: the authorization code flow with PKCE (RFC 7636).
 // The browser keeps the verifier. The peer redeems the code, so the provider needs no CORS and a secret stays here.
 
-import type { Agent } from 'node:https';
 import { oidcLimits } from '../../../cluster/limits/oidc.ts';
 import { textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
-import { fetchJson } from './fetch-json.ts';
+import type { FetchJson } from './fetch-json.ts';
 import type { Issuer } from './issuer.ts';
 import type { OidcSettings } from './settings.ts';
 
@@ -14,7 +13,7 @@ export interface SignInParts {
   readonly settings: OidcSettings;
   readonly secret: string | null;
   readonly issuer: Issuer;
-  readonly agent: Agent;
+  readonly fetchJson: FetchJson;
   /** Rejects with the reason if the API would refuse the token. */
   verify(token: string): Promise<unknown>;
 }
@@ -25,7 +24,7 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
     settings: { clientId, groupsClaim },
     secret,
     issuer,
-    agent,
+    fetchJson,
   } = parts;
   let exchanges = 0;
 
@@ -40,8 +39,8 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
     if (Object.values(fields).includes(''))
       return failure(400, 'BadRequest', 'expected code, verifier and redirectUri');
     const credentials = btoa(`${encodeURIComponent(clientId)}:${encodeURIComponent(secret ?? '')}`);
-    const form = secret === null ? { fields } : { fields, authorization: `Basic ${credentials}` };
-    const token = textAt(await fetchJson(endpoint, agent, form), 'id_token');
+    const form = { fields, headers: secret === null ? {} : { authorization: `Basic ${credentials}` } };
+    const token = textAt(await fetchJson(endpoint, form), 'id_token');
     await parts.verify(token);
     return json({ token });
   }

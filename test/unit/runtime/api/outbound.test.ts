@@ -16,8 +16,8 @@ import type { Signer, Template } from '../../../../cluster/api/certificates/x509
 import type { OutboundDone, OutboundRequest } from '../../../../cluster/ports.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { createOutbound } from '../../../../runtime/api/outbound.ts';
-import { proxyFor } from '../../../../runtime/api/outbound/proxy-settings.ts';
-import type { Environment } from '../../../../runtime/api/outbound/proxy-settings.ts';
+import { proxyFor } from '../../../../runtime/host/http/proxy-settings.ts';
+import type { Environment } from '../../../../runtime/host/http/proxy-settings.ts';
 
 interface Issued extends Signer {
   readonly cert: string;

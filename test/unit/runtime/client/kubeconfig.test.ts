@@ -16,7 +16,7 @@ import { writeKubeconfig } from '../../../../runtime/api/http/kubeconfig.ts';
 import { findCredentials, openCredentials } from '../../../../runtime/cli/credentials.ts';
 import { connect } from '../../../../runtime/client/connect.ts';
 import { endpointOf } from '../../../../runtime/client/kubeconfig.ts';
-import { proxyFromEnvironment } from '../../../../runtime/client/proxy.ts';
+import { proxyForUrl } from '../../../../runtime/host/http/proxy-settings.ts';
 import { openClient } from '../../../../runtime/client/requests.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-kubeconfig-'));
@@ -138,7 +138,7 @@ test('$HTTPS_PROXY applies unless the server is local or exempt', () => {
   const env = { https_proxy: 'proxy:3128', NO_PROXY: '10.0.0.0/8, .internal,example.com:6443,bad/99' };
   const hosts = ['127.0.0.1', '[::1]', '10.1.2.3', 'api.internal', 'a.example.com:6443', 'example.com', '11.0.0.1'];
   assert.equal(
-    hosts.map((host) => proxyFromEnvironment(`https://${host}`, env)),
+    hosts.map((host) => proxyForUrl(new URL(`https://${host}`), env)?.origin ?? ''),
     ['', '', '', '', '', 'http://proxy:3128', 'http://proxy:3128'],
   );
 });

@@ -1,4 +1,4 @@
-// Which proxy a call to an outside server goes through. HTTPS_PROXY and NO_PROXY are read as Go reads them.
+// Which proxy a call goes through. HTTPS_PROXY, HTTP_PROXY and NO_PROXY are read as Go reads them.
 
 import { BlockList, isIP } from 'node:net';
 import type { OutboundAddress } from '../../../cluster/ports.ts';
@@ -8,8 +8,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 const schemes = ['http:', 'https:', 'socks5:', 'socks5h:'];
 
 /** Null for a direct connection. Throws if the address needs the proxy and its URL is invalid. */
-export function proxyFor(address: OutboundAddress, env: Environment): URL | null {
-  const proxy = env['HTTPS_PROXY'] || env['https_proxy'];
+export function proxyFor(address: OutboundAddress, env: Environment, variable = 'HTTPS_PROXY'): URL | null {
+  const proxy = env[variable] || env[variable.toLowerCase()];
   if (!proxy) return null;
   const exceptions = (env['NO_PROXY'] || env['no_proxy'] || '')
     .toLowerCase()
@@ -18,15 +18,31 @@ export function proxyFor(address: OutboundAddress, env: Environment): URL | null
   const host = address.host.toLowerCase();
   if (
     host === 'localhost' ||
+    isClusterName(host) ||
     ['127.0.0.0/8', '::1', ...exceptions].some((entry) => matches(entry, host, address.port))
   ) {
     return null;
   }
-  const url = URL.parse(proxy.includes('://') ? proxy : `http://${proxy}`);
+  return parseProxy(proxy, variable);
+}
+
+export const proxyForUrl = (url: URL, env: Environment): URL | null =>
+  proxyFor(addressOf(url), env, url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
+
+export function parseProxy(text: string, setting: string): URL {
+  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
   if (url !== null && url.hostname !== '' && schemes.includes(url.protocol)) return url;
   // The value may hold a password, so it is not repeated.
-  throw new Error('HTTPS_PROXY must be an http, https or socks5 URL, such as http://proxy.example.com:3128');
+  throw new Error(`${setting} must be an http, https or socks5 URL, such as http://proxy.example.com:3128`);
 }
+
+/** No proxy can resolve such a name. */
+export const isClusterName = (host: string): boolean => /\.(svc|cluster\.local)\.?$/.test(host);
+
+export const addressOf = ({ protocol, hostname, port }: URL): OutboundAddress => ({
+  host: hostname.replace(/^\[(.*)\]$/, '$1'),
+  port: Number(port || ({ 'http:': 80, 'https:': 443 }[protocol] ?? 1080)),
+});
 
 function matches(entry: string, host: string, port: number): boolean {
   if (entry === '*') return true;

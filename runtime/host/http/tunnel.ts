@@ -4,10 +4,12 @@ import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { connect, isIPv4, isIPv6 } from 'node:net';
+import { connect, isIP, isIPv4, isIPv6 } from 'node:net';
 import type { Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import type { OutboundAddress } from '../../../cluster/ports.ts';
+import { addressOf } from './proxy-settings.ts';
+import { tlsOptions } from './trust.ts';
 
 /** `signal` ends the attempt. Errors name the proxy, but never its password. */
 export async function openTunnel(proxy: URL, target: OutboundAddress, signal: AbortSignal): Promise<Socket> {
@@ -19,37 +21,37 @@ export async function openTunnel(proxy: URL, target: OutboundAddress, signal: Ab
   }
 }
 
-const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, '$1');
+export function proxyLogin({ username, password }: URL): Record<string, string> {
+  const login = Buffer.from(`${unescape(username)}:${unescape(password)}`).toString('base64');
+  return username === '' ? {} : { 'proxy-authorization': `Basic ${login}` };
+}
 
 async function httpTunnel(proxy: URL, { host, port }: OutboundAddress, signal: AbortSignal): Promise<Socket> {
   const authority = `${isIPv6(host) ? `[${host}]` : host}:${port}`,
-    isSecure = proxy.protocol === 'https:';
-  const login = Buffer.from(`${unescape(proxy.username)}:${unescape(proxy.password)}`).toString('base64');
-  const request = (isSecure ? httpsRequest : httpRequest)({
+    own = addressOf(proxy);
+  const options = {
+    ...own,
     method: 'CONNECT',
-    host: hostOf(proxy),
-    port: proxy.port || (isSecure ? 443 : 80),
     path: authority,
     agent: false,
     signal,
-    // Node would take the name in the Host header for the proxy's own.
-    servername: isIPv4(hostOf(proxy)) || isIPv6(hostOf(proxy)) ? '' : hostOf(proxy),
-    headers: {
-      host: authority,
-      connection: 'keep-alive',
-      ...(proxy.username === '' ? {} : { 'proxy-authorization': `Basic ${login}` }),
-    },
-  }).end();
+    headers: { host: authority, connection: 'keep-alive', ...proxyLogin(proxy) },
+  };
+  // Node would take the name in the Host header for the proxy's own.
+  const servername = isIP(own.host) === 0 ? own.host : '';
+  const request = (
+    proxy.protocol === 'https:' ? httpsRequest({ ...tlsOptions({}), ...options, servername }) : httpRequest(options)
+  ).end();
   const [{ statusCode, statusMessage }, socket] = (await once(request, 'connect')) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;
   socket.destroy();
   throw new Error(`it answered ${statusCode} ${statusMessage}`);
 }
 
-const socks = { version: 5, noLogin: 0, password: 2, connect: 1, ipv4: 1, name: 3, ipv6: 4, port: 1080 } as const;
+const socks = { version: 5, noLogin: 0, password: 2, connect: 1, ipv4: 1, name: 3, ipv6: 4 } as const;
 
 async function socksTunnel(proxy: URL, { host, port }: OutboundAddress, signal: AbortSignal): Promise<Socket> {
-  const socket = connect({ host: hostOf(proxy), port: Number(proxy.port || socks.port), signal });
+  const socket = connect({ ...addressOf(proxy), signal });
   const counted = (text: string): number[] => [Buffer.byteLength(text), ...Buffer.from(text)];
   const exchange = (bytes: readonly number[], replyBytes: number): Promise<Buffer> => {
     socket.write(Uint8Array.from(bytes));
