@@ -16,6 +16,8 @@ export interface OutboundRequest {
   readonly caBundle: string | null;
   /** Whoever answers is taken for the server: its certificate is not looked at. */
   readonly unverified?: true;
+  /** Plain HTTP, for a URL that the user gave as `http://`. */
+  readonly cleartext?: true;
   /** By what the server can know who calls: PEM texts. */
   readonly identity?: { readonly cert: string; readonly key: string };
   readonly timeoutMs: number;

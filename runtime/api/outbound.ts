@@ -8,15 +8,17 @@
 
 import { Agent, request as httpsRequest } from 'node:https';
 import type { RequestOptions } from 'node:https';
-import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import { isIPv6 } from 'node:net';
 import type { Socket } from 'node:net';
 import { limits } from '../../cluster/limits.ts';
 import type {
   OutboundEvent, OutboundFailure, OutboundPort, OutboundRequest, OutboundResult,
 } from '../../cluster/ports.ts';
 import { openConnection } from '../host/http/connect.ts';
-import { isClusterName, proxyFor } from '../host/http/proxy-settings.ts';
+import { isClusterName, proxyFor, proxyForUrl } from '../host/http/proxy-settings.ts';
 import type { Environment } from '../host/http/proxy-settings.ts';
+import { startRequest, userAgent } from '../host/http/request.ts';
 
 export interface Outbound extends OutboundPort {
   /** Ends all calls; nothing more comes of them. */
@@ -73,7 +75,8 @@ export function createOutbound(deliver: (event: OutboundEvent) => void, env: Env
   function send(call: Call): void {
     if (!open.has(call.id)) return;
     try {
-      call.sent = httpsRequest(optionsOf(call, mayRepeat(call) ? pooled : unpooled));
+      call.sent = call.request.cleartext === true ? plainRequest(call.request, env)
+        : httpsRequest(optionsOf(call, mayRepeat(call) ? pooled : unpooled));
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       return fail(call, 'broken', why);
@@ -182,6 +185,17 @@ async function connect(request: OutboundRequest, env: Environment, signal: Abort
   return openConnection({ address, proxy, tls }, signal);
 }
 
+function plainRequest(request: OutboundRequest, env: Environment): ClientRequest {
+  const { method, address: { host, port }, path } = request;
+  const url = new URL(`http://${isIPv6(host) ? `[${host}]` : host}:${port}${path}`);
+  return startRequest(url, { method, headers: headersFor(request), proxy: proxyForUrl(url, env), tls: {} });
+}
+
+const headersFor = ({ headers, authority, body }: OutboundRequest): OutgoingHttpHeaders => ({
+  'user-agent': userAgent, ...headers, host: authority,
+  ...body === null ? {} : { 'content-length': Buffer.byteLength(body) },
+});
+
 function abort({ connecting, sent }: Call): void {
   connecting?.abort();
   sent?.destroy();
@@ -198,18 +212,14 @@ const mayRepeat = ({ credit, request: { method } }: Call): boolean =>
 /** The agent uses the TLS options only to tell which calls may share a connection. */
 function optionsOf(call: Call, agent: Agent): CallOptions {
   const { request } = call;
-  const { address, serverName, caBundle, body, unverified, identity } = request;
-  const length = body === null ? 0 : Buffer.byteLength(body);
+  const { address, serverName, caBundle, unverified, identity } = request;
   return {
     call, agent, method: request.method, host: address.host, port: address.port, path: request.path,
     servername: serverName,
     ...caBundle === null ? {} : { ca: caBundle },
     ...unverified === true ? { rejectUnauthorized: false } : {},
     ...identity,
-    headers: {
-      ...request.headers, host: request.authority,
-      ...body === null ? {} : { 'content-length': length },
-    },
+    headers: headersFor(request),
   };
 }
 

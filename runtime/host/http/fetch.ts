@@ -2,10 +2,9 @@
 
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { unescape } from 'node:querystring';
-import { version } from '../version.ts';
 import { proxyForUrl } from './proxy-settings.ts';
 import type { Environment } from './proxy-settings.ts';
-import { startRequest } from './request.ts';
+import { startRequest, userAgent } from './request.ts';
 
 export interface FetchOptions {
   readonly method?: string | undefined;
@@ -78,7 +77,7 @@ function send(
 ): Promise<IncomingMessage> {
   const login = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`).toString('base64');
   const all = {
-    'user-agent': `shoal/${version}`,
+    'user-agent': userAgent,
     ...(url.username === '' && url.password === '' ? {} : { authorization: `Basic ${login}` }),
     ...headers,
     ...(body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }),

@@ -2,10 +2,13 @@
 
 import { request } from 'node:http';
 import type { ClientRequest, OutgoingHttpHeaders, RequestOptions } from 'node:http';
+import { version } from '../version.ts';
 import { openConnection } from './connect.ts';
 import type { TlsSettings } from './connect.ts';
 import { addressOf } from './proxy-settings.ts';
 import { proxyLogin } from './tunnel.ts';
+
+export const userAgent = `shoal/${version}`;
 
 export interface RequestSettings extends Pick<RequestOptions, 'method' | 'signal' | 'timeout'> {
   readonly headers: OutgoingHttpHeaders;

@@ -269,6 +269,20 @@ test('an outside server is called through a SOCKS5 proxy', () =>
     });
   }));
 
+test('a cleartext call is plain HTTP, directly or through HTTP_PROXY', () => {
+  const seen: string[] = [];
+  const server = createHttpServer(({ url, headers }, response) => {
+    seen.push(`${url} ${headers['user-agent']?.split('/')[0]}`);
+    response.end();
+  });
+  return listening(server, async (port) => {
+    const plain = { ...outside, cleartext: true, path: '/hook' } as const;
+    assert.is(await call({ ...plain, address: { host: '127.0.0.1', port } }), 'ok');
+    assert.is(await call(plain, { HTTP_PROXY: `127.0.0.1:${port}` }), 'ok');
+    assert.equal(seen, ['/hook shoal', `http://${host}:8443/hook shoal`]);
+  });
+});
+
 for (const scheme of ['http', 'socks5']) {
   test(`a silent ${scheme} proxy is hung up on when the call times out`, () => {
     const closed = Promise.withResolvers<unknown>();
