@@ -62,7 +62,7 @@ export function applyObject(writing: Writing): ApiResult | Problem {
       return conflict(resource, name, `uid mismatch: the provided object specified uid ${uid}, and no `
         + 'existing object was found');
     }
-    return createDecoded(writing, withoutSystemFields(decoded.value), config.warnings, asked, owning);
+    return createDecoded(writing, decoded.value, config.warnings, asked, owning);
   }
   const uid = given.uid ?? '';
   if (uid !== '' && uid !== old.metadata.uid) return immutableUid(resource, name, uid);
@@ -156,9 +156,3 @@ function placeProblem({ route }: Writing, given: Partial<ObjectMeta>): Problem |
   return name === route.name ? null
     : badRequest(`the name of the object (${name}) does not match the name on the URL (${route.name})`);
 }
-
-function withoutSystemFields(value: JsonObject): JsonObject {
-  const { resourceVersion: _, ...metadata } = objectIn(value['metadata']);
-  return { ...value, metadata };
-}
-

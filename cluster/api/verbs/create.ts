@@ -84,6 +84,10 @@ export function createDecoded(
     return over !== null ? fromRefusal(over, resource, name)
       : answered(objectResponse(writing, withoutRevision(object), 201, warnings));
   }
+  // Kubernetes checks this only as it stores the object, and takes "0" or a word for no revision.
+  if (writing.request.method === 'POST' && /^0*[1-9]\d*$/.test(metadataOf(value).resourceVersion ?? '')) {
+    return badRequest('resourceVersion should not be set on objects to be created');
+  }
   const generated = metadataOf(value).name === undefined, again = generated || owning.by === 'apply';
   return {
     type: 'command', ops: [{ op: 'create', key, object: form }],
@@ -101,9 +105,6 @@ export function createDecoded(
 
 /** What the client says of the metadata, with a name and in the path's namespace. */
 function newMetadata({ route, context }: Writing, given: Partial<ObjectMeta>): Partial<ObjectMeta> | Problem {
-  if ((given.resourceVersion ?? '') !== '') {
-    return badRequest('resourceVersion should not be set on objects to be created');
-  }
   const wrong = namespaceMismatch(given.namespace ?? '', route);
   if (wrong !== null) return wrong;
   const metadata = clientMetadata(given), { generateName } = metadata;

@@ -53,7 +53,9 @@ export function updateObject(writing: Writing): ApiResult | Problem {
   const warnings = warningsOf(decoded.complaints, asked);
   if (old === null) {
     const isView = nodeLease(writing) !== null;
-    if (stated !== '' || route.subresource !== '' || !mayBeginSo(resource) || isView) {
+    // Only a uid ties an update to an object that is gone. Kubernetes ignores the revision here.
+    const isGone = stated !== '' && (given.uid ?? '') !== '';
+    if (isGone || route.subresource !== '' || !mayBeginSo(resource) || isView) {
       return notFound(resource, route.name);
     }
     return createDenied(writing)
