@@ -77,6 +77,8 @@ export interface PeerConfig {
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
   /** What this peer doesn't run while it leads. See leader/pause.ts. */
   readonly paused?: readonly string[] | undefined;
+  /** For `sim serve --no-controllers`: it starts no agents, so it has no Node. See also `ApiContext`. */
+  readonly isApiOnly?: boolean;
 }
 
 /** XState's clock interface, on the peer's own timers. */

@@ -121,13 +121,13 @@ export function createPeer(
   const catchUp = createCatchUp(core, replication, {
     isolated() {
       lifecycle({ type: 'isolated' });
-      agents.start();
+      if (!core.config.isApiOnly) agents.start();
     },
     caughtUp() {
       advance('caught-up');
       replication.timeline.caughtUp();
       membership.joining.stop();
-      agents.caughtUp();
+      if (!core.config.isApiOnly) agents.caughtUp();
     },
     durable: () => lifecycle({ type: 'durable' }),
   });

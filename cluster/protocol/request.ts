@@ -100,6 +100,8 @@ export interface ApiContext {
   readonly suffix: () => string;
   /** Not there where nobody reads them, as in the simulator. */
   readonly descriptions?: Descriptions;
+  /** Admits objects as envtest does: pods get no ServiceAccount, and new Nodes are tainted as not ready. */
+  readonly isApiOnly?: boolean;
   /** The page of this peer's figures; not there where nobody counts. */
   readonly metrics?: () => string;
   /** What others have answered so far; left out where nobody is called. */

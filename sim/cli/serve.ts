@@ -20,6 +20,7 @@ function serveCommand(): Command {
     .option('--kubeconfig <file>', 'the kubeconfig to write', defaultKubeconfig)
     .option('--port <n>', 'the port on 127.0.0.1 (default: any free one)', integer(1, 65_535))
     .option('--speed <n>', 'simulated seconds in each real second', integer(1, 1_000), 1)
+    .option('--no-controllers', 'serve only the API, as envtest does: no nodes, scheduler or controllers')
     .action(async (_scenario, _command, flags, { args }: Command) => {
       const { file, command } = splitAtDashes(args);
       process.exit(await (await import('../serve/serve.ts')).serve(file, command, flags));

@@ -2,15 +2,18 @@
 
 import { randomUUID } from 'node:crypto';
 import type { FoundingObject } from '../../actors/core/core.ts';
+import { controllerNames } from '../../actors/leader/leader.ts';
 import { authorityName, peerSecrets } from '../../cluster/api/access/authority.ts';
 import { foundingKeys, tokenKeysResource } from '../../cluster/api/access/keys.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import { list } from '../../cluster/state/query.ts';
 import { installedDescriptions } from '../../runtime/api/descriptions.ts';
 import { simNetworkConfig } from '../world/ports/pod-network.ts';
 import { applyManifests } from '../scenario/runner/apply.ts';
 import { withCluster } from '../scenario/runner/cluster.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';
 import { hostController } from '../scenario/runner/controllers.ts';
-import { prepareNodes } from '../scenario/runner/setup.ts';
+import { prepareNodes, waitUntil } from '../scenario/runner/setup.ts';
 import type { Scenario } from '../scenario/load.ts';
 import type { Credentials } from './credentials.ts';
 import { createExec } from './exec.ts';
@@ -21,7 +24,26 @@ export interface LiveOptions {
   readonly credentials: Credentials;
   /** Told of each command run in a pod that no `exec` rule of the scenario matches. */
   readonly onUnscriptedExec?: (command: string) => void;
+  /** Like envtest: only the API runs, and there are no Nodes. */
+  readonly isApiOnly?: boolean;
 }
+
+/** The controllers whose work Kubernetes' API server does itself. */
+const apiControllers = new Set([
+  'bootstrap',
+  'default-roles',
+  'default-flows',
+  'priority-classes',
+  'definition',
+  'apiservices',
+  'availability',
+  'event-ttl',
+]);
+
+const apiOnlyConfig = {
+  isApiOnly: true,
+  paused: ['nodes', 'scheduler', ...controllerNames.filter((name) => !apiControllers.has(name))],
+};
 
 /** Calls `script` once the nodes are ready and the manifests applied. Time runs flat out until it starts the pace. */
 export function withLiveCluster<T>(
@@ -39,7 +61,7 @@ export function withLiveCluster<T>(
   return withCluster(
     { ...scenario, nodes },
     async (cluster) => {
-      await prepareNodes(cluster);
+      await (options.isApiOnly ? waitUntil(cluster, () => hasApiService(cluster)) : prepareNodes(cluster));
       await applyManifests(cluster, scenario.manifests);
       for (const controller of scenario.controllers) hostController(cluster, controller, () => {});
       return script(cluster, pace);
@@ -47,11 +69,18 @@ export function withLiveCluster<T>(
     {
       pace: pace.next,
       epochMs: Date.now(),
-      config: { founding: foundingObjects(options.credentials), ...(descriptions && { descriptions }) },
+      config: {
+        founding: foundingObjects(options.credentials),
+        ...(descriptions && { descriptions }),
+        ...(options.isApiOnly && apiOnlyConfig),
+      },
       host: { exec: createExec(scenario.exec, options.onUnscriptedExec) },
     },
   );
 }
+
+/** It is created after the initial namespaces. */
+const hasApiService = (cluster: Cluster): boolean => list(cluster.state(), resources.services).length > 0;
 
 function foundingObjects({ authority: { cert, key } }: Credentials): FoundingObject[] {
   const secret = {

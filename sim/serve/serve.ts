@@ -21,6 +21,8 @@ export interface ServeOptions {
   readonly kubeconfig: string;
   readonly port?: number;
   readonly speed: number;
+  /** False: only the API runs. */
+  readonly controllers?: boolean;
 }
 
 /** Without a scenario, it serves three empty nodes. Resolves to the exit status of `command`; without one, never. */
@@ -29,7 +31,10 @@ export async function serve(
   command: readonly string[],
   options: ServeOptions,
 ): Promise<number> {
-  const scenario = await loadScenario(file ?? { nodes: [{ count: 3 }] });
+  const isApiOnly = options.controllers === false;
+  if (isApiOnly && file !== undefined)
+    throw new BadInput('--no-controllers serves an empty API, without nodes or pods; leave out the scenario');
+  const scenario = await loadScenario(file ?? { nodes: [{ count: isApiOnly ? 1 : 3 }] });
   const kubeconfig = resolve(options.kubeconfig);
   await refuseToOverwrite(kubeconfig);
   const credentials = await createCredentials();
@@ -37,7 +42,7 @@ export async function serve(
   const log = command.length === 0 ? console.log : console.error;
   exitOnSignals(command.length === 0 ? () => 0 : undefined);
 
-  return withLiveCluster(scenario, { credentials }, async (cluster, pace) => {
+  return withLiveCluster(scenario, { credentials, isApiOnly }, async (cluster, pace) => {
     pace.start(options.speed);
     const control = createControl(cluster, pace, log);
     const gateway = await openGateway(cluster, pace, {
@@ -54,7 +59,8 @@ export async function serve(
         if (simulatedServerIn(kubeconfig) === gateway.url) rmSync(kubeconfig);
       });
       const { length } = scenario.nodes;
-      log(`Serving a simulated cluster of ${length} ${length === 1 ? 'node' : 'nodes'} at ${gateway.url}`);
+      const size = isApiOnly ? 'without controllers or nodes' : `of ${length} ${length === 1 ? 'node' : 'nodes'}`;
+      log(`Serving a simulated cluster ${size} at ${gateway.url}`);
       cluster.loop.spawn(play(cluster, scenario, log));
       if (scenario.program !== undefined) {
         const { exited } = startProgram(scenario.program, kubeconfig);

@@ -61,6 +61,67 @@ test('a served cluster takes faults, skips time, and removes its kubeconfig when
   assert.not.ok(existsSync(kubeconfig));
 });
 
+test('without controllers, objects stay as envtest leaves them', async () => {
+  const server = spawn(process.execPath, ['sim/main.ts', 'serve', '--no-controllers', '--kubeconfig', kubeconfig], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const exited = once(server, 'exit');
+  try {
+    assert.match(String(await Promise.race([once(server.stdout, 'data'), exited])), 'without controllers or nodes');
+    const client = openClient({ kubeconfig }),
+      pods = '/api/v1/namespaces/default/pods',
+      definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+    const names = async (path) => (await client.json('GET', path)).items.map(({ metadata }) => metadata.name);
+    const spec = { containers: [{ name: 'c', image: 'i' }] },
+      labels = { app: 'web' };
+    await client.json('POST', '/apis/apps/v1/namespaces/default/deployments', {
+      metadata: { name: 'web' },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    });
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'gone', uid: 'gone' }];
+    await client.json('POST', pods, { metadata: { name: 'orphan', ownerReferences }, spec });
+    await client.json('PUT', `${pods}/orphan`, { metadata: { name: 'orphan', ownerReferences, labels }, spec });
+    await client.json('POST', '/api/v1/nodes', { metadata: { name: 'mine' } });
+    await client.json('POST', '/api/v1/namespaces', { metadata: { name: 'ending' } });
+    await client.json('DELETE', '/api/v1/namespaces/ending');
+    await client.json('POST', definitions, {
+      metadata: { name: 'things.example.test' },
+      spec: {
+        group: 'example.test',
+        scope: 'Cluster',
+        names: { kind: 'Thing', plural: 'things' },
+        versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
+      },
+    });
+    await client.json('POST', '/shoal/v1/sim/skip', { duration: '10m' });
+    const pod = await client.json('GET', `${pods}/orphan`);
+    assert.equal(
+      {
+        pods: await names(pods),
+        pod: [pod.status, pod.spec.serviceAccountName, pod.spec.volumes],
+        nodes: await names('/api/v1/nodes'),
+        taints: (await client.json('GET', '/api/v1/nodes/mine')).spec.taints,
+        accounts: await names('/api/v1/serviceaccounts'),
+        namespace: (await client.json('GET', '/api/v1/namespaces/ending')).status.phase,
+        things: await names('/apis/example.test/v1/things'),
+      },
+      {
+        pods: ['orphan'],
+        pod: [{ phase: 'Pending', qosClass: 'BestEffort' }, undefined, undefined],
+        nodes: ['mine'],
+        taints: [{ key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' }],
+        accounts: [],
+        namespace: 'Terminating',
+        things: [],
+      },
+    );
+  } finally {
+    server.kill('SIGINT');
+  }
+  await exited;
+  assert.match((await sim('serve', 'scenario.yaml', '--no-controllers')).text, 'leave out the scenario');
+});
+
 test("another cluster's kubeconfig is not overwritten", async () => {
   writeFileSync(kubeconfig, 'current-context: production\n');
   const { status, text } = await sim('serve');

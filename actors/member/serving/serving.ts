@@ -348,6 +348,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     const { ready, reason } = parts.readiness(), { descriptions } = core.config;
     return {
       ...descriptions === undefined ? {} : { descriptions },
+      ...core.config.isApiOnly && { isApiOnly: true },
       nowWallMs: core.ports.clock.wallMs(), beatOf, metrics: parts.metrics,
       uid: () => uuid(core.random),
       suffix: () => Array.from({ length: 5 },

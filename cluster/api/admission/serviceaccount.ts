@@ -20,10 +20,11 @@ import { tokenKeysKey } from '../access/keys.ts';
 import { isMirror } from '../access/podreferences.ts';
 import type { Admission } from '../policy/attributes.ts';
 
-export function withServiceAccount({ writing: { route, state }, old }: Admission, object: KubeObject): KubeObject {
+export function withServiceAccount({ writing, old }: Admission, object: KubeObject): KubeObject {
+  const { route, state, context } = writing;
   if (route.resource.group !== '' || route.resource.kind !== 'Pod' || route.subresource !== '') return object;
   const pod = object as Pod;
-  if (isMirror(pod)) return pod;
+  if (isMirror(pod) || context.isApiOnly) return pod;
   if (old !== null) {
     // `kubectl replace` with the original manifest must not count as removing the volume.
     const volume = (old as Pod).spec.volumes?.find(isApiAccessVolume);

@@ -72,7 +72,7 @@ export interface Column {
 }
 
 /** Who asks for a write, and when: for kinds that keep it. */
-export interface Asker { readonly user: UserInfo; readonly nowWallMs: number }
+export interface Asker { readonly user: UserInfo; readonly nowWallMs: number; readonly isApiOnly?: boolean | undefined }
 
 /** Which resource's form of an object is stored, and the way to that form and back. */
 export interface Storage {

@@ -39,8 +39,16 @@ export const node: Resource = kind({
   fields: { 'spec.unschedulable': (object) => String(loose(object).spec?.unschedulable ?? false) },
   defaults,
   ...statusStrategy,
+  prepareCreate: (object, by) => (by?.isApiOnly ? notReady(object as Node) : object),
   validate,
 });
+
+/** Kubernetes' TaintNodesByCondition admission. */
+function notReady(object: Node): Node {
+  const key = 'node.kubernetes.io/not-ready', taints = object.spec?.taints ?? [];
+  if (taints.some((taint) => taint.key === key && taint.effect === 'NoSchedule')) return object;
+  return { ...object, spec: { ...object.spec, taints: [...taints, { key, effect: 'NoSchedule' }] } };
+}
 
 function defaults(object: KubeObject): KubeObject {
   const { status } = loose(object);

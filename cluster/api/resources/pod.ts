@@ -53,11 +53,12 @@ export const pod: Resource = kind({
     const spec = defaultPodOnly(defaultPodSpec(loose(object).spec ?? {}));
     return { ...object, spec } as Pod;
   },
-  prepareCreate: (object) =>
-    withStatus(admitted(object), {
+  prepareCreate: (object, by) =>
+    withStatus(admitted(object, !by?.isApiOnly), {
       phase: 'Pending', qosClass: qosClass(loose(object).spec ?? {}), ...gatedStatus(loose(object).spec),
     }),
-  prepareUpdate: (object, old) => statusStrategy.prepareUpdate(admitted(ranked(object, old)), old),
+  prepareUpdate: (object, old) =>
+    statusStrategy.prepareUpdate(admitted(ranked(object, old), loose(old).spec?.serviceAccountName !== undefined), old),
   prepareStatus: (object, old) => {
     const status = statusOf(object) as Pod['status'];
     const kept = loose(old).status?.qosClass;
@@ -84,8 +85,8 @@ export const pod: Resource = kind({
   },
 });
 
-const admitted = (object: KubeObject): KubeObject =>
-  ({ ...object, spec: admittedPodSpec(loose(object).spec ?? {}) }) as Pod;
+const admitted = (object: KubeObject, defaultsAccount: boolean): KubeObject =>
+  ({ ...object, spec: admittedPodSpec(loose(object).spec ?? {}, defaultsAccount) }) as Pod;
 
 /** With the rank that the pod was given when it was made, where an update does not speak of it. */
 function ranked(object: KubeObject, old: KubeObject): KubeObject {

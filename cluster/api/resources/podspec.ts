@@ -95,10 +95,10 @@ export function defaultPodOnly(spec: LooseSpec): LooseSpec {
  * What Kubernetes' admission gives a pod and its client therefore does not own: an account, a priority, the
  * tolerations of a short outage.
  */
-export function admittedPodSpec(spec: LooseSpec): LooseSpec {
+export function admittedPodSpec(spec: LooseSpec, defaultsAccount = true): LooseSpec {
   const account = spec.serviceAccountName || 'default';
   return {
-    ...spec, ...{ serviceAccount: account }, serviceAccountName: account, priority: spec.priority ?? 0,
+    ...spec, ...defaultsAccount && { serviceAccount: account, serviceAccountName: account }, priority: spec.priority ?? 0,
     preemptionPolicy: spec.preemptionPolicy || 'PreemptLowerPriority',
     tolerations: withOutageTolerations(spec.tolerations ?? []),
   };

@@ -136,11 +136,11 @@ function withoutRevision(object: KubeObject): KubeObject {
 /** Defaults, owners, the kind's own preparations, and what every new object gets. */
 function newObject(writing: Writing, raw: KubeObject, owning: Owning): KubeObject {
   const { request, route, context } = writing, { resource } = route;
-  const { nowWallMs } = context, given = resource.defaults(raw);
+  const { nowWallMs, isApiOnly } = context, given = resource.defaults(raw);
   const owners = ownersAfter(writing, null, given, owning);
   const { generation: _, ...metadata } = given.metadata;
   const counted = resource.hasGeneration ? { generation: 1 } : {};
   const counting = { ...given, metadata: { ...metadata, ...counted } };
   const born = newborn(counting, { uid: context.uid(), nowWallMs });
-  return ownedBy(resource.prepareCreate(born, { user: request.user, nowWallMs }), owners);
+  return ownedBy(resource.prepareCreate(born, { user: request.user, nowWallMs, isApiOnly }), owners);
 }
