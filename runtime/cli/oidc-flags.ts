@@ -1,4 +1,4 @@
-// The flags for sign-in with OpenID Connect. They are kube-apiserver's, plus one for the dashboard.
+// The flags for sign-in with OpenID Connect. They are kube-apiserver's, plus two for the dashboard.
 
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -10,6 +10,7 @@ export interface OidcFlags {
   readonly oidcIssuerUrl?: string;
   readonly oidcClientId?: string;
   readonly oidcClientSecretFile?: string;
+  readonly oidcScopes?: readonly string[];
   readonly oidcCaFile?: string;
   readonly oidcUsernameClaim?: string;
   readonly oidcUsernamePrefix?: string;
@@ -24,6 +25,11 @@ export function addOidcFlags(command: Command): Command {
     .option('--oidc-issuer-url <url>', 'accept ID tokens of this OpenID provider; "" turns that off', issuerUrl)
     .option('--oidc-client-id <id>', 'the client that ID tokens must be issued for')
     .option('--oidc-client-secret-file <file>', "that client's secret, if the dashboard's sign-in needs one")
+    .option(
+      '--oidc-scopes <names>',
+      "what the dashboard's sign-in asks for, with commas (default: email, profile and the groups claim, if offered)",
+      scopes,
+    )
     .option('--oidc-ca-file <file>', "the CA of the provider's certificate (default: the host's CAs)")
     .option('--oidc-username-claim <claim>', 'the claim that holds the user name (default: sub)')
     .option('--oidc-username-prefix <prefix>', 'put before user names; - for none (default: "ISSUER#", none for email)')
@@ -48,6 +54,7 @@ export function oidcSettings(flags: OidcFlags, known: OidcSettings | undefined):
     groupsClaim: text(flags.oidcGroupsClaim, known?.groupsClaim),
     groupsPrefix: text(flags.oidcGroupsPrefix, known?.groupsPrefix),
     requiredClaims: flags.oidcRequiredClaim ?? known?.requiredClaims,
+    scopes: flags.oidcScopes?.length === 0 ? undefined : (flags.oidcScopes ?? known?.scopes),
     signingAlgs: flags.oidcSigningAlgs?.length === 0 ? undefined : (flags.oidcSigningAlgs ?? known?.signingAlgs),
   };
   const url = text(flags.oidcIssuerUrl, known?.issuerUrl),
@@ -69,6 +76,11 @@ function requiredClaim(text: string, earlier: Readonly<Record<string, string>> =
   if (claim === undefined) throw new WrongCall('Expected CLAIM=VALUE, such as hd=example.com.');
   return { ...earlier, [claim.trim()]: value.trim() };
 }
+
+const scopes = (text: string, earlier: readonly string[] = []): readonly string[] => [
+  ...earlier,
+  ...(text.match(/[^\s,]+/g) ?? []),
+];
 
 function algorithms(text: string, earlier: readonly string[] = []): readonly string[] {
   const names = text

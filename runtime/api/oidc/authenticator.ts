@@ -7,7 +7,7 @@ import { oidcLimits } from '../../../cluster/limits/oidc.ts';
 import type { UserInfo } from '../../../cluster/protocol/request.ts';
 import { readTextFile } from '../../host/text-file.ts';
 import type { TokenIssuer } from '../http/token-issuer.ts';
-import { userOf } from './claims.ts';
+import { issuerNames, userOf } from './claims.ts';
 import { jsonFetcher } from './fetch-json.ts';
 import { watchIssuer } from './issuer.ts';
 import type { OidcSettings } from './settings.ts';
@@ -20,13 +20,14 @@ export function createAuthenticator(settings: OidcSettings, log: (line: string) 
   const closed = new AbortController();
   const fetchJson = jsonFetcher({ ca: caFile && readAuthorities(caFile), signal: closed.signal });
   const issuer = watchIssuer(issuerUrl, fetchJson, log);
+  const names = issuerNames(issuerUrl);
   const loggedAtMs = new Map<string, number>();
 
   async function claimsOf(token: string): Promise<JWTPayload> {
     const keys = issuer.current()?.keys;
     if (keys === undefined) throw new errors.JWKSNoMatchingKey("the provider's keys could not be fetched");
     const options = {
-      issuer: issuerUrl,
+      issuer: names,
       audience: clientId,
       algorithms: [...signingAlgs],
       requiredClaims: ['exp'],
@@ -57,19 +58,34 @@ export function createAuthenticator(settings: OidcSettings, log: (line: string) 
   }
 
   /** The client only gets a 401, so the log is where an administrator learns why. */
-  function explain({ message }: Error): null {
+  function explain(what: string, { message }: Pick<Error, 'message'>): null {
     const nowMs = performance.now();
     for (const [each, atMs] of loggedAtMs) if (nowMs - atMs >= oidcLimits.logIntervalMs) loggedAtMs.delete(each);
     if (loggedAtMs.has(message) || loggedAtMs.size >= reasonsLoggedMax) return null;
     loggedAtMs.set(message, nowMs);
-    log(`refused an OpenID token: ${JSON.stringify(message.slice(0, 200))}`);
+    log(`${what}: ${JSON.stringify(message.slice(0, 400))}`);
     return null;
   }
 
+  function hasIssued(token: string): boolean {
+    const { iss = '', aud, 'kubernetes.io': serviceAccount } = unverifiedClaims(token);
+    if (names.includes(iss)) return true;
+    if (typeof iss === 'string' && serviceAccount === undefined && [aud].flat().includes(clientId))
+      explain(refused, { message: `its issuer is not the --oidc-issuer-url, but ${iss}` });
+    return false;
+  }
+
   return {
-    hasIssued: (token) => issuerOf(token) === issuerUrl,
-    userOf: (token) => verify(token).catch(explain),
-    signIn: createSignIn({ settings, secret, issuer, fetchJson, verify }),
+    hasIssued,
+    userOf: (token) => verify(token).catch((error: Error) => explain(refused, error)),
+    signIn: createSignIn({
+      settings,
+      secret,
+      issuer,
+      fetchJson,
+      verify,
+      failed: (error) => explain('a sign-in failed', error),
+    }),
     close() {
       issuer.close();
       closed.abort();
@@ -80,11 +96,13 @@ export function createAuthenticator(settings: OidcSettings, log: (line: string) 
 /** Different reasons that are logged in one interval. Some repeat a part of the token, which anyone can vary. */
 const reasonsLoggedMax = 10;
 
-function issuerOf(token: string): string | undefined {
+const refused = 'refused an OpenID token';
+
+function unverifiedClaims(token: string): JWTPayload {
   try {
-    return decodeJwt(token).iss;
+    return decodeJwt(token);
   } catch {
-    return undefined;
+    return {};
   }
 }
 

@@ -28,6 +28,10 @@ export function userOf(claims: Claims, settings: OidcSettings): UserInfo {
   };
 }
 
+/** What a token's `iss` may be. Google's may lack the scheme. */
+export const issuerNames = (url: string): string[] =>
+  url === 'https://accounts.google.com' ? [url, 'accounts.google.com'] : [url];
+
 function groupsOf(claims: Claims, claim: string | undefined): readonly string[] {
   if (claim === undefined) return [];
   const value = own(claims, claim);

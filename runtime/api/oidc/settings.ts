@@ -13,6 +13,8 @@ export interface OidcSettings {
   readonly groupsClaim?: string | undefined;
   readonly groupsPrefix?: string | undefined;
   readonly requiredClaims?: Readonly<Record<string, string>> | undefined;
+  /** What the dashboard's sign-in asks for, besides `openid`. By default, the usual ones that the provider lists. */
+  readonly scopes?: readonly string[] | undefined;
   readonly signingAlgs?: readonly string[] | undefined;
 }
 

@@ -3,6 +3,7 @@
 
 import { oidcLimits } from '../../../cluster/limits/oidc.ts';
 import { textAt, textsAt } from '../../../cluster/objects/fields.ts';
+import type { Fields } from '../../../cluster/objects/fields.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { FetchJson } from './fetch-json.ts';
@@ -16,17 +17,23 @@ export interface SignInParts {
   readonly fetchJson: FetchJson;
   /** Rejects with the reason if the API would refuse the token. */
   verify(token: string): Promise<unknown>;
+  failed(error: Error): void;
 }
+
+/** Entra redeems a single-page application's code only with an Origin header, and any other code only without. */
+const originNeeded = 'AADSTS9002327',
+  originRefused = 'AADSTS9002326';
 
 /** Answers a GET with where to sign in, and a POST of `{code, verifier, redirectUri}` with an ID token. */
 export function createSignIn(parts: SignInParts): (method: string, body: Uint8Array | null) => Promise<ApiResponse> {
   const {
-    settings: { clientId, groupsClaim },
+    settings: { clientId, groupsClaim, scopes },
     secret,
     issuer,
     fetchJson,
   } = parts;
-  let exchanges = 0;
+  let exchanges = 0,
+    sendsOrigin = false;
 
   async function redeem(endpoint: string, asked: unknown): Promise<ApiResponse> {
     const fields = {
@@ -39,8 +46,21 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
     if (Object.values(fields).includes(''))
       return failure(400, 'BadRequest', 'expected code, verifier and redirectUri');
     const credentials = btoa(`${encodeURIComponent(clientId)}:${encodeURIComponent(secret ?? '')}`);
-    const form = { fields, headers: secret === null ? {} : { authorization: `Basic ${credentials}` } };
-    const token = textAt(await fetchJson(endpoint, form), 'id_token');
+    const exchange = (withOrigin: boolean): Promise<Fields> =>
+      fetchJson(endpoint, {
+        fields,
+        headers: {
+          ...(secret !== null && { authorization: `Basic ${credentials}` }),
+          ...(withOrigin && { origin: new URL(fields.redirect_uri).origin }),
+        },
+      });
+    const withOrigin = sendsOrigin;
+    const answer = await exchange(withOrigin).catch((error: Error) => {
+      if (!error.message.includes(withOrigin ? originRefused : originNeeded)) throw error;
+      // Remembered, so that the next sign-in works even if this code is spent.
+      return exchange((sendsOrigin = !withOrigin));
+    });
+    const token = textAt(answer, 'id_token');
     await parts.verify(token);
     return json({ token });
   }
@@ -51,9 +71,8 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
     if (document === undefined) return failure(503, 'ServiceUnavailable', 'this peer cannot reach the OpenID provider');
     if (method !== 'POST') {
       const offered = textsAt(document, 'scopes_supported');
-      const scope = [
-        ...new Set(['openid', ...['email', 'profile', groupsClaim].filter((each) => offered.includes(each ?? ''))]),
-      ];
+      const usual = ['email', 'profile', groupsClaim].filter((each) => offered.includes(each ?? ''));
+      const scope = [...new Set(['openid', ...(scopes ?? usual)])];
       return json({ endpoint: textAt(document, 'authorization_endpoint'), clientId, scope: scope.join(' ') });
     }
     if (exchanges >= oidcLimits.exchangesMax)
@@ -62,6 +81,7 @@ export function createSignIn(parts: SignInParts): (method: string, body: Uint8Ar
     try {
       return await redeem(textAt(document, 'token_endpoint'), JSON.parse(new TextDecoder().decode(body ?? undefined)));
     } catch (error) {
+      parts.failed(error as Error);
       return failure(400, 'BadRequest', `the sign-in failed: ${(error as Error).message}`);
     } finally {
       exchanges -= 1;

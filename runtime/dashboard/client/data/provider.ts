@@ -53,6 +53,10 @@ export async function completeSignIn(): Promise<void> {
   try {
     if (attempt?.state !== query.get('state')) throw new Error('this sign-in was not started here; try again');
     const code = query.get('code');
+    if (query.get('error') === 'invalid_scope')
+      throw new Error(
+        'the provider refused a scope; start the peers with --oidc-scopes, naming those that the client has',
+      );
     if (code === null) throw new Error(`the provider refused: ${query.get('error_description') ?? query.get('error')}`);
     const body = JSON.stringify({ code, verifier: attempt.verifier, redirectUri: redirectUri() });
     setToken((JSON.parse(await request(path, 'POST', null, body)) as { token: string }).token);

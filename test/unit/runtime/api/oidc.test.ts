@@ -12,7 +12,7 @@ import * as assert from 'uvu/assert';
 import { createAuthority, issueServing } from '../../../../runtime/api/http/certificates.ts';
 import { createClients } from '../../../../runtime/api/http/server.ts';
 import { createAuthenticator } from '../../../../runtime/api/oidc/authenticator.ts';
-import { userOf } from '../../../../runtime/api/oidc/claims.ts';
+import { issuerNames, userOf } from '../../../../runtime/api/oidc/claims.ts';
 import { oidcSettings } from '../../../../runtime/cli/oidc-flags.ts';
 import { reviewToken } from '../../../../cluster/api/access/tokenreview.ts';
 import { createState } from '../../../../cluster/state/state.ts';
@@ -38,6 +38,12 @@ const idp = createServer(serving, async (incoming, response) => {
     });
   }
   if (incoming.url === '/token') {
+    if (provider.origin !== incoming.headers.origin) {
+      response.statusCode = 400;
+      return send({
+        error_description: `${provider.origin ? 'AADSTS9002327' : 'AADSTS9002326'}: wrong kind of client`,
+      });
+    }
     provider.forms.push({
       ...Object.fromEntries(new URLSearchParams(await text(incoming))),
       basic: atob(incoming.headers.authorization.slice(6)),
@@ -141,7 +147,12 @@ test('expired, foreign, unsigned and forged tokens name nobody, and the log says
   for (const answer of await Promise.all(tokens.map((token) => call(token)))) {
     assert.equal([answer.user.name, answer.isLeftToPeer], ['system:anonymous', true]);
   }
-  for (const reason of ['the token has expired', 'aud', 'signature verification failed'])
+  for (const reason of [
+    'the token has expired',
+    'aud',
+    'signature verification failed',
+    'but https://elsewhere.example',
+  ])
     assert.match(logged.join('\n'), reason);
 });
 
@@ -188,6 +199,29 @@ test('the dashboard learns where to sign in, and has its code redeemed with the 
     (await call(null, '/dashboard/sign-in', { code: 'c' })).message,
     'expected code, verifier and redirectUri',
   );
+});
+
+test('an Origin header is sent only to a provider that asks for one, and a failed sign-in is logged', async () => {
+  const redeem = () =>
+    call(null, '/dashboard/sign-in', { code: 'c', verifier: 'v', redirectUri: 'https://peer/dashboard/' });
+  for (const origin of ['https://peer', undefined]) {
+    provider.origin = origin;
+    assert.ok((await redeem()).token, `a token from a provider that wants the origin ${origin}`);
+  }
+  provider.origin = 'https://other';
+  assert.match((await redeem()).message, 'AADSTS9002327');
+  assert.match(logged.at(-1), /^a sign-in failed: .*AADSTS9002327/);
+});
+
+test('--oidc-scopes replaces the scopes that the provider lists', async () => {
+  const issuer = createAuthenticator(oidcSettings({ oidcScopes: ['email', 'roles'] }, settings), () => {});
+  assert.is(JSON.parse((await issuer.signIn('GET', null)).body).scope, 'openid email roles');
+  issuer.close();
+});
+
+test("only Google's tokens may name their issuer without the scheme", () => {
+  assert.equal(issuerNames('https://accounts.google.com'), ['https://accounts.google.com', 'accounts.google.com']);
+  assert.equal(issuerNames('https://id.example.com'), ['https://id.example.com']);
 });
 
 test('a provider that hangs or fails holds up only tokens with unknown keys, and rotated keys are picked up', async () => {
