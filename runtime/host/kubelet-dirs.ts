@@ -1,9 +1,10 @@
 // Chooses the directories in which node software expects a kubelet's files: log collectors, CSI drivers, device plugins.
 //
 // A directory outside the data directory is used only if it is free or marked as this peer's, because a kubelet or
-// another peer may share the host. The peer lists those that it has marked, so that it can give them back.
+// another peer may share the host. The peer lists those that it has marked, so that it can give them back, and so that
+// it still knows them after a log cleaner has emptied or deleted the mark.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isLinuxRoot } from './command.ts';
 import { kubeletDirMarker, kubeletRootFolders } from './data-layout.ts';
@@ -19,6 +20,8 @@ export interface LogDirs {
   readonly pods: string;
   /** Holds a link to each of those logs. */
   readonly containers: string;
+  /** Brings back the two directories and their marks, if a log cleaner has removed them. */
+  restore?(): void;
 }
 
 export type KubeletDirKind = 'root' | 'podLogs' | 'containerLogs';
@@ -26,6 +29,8 @@ export type KubeletDirKind = 'root' | 'podLogs' | 'containerLogs';
 export interface MarkedDir {
   readonly kind: KubeletDirKind;
   readonly path: string;
+  /** Tells the directory from a later one at the same path. Earlier releases didn't record it. */
+  readonly id?: string;
 }
 
 export interface KubeletDirOptions {
@@ -62,12 +67,20 @@ export async function openKubeletRoot(
 
 export async function openLogDirs(options: KubeletDirOptions): Promise<LogDirs> {
   const linksOf = (path: string): string => join(dirname(path), 'containers');
-  const pods = await choose(options, 'podLogsDir', (path) => [
+  const neededFor = (path: string): MarkedDir[] => [
     { kind: 'podLogs', path },
     { kind: 'containerLogs', path: linksOf(path) },
-  ]);
-  for (const path of [pods, linksOf(pods)]) mkdirSync(path, { recursive: true, mode: 0o750 });
-  return { pods, containers: linksOf(pods) };
+  ];
+  const { dir } = options,
+    pods = await choose(options, 'podLogsDir', neededFor);
+  function restore(): void {
+    for (const each of neededFor(pods)) {
+      if (pods === ownKubeletDirs(dir).podLogsDir) mkdirSync(each.path, { recursive: true, mode: 0o750 });
+      else if (!ownerOf(each.path)) mark(dir, each);
+    }
+  }
+  restore();
+  return { pods, containers: linksOf(pods), restore };
 }
 
 const wording = {
@@ -98,7 +111,7 @@ function tryToMark(dir: string, needed: readonly MarkedDir[]): string | null {
   try {
     const obstacle = needed.map((each) => obstacleIn(dir, each)).find((each) => each !== null);
     if (obstacle !== undefined) return obstacle;
-    for (const each of needed.filter(({ path }) => !isMarkedBy(dir, path))) mark(dir, each);
+    for (const each of needed) mark(dir, each);
     return null;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
@@ -108,7 +121,8 @@ function tryToMark(dir: string, needed: readonly MarkedDir[]): string | null {
 
 function obstacleIn(dir: string, { kind, path }: MarkedDir): string | null {
   const owner = ownerOf(path);
-  if (owner !== null) return isMarkedBy(dir, path) ? null : `${path} belongs to the peer in ${owner}`;
+  if (owner === realpathSync(dir) || markedDirs(dir).some((each) => each.path === path)) return null;
+  if (owner !== null) return `${path} belongs to ${owner === '' ? 'another peer' : `the peer in ${owner}`}`;
   if (!existsSync(path)) return null;
   const [taken] = readdirSync(path).filter(
     (name) => name !== 'lost+found' && !(kind === 'root' && isLeftByPods(path, name)),
@@ -127,12 +141,28 @@ function isLeftByPods(root: string, name: string): boolean {
 }
 
 /** The list comes first, so that a crash leaves no marker that `shoal reset` wouldn't find. */
-function mark(dir: string, marked: MarkedDir): void {
-  const others = markedDirs(dir).filter(({ path }) => path !== marked.path);
-  writeOwnFile(dir, markedDirsFile, JSON.stringify([...others, marked]));
-  mkdirSync(dirname(marked.path), { recursive: true });
-  mkdirSync(marked.path, { recursive: true, mode: 0o750 });
-  writeFileSync(join(marked.path, kubeletDirMarker), `${realpathSync(dir)}\n`, { flag: 'wx', flush: true });
+function mark(dir: string, { kind, path }: MarkedDir): void {
+  mkdirSync(dirname(path), { recursive: true });
+  mkdirSync(path, { recursive: true, mode: 0o750 });
+  const listed = markedDirs(dir),
+    id = idOf(path),
+    owner = ownerOf(path);
+  if (!listed.some((each) => each.path === path && each.id === id))
+    writeOwnFile(
+      dir,
+      markedDirsFile,
+      JSON.stringify([...listed.filter((each) => each.path !== path), { kind, path, id }]),
+    );
+  if (owner) return;
+  writeFileSync(join(path, kubeletDirMarker), `${realpathSync(dir)}\n`, {
+    flag: owner === null ? 'wx' : 'w',
+    flush: true,
+  });
+}
+
+function idOf(path: string): string | null {
+  const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+  return stats === undefined ? null : `${stats.ino}-${stats.birthtimeNs}`;
 }
 
 function ownerOf(path: string): string | null {
@@ -140,12 +170,12 @@ function ownerOf(path: string): string | null {
   return existsSync(marker) ? readFileSync(marker, 'utf8').trimEnd() : null;
 }
 
-const isMarkedBy = (dir: string, path: string): boolean => ownerOf(path) === realpathSync(dir);
-
-/** The directories outside `dir` that still carry its peer's mark, including those of earlier settings. */
+/** The directories outside `dir` that are still its peer's, including those of earlier settings. */
 export function markedDirs(dir: string): MarkedDir[] {
-  const file = join(dir, markedDirsFile);
-  return existsSync(file)
-    ? (JSON.parse(readFileSync(file, 'utf8')) as MarkedDir[]).filter(({ path }) => isMarkedBy(dir, path))
-    : [];
+  const file = join(dir, markedDirsFile),
+    listed = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as MarkedDir[]) : [];
+  return listed.filter(({ path, id }) => {
+    const owner = ownerOf(path);
+    return owner === null ? id === idOf(path) : owner === '' || owner === realpathSync(dir);
+  });
 }

@@ -17,7 +17,10 @@ export type Run = Pick<ContainerFact, 'pod' | 'name' | 'attempt'>;
 export interface PodLogs {
   /** Creates the folder of a new container's log, for an engine that writes where it is told. */
   prepare(run: Run): string;
-  /** Makes the log at `path` visible to collectors. A failure is reported, and doesn't stop the container. */
+  /**
+   * Makes the log at `path` visible to collectors. Repeating it restores deleted links. A failure is reported, and
+   * doesn't stop the container.
+   */
   publish(container: Run & { readonly id: string }, path: string): void;
   /** Removes the links to a container's log. */
   withdraw(id: string): void;
@@ -59,7 +62,8 @@ export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodL
     prepare,
     publish: (container, path) =>
       attempt(() => {
-        if (path === '' || published.has(container.id)) return;
+        if (path === '' || published.get(container.id)?.every(isThere)) return;
+        dirs.restore?.();
         const log = prepare(container),
           link = join(dirs.containers, linkName(container));
         if (log !== path) ensureLink(path, log);
@@ -70,6 +74,7 @@ export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodL
     withdraw: (id) => attempt(() => withdraw(id)),
     sweep: (containers) =>
       attempt(() => {
+        dirs.restore?.();
         const ids = new Set(containers.map(({ id }) => id)),
           links = new Set(containers.map(linkName));
         const folders = new Set(containers.map(({ pod }) => podFolder(pod)));
@@ -101,8 +106,10 @@ const linkName = ({ pod, name, id }: Run & { readonly id: string }): string =>
   fitted('', pod.name, `_${pod.namespace}_${name}-${id}.log`);
 
 function ensureLink(target: string, path: string): void {
-  if (lstatSync(path, { throwIfNoEntry: false }) === undefined) symlinkSync(target, path);
+  if (!isThere(path)) symlinkSync(target, path);
 }
+
+const isThere = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 
 /** A list takes a while, and lacks the containers that were created meanwhile. */
 const isOld = (path: string): boolean =>

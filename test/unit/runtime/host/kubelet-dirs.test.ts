@@ -45,7 +45,8 @@ test('the first peer takes the free defaults and keeps them; a second one uses i
     second = peer('second');
   for (let start = 0; start < 2; start++) {
     assert.is(await openKubeletRoot(first), defaults.kubeletRootDir);
-    assert.equal(await openLogDirs(first), { pods: defaults.podLogsDir, containers: join(host, 'log/containers') });
+    const { pods, containers } = await openLogDirs(first);
+    assert.equal({ pods, containers }, { pods: defaults.podLogsDir, containers: join(host, 'log/containers') });
     put('lib/kubelet/plugins/driver/state');
   }
   assert.equal(lines, []);
@@ -156,7 +157,7 @@ test('logs have the names that collectors read, even with the longest names, and
   logs.sweep([]);
   assert.is(filesIn('log/containers').length, 3, 'a list may lack a new container');
 
-  for (const folder of Object.values(dirs))
+  for (const folder of [dirs.pods, dirs.containers])
     for (const name of fs.readdirSync(folder)) fs.lutimesSync(join(folder, name), 1, 1);
   createPodLogs(dirs, options.log).sweep([web]);
   assert.is(filesIn('log/containers').length, 2);
@@ -165,6 +166,39 @@ test('logs have the names that collectors read, even with the longest names, and
     [filesIn('log/pods'), filesIn('log/containers'), filesIn('engine'), lines],
     [['.shoal-owner'], ['.shoal-owner'], ['web.json'], []],
   );
+});
+
+for (const [deed, clean] of Object.entries({ emptied: fs.truncateSync, deleted: fs.rmSync })) {
+  test(`a peer keeps its log directories after a cleaner has ${deed} the marks, and others don't take them`, async () => {
+    const options = peer('peer'),
+      dirs = await openLogDirs(options);
+    put('log/pods/shop_web_1/main/0.log');
+    for (const folder of [dirs.pods, dirs.containers]) clean(join(folder, '.shoal-owner'));
+    assert.is.not((await openLogDirs(peer('second'))).pods, defaults.podLogsDir);
+    assert.is((await openLogDirs(options)).pods, defaults.podLogsDir);
+    assert.is(fs.readFileSync(join(dirs.pods, '.shoal-owner'), 'utf8'), `${options.dir}\n`);
+  });
+}
+
+test("a directory that another program has made in place of the peer's is not the peer's", async () => {
+  const options = peer('peer');
+  await openLogDirs(options);
+  fs.renameSync(join(host, 'log'), join(host, 'old'));
+  put('log/pods/shop_web_1/main/0.log');
+  assert.is((await openLogDirs(options)).pods, join(host, 'peer/kubelet/logs/pods'));
+});
+
+test('deleted links, directories and marks return while the peer runs', async () => {
+  const options = peer('peer'),
+    logs = createPodLogs(await openLogDirs(options), options.log);
+  const web = { id: 'a'.repeat(64), name: 'main', attempt: 0, pod: { namespace: 'shop', name: 'web', uid: '1' } };
+  put('engine/web.json');
+  logs.publish(web, join(host, 'engine/web.json'));
+  const before = filesIn('log');
+  fs.rmSync(join(host, 'log'), { recursive: true });
+  logs.publish(web, join(host, 'engine/web.json'));
+  assert.equal(filesIn('log'), before);
+  assert.is((await openLogDirs(options)).pods, defaults.podLogsDir);
 });
 
 test.run();
