@@ -97,6 +97,7 @@ export interface Problem {
     | 'Pressure'
     | 'BrokenPath'
     | 'BadAddress'
+    | 'BadSetting'
     | 'FloatingIP'
     | 'Paused'
     | 'ClockSkew';

@@ -12,6 +12,7 @@ import {
   usesWireguard,
 } from '../objects/network-config.ts';
 import type { NetworkBackend } from '../objects/network-config.ts';
+import { networkSettingErrors } from '../objects/network-setting-errors.ts';
 import { podSubnet } from '../objects/node-network.ts';
 import { wireguardOf } from '../objects/node-wireguard.ts';
 import { resources } from '../objects/objects.ts';
@@ -27,6 +28,9 @@ export const networkSettingsName = 'the ConfigMap kube-system/shoal-network';
 export function networkAccessOf(state: State): NetworkAccess {
   return parseNetworkAccess(get<ConfigMap>(state, networkConfigKey));
 }
+
+export const settingErrorsIn = (state: State, settings: ConfigMap): ReadonlyMap<string, string> =>
+  networkSettingErrors(settings, contentsOf(state).serviceCidr, internalRanges(state));
 
 const clusterCidrOf = (state: State): string => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'] ?? '';
 

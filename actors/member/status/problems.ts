@@ -16,6 +16,7 @@ import { memoryProblems } from './memory-problems.ts';
 import { networkProblems } from './network-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 import { pauseProblems } from './pause-problems.ts';
+import { settingProblems } from './setting-problems.ts';
 import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
 import type { Problem } from '../../peer/status.ts';
@@ -45,6 +46,7 @@ export function problemsOf(
     ),
     ...from('memory', () => memoryProblems(state, sorted)),
     ...from('network', () => networkProblems(state)),
+    ...from('settings', () => settingProblems(state)),
     ...from('subnets', () => subnetProblems(state)),
     ...from('volumes', () => volumeProblems(state)),
     ...from('claims', () => claimProblems(state)),

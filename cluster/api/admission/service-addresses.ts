@@ -2,20 +2,12 @@
 // addresses that a Service names, so a free choice would let its author intercept any connection (CVE-2020-8554).
 // Only what a write adds is checked, so stored Services stay writable.
 
-import { floatingIpSettingsError, inRanges } from '../../objects/floating-ip-settings.ts';
-import { contains, formatSubnet } from '../../objects/ipv4.ts';
-import { networkAccessError } from '../../objects/network-access.ts';
-import {
-  networkBackends,
-  networkConfigKey,
-  parseClusterCidrs,
-  parseNetworkConfig,
-  podRanges,
-  usesWireguard,
-} from '../../objects/network-config.ts';
+import { inRanges } from '../../objects/floating-ip-settings.ts';
+import { contains } from '../../objects/ipv4.ts';
+import { networkConfigKey, parseNetworkConfig } from '../../objects/network-config.ts';
 import { internalAddress } from '../../objects/node-network.ts';
 import { reservedPorts } from '../../objects/node-ports.ts';
-import { keyOf, resources } from '../../objects/objects.ts';
+import { resources } from '../../objects/objects.ts';
 import {
   collide,
   externalIpClaims,
@@ -28,24 +20,22 @@ import {
 import type { Claim } from '../../objects/service-claims.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { featureLevels, finishUpgradeHint } from '../../release.ts';
 import { nodePortMax, nodePortMin } from '../../state/allocate.ts';
-import { floatingIpSettingsOf, nodeAddresses } from '../../state/floating-ips.ts';
-import { levelOf } from '../../state/level.ts';
-import { backendOf, internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
+import { floatingIpSettingsOf } from '../../state/floating-ips.ts';
+import { internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
 import { get, list } from '../../state/query.ts';
-import { contentsOf } from '../../state/state.ts';
 import type { State } from '../../state/state.ts';
 import { authorize } from '../access/authorize.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
+import { checkNetworkSettings } from './network-settings.ts';
 
 const isServiceWrite = ({ writing: { route }, object }: Admission, subresource = ''): boolean =>
   route.resourceName === resources.services && route.subresource === subresource && object !== null;
 
 export function checkServiceAddresses(write: Admission): Problem | null {
   const isStatus = isServiceWrite(write, 'status');
-  if (!isStatus && !isServiceWrite(write)) return checkSettings(write);
+  if (!isStatus && !isServiceWrite(write)) return checkNetworkSettings(write);
   if (isStatus && isBalancerController(write)) return null;
   const { state } = write.writing,
     service = write.object as Service,
@@ -174,69 +164,6 @@ function takenClaim(
     if (claim.ip !== '' || !allocated.has(claim.port)) rivals.push(...(nodePorts.get(claim.port) ?? []));
     return rivals.some((rival) => collide(claim, rival, nodes));
   });
-}
-
-/** A typing error in these settings could open or close the network unnoticed. */
-function checkSettings(write: Admission): Problem | null {
-  const {
-    object,
-    old,
-    writing: { route },
-  } = write;
-  if (route.resourceName !== resources.configMaps || object === null) return null;
-  if (keyOf(resources.configMaps, object) !== networkConfigKey) return null;
-  for (const [key, value] of Object.entries((object as ConfigMap).data ?? {})) {
-    const error =
-      value === (old as ConfigMap | null)?.data?.[key]
-        ? null
-        : key === 'backend'
-          ? backendRefusal(write.writing.state, value)
-          : networkAccessError(key, value);
-    if (error !== null) return denied(write, error);
-  }
-  if ((object as ConfigMap).data?.['backend'] === undefined && usesWireguard(backendOf(write.writing.state))) {
-    return denied(write, 'backend is missing, which would turn WireGuard off; set it to auto if you mean that');
-  }
-  const error =
-    podRangeRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null) ??
-    floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);
-  return error === null ? null : denied(write, error);
-}
-
-function podRangeRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
-  const text = settings.data?.['clusterCIDR'];
-  if (text === undefined || text === old?.data?.['clusterCIDR']) return null;
-  const ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
-  if (typeof ranges === 'string') return `clusterCIDR ${ranges}`;
-  if (ranges.length > 1 && levelOf(state) < featureLevels.nodeHealth)
-    return `several pod ranges need feature level 3; ${finishUpgradeHint}`;
-  const known = podRanges(old?.data?.['clusterCIDR'] ?? '').map(formatSubnet),
-    added = ranges.filter((range) => !known.includes(formatSubnet(range)));
-  const hidden = [...nodeAddresses(list<Node>(state, resources.nodes))].find(([ip]) =>
-    added.some((range) => contains(range, ip)),
-  );
-  return hidden === undefined
-    ? null
-    : `clusterCIDR contains ${hidden[0]}, the address of node ${hidden[1]}; choose another range`;
-}
-
-function backendRefusal(state: State, backend: string): string | null {
-  if (!networkBackends.some((known) => known === backend))
-    return `backend must be one of ${networkBackends.join(', ')}`;
-  const isEarly = usesWireguard(backend) && levelOf(state) < featureLevels.nodeHealth;
-  return isEarly ? `the backend ${backend} needs feature level 3; ${finishUpgradeHint}` : null;
-}
-
-function floatingIpRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
-  const next = parseNetworkConfig(settings),
-    before = parseNetworkConfig(old);
-  if (next === null || (next.virtualIP ?? next.loadBalancerRange) === undefined) return null;
-  const keys = ['virtualIP', 'loadBalancerRange', 'loadBalancer', 'clusterCIDR'] as const;
-  if (keys.every((key) => next[key] === before?.[key])) return null;
-  if (levelOf(state) < featureLevels.nodeHealth) return `floating addresses need feature level 3; ${finishUpgradeHint}`;
-  const node = nodeAddresses(list<Node>(state, resources.nodes)).get(next.virtualIP ?? '');
-  if (node !== undefined) return `virtualIP ${next.virtualIP} is an address of node ${node}; choose a free one`;
-  return floatingIpSettingsError(next, [...internalRanges(state), ...podRanges(next.clusterCIDR)]);
 }
 
 /**

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { deniedClient } from '../../../../../actors/agents/dns/egress.ts';
 import { networkPlan } from '../../../../../actors/agents/podnetwork/plan.ts';
 import { routesFor } from '../../../../../actors/agents/service/routes.ts';
+import { settingProblems } from '../../../../../actors/member/status/setting-problems.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import { featureLevels } from '../../../../../cluster/release.ts';
 import { list } from '../../../../../cluster/state/query.ts';
@@ -202,6 +203,19 @@ test('outside names need an egress rule that would reach DNS in Kubernetes', () 
   );
   configure({ dnsEgressChecks: 'false' });
   assert.ok(may());
+});
+
+test('each wrong setting that an earlier release has stored is a problem', () => {
+  const { world, configure } = cluster();
+  assert.equal(settingProblems(world.state), []);
+  configure({ externalSourceRange: '10.0.0.4', loadBalancer: 'None', clusterCIDR: null });
+  const problems = new Map(settingProblems(world.state).map(({ subject, message }) => [subject, message]));
+  assert.equal([...problems.keys()].sort(), [
+    'setting/clusterCIDR',
+    'setting/externalSourceRange',
+    'setting/loadBalancer',
+  ]);
+  assert.match(problems.get('setting/externalSourceRange'), /shoal-network: .* did you mean externalSourceRanges\?$/);
 });
 
 test.run();
