@@ -2,12 +2,12 @@
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { deviceOf, floatingAddresses, hasDevice, hostAddresses } from '../host/interfaces.ts';
+import { deviceOf, floatingAddresses, hasDevice, hostAddresses, hostAddressOf } from '../host/interfaces.ts';
 import { hostOf } from '../replication/libp2p/addresses.ts';
 import type { Settings } from '../peer/settings.ts';
 import { isOwnAddress } from '../host/free-port.ts';
 
-type NodeAddress = Pick<Settings, 'hostIP' | 'hostIPSource' | 'hostDevice'>;
+type NodeAddress = Pick<Settings, 'hostIP' | 'hostIPSource' | 'hostDevice' | 'hostIPIsSingle'>;
 
 export interface AddressRequest {
   /** `--node-ip`: an address, or `auto`. */
@@ -25,6 +25,8 @@ export interface AddressWatch {
 }
 
 const checkMs = 2_000;
+/** An address that the host has had beside the node's for this long serves another purpose, and never replaces it. */
+const companionMs = 60_000;
 
 /** `stored` is null at the first start. A node keeps its address for as long as the host has it. */
 export async function chooseAddress(stored: NodeAddress | null, request: AddressRequest): Promise<NodeAddress> {
@@ -42,17 +44,22 @@ export async function chooseAddress(stored: NodeAddress | null, request: Address
   if (await isOwnAddress(hostIP)) return detected(hostIP);
   // Older releases didn't record where the address came from. One that the host lacks may be a NAT's.
   if (hostIPSource === undefined && request.member === undefined) return { hostIP };
-  const next = (await leadingToCluster(request)) ?? successor(stored);
-  return next === undefined ? { hostIP, hostIPSource: 'detected', hostDevice: stored.hostDevice } : detected(next);
+  const leading = await leadingToCluster(request),
+    next = leading !== undefined && mayReplace(stored, leading) ? leading : successor(stored);
+  const { hostDevice, hostIPIsSingle } = stored;
+  return next === undefined ? { hostIP, hostIPSource: 'detected', hostDevice, hostIPIsSingle } : detected(next);
 }
 
-export function watchAddress(address: NodeAddress): AddressWatch {
+export function watchAddress(address: NodeAddress, isOwn = isOwnAddress): AddressWatch {
   const { hostIP, hostIPSource } = address;
   const changed = Promise.withResolvers<void>();
-  let isGone = false;
+  let isGone = false,
+    checksBeside: ReadonlyMap<string, number> = new Map();
+  const isCompanion = (ip: string): boolean => (checksBeside.get(ip) ?? 0) * checkMs >= companionMs;
   async function check(): Promise<void> {
-    isGone = !(await isOwnAddress(hostIP));
-    if (isGone && hostIPSource === 'detected' && successor(address) !== undefined) changed.resolve();
+    isGone = !(await isOwn(hostIP));
+    if (!isGone) checksBeside = new Map(hostAddresses().map(({ ip }) => [ip, (checksBeside.get(ip) ?? 0) + 1]));
+    if (isGone && hostIPSource === 'detected' && successor(address, isCompanion) !== undefined) changed.resolve();
     else setTimeout(() => void check(), checkMs).unref();
   }
   if (hostIPSource === 'given' || hostIPSource === 'detected') void check();
@@ -63,12 +70,18 @@ export function watchAddress(address: NodeAddress): AddressWatch {
 }
 
 function detected(hostIP = '127.0.0.1'): NodeAddress {
-  return { hostIP, hostIPSource: 'detected', hostDevice: deviceOf(hostIP) };
+  const { device, isSingle } = hostAddressOf(hostIP) ?? {};
+  return { hostIP, hostIPSource: 'detected', hostDevice: device, ...(isSingle && { hostIPIsSingle: true }) };
 }
 
+/** Where the node's address has a network, a /32 belongs to a program such as keepalived, and may move away. */
+const mayReplace = ({ hostIPIsSingle }: NodeAddress, ip: string): boolean =>
+  hostIPIsSingle === true || hostAddressOf(ip)?.isSingle !== true;
+
 /** An interface that is between two DHCP leases is waited for: another one may not lead to the cluster. */
-function successor({ hostDevice }: NodeAddress): string | undefined {
-  const addresses = hostAddresses();
+function successor(own: NodeAddress, isCompanion?: (ip: string) => boolean): string | undefined {
+  const { hostDevice } = own,
+    addresses = hostAddresses().filter(({ ip }) => mayReplace(own, ip) && isCompanion?.(ip) !== true);
   const same = addresses.find(({ device }) => device === hostDevice);
   return hostDevice !== undefined && hasDevice(hostDevice) ? same?.ip : (same ?? addresses[0])?.ip;
 }

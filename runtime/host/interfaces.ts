@@ -2,10 +2,13 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import type { NetworkInterfaceInfo } from 'node:os';
 
 export interface HostAddress {
   readonly ip: string;
   readonly device: string;
+  /** It is a /32, which brings no network with it. */
+  readonly isSingle: boolean;
 }
 
 const virtualDevice = /^(docker|br-[0-9a-f]{12}$|veth|virbr|cni|flannel|podman|lx[cd]br|shoal)/;
@@ -15,28 +18,46 @@ export const isVirtualDevice = (device: string): boolean => virtualDevice.test(d
 /** Ends the label of a floating address, which Node reports as the name of its interface. */
 export const floatingLabelSuffix = ':shoal';
 
-export const isFloatingLabel = (label: string): boolean => label.endsWith(floatingLabelSuffix);
+export type LabelledAddress = NetworkInterfaceInfo & { readonly label: string; readonly isFloating: boolean };
+
+/** Where an interface's name leaves no room for the suffix, `lo` has the labelled address, and the interface its twin. */
+export function floatingAmong<T extends { readonly address: string; readonly label: string }>(
+  all: readonly T[],
+): (entry: T, isSingle: boolean) => boolean {
+  const onLoopback = new Set(
+    all.filter(({ label }) => label === `lo${floatingLabelSuffix}`).map(({ address }) => address),
+  );
+  return ({ address, label }, isSingle) => label.endsWith(floatingLabelSuffix) || (isSingle && onLoopback.has(address));
+}
+
+export function labelledAddresses(): LabelledAddress[] {
+  const all = Object.entries(networkInterfaces()).flatMap(([label, infos = []]) =>
+    infos.map((info) => ({ ...info, label })),
+  );
+  const isFloating = floatingAmong(all);
+  return all.map((entry) => ({ ...entry, isFloating: isFloating(entry, isSingle(entry)) }));
+}
+
+const isSingle = ({ netmask }: NetworkInterfaceInfo): boolean => netmask === '255.255.255.255';
 
 /** The addresses that this host answers for at the moment, but that are not its own. */
 export function floatingAddresses(): string[] {
-  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) =>
-    isFloatingLabel(label) ? all.map(({ address }) => address) : [],
-  );
+  return labelledAddresses().flatMap(({ address, isFloating }) => (isFloating ? [address] : []));
 }
 
-/** IPv4 addresses that other machines may reach, those on the default route's interface first. */
+/** IPv4 addresses that other machines may reach, those on the default route's interface first, and there a /32 last. */
 export function hostAddresses(): HostAddress[] {
   const preferred = defaultDevice();
   const all = allAddresses().filter(({ ip }) => !ip.startsWith('169.254.'));
   return [
-    ...all.filter(({ device }) => device === preferred),
+    ...all.filter(({ device }) => device === preferred).sort((a, b) => Number(a.isSingle) - Number(b.isSingle)),
     ...all.filter(({ device }) => device !== preferred && !virtualDevice.test(device)),
   ];
 }
 
-export function deviceOf(ip: string): string | undefined {
-  return allAddresses().find((address) => address.ip === ip)?.device;
-}
+export const hostAddressOf = (ip: string): HostAddress | undefined => allAddresses().find((each) => each.ip === ip);
+
+export const deviceOf = (ip: string): string | undefined => hostAddressOf(ip)?.device;
 
 /** True even if the interface is down or has no address. Known only on Linux. */
 export function hasDevice(device: string): boolean {
@@ -58,15 +79,10 @@ export function advertised(listening: readonly string[], hostIP: string): readon
 }
 
 function allAddresses(): HostAddress[] {
-  const devices = networkInterfaces();
-  return Object.keys(devices)
-    .filter((label) => !isFloatingLabel(label))
-    .sort()
-    .flatMap((device) =>
-      (devices[device] ?? [])
-        .filter(({ family, internal }) => family === 'IPv4' && !internal)
-        .map(({ address }) => ({ ip: address, device })),
-    );
+  return labelledAddresses()
+    .filter(({ family, internal, isFloating }) => family === 'IPv4' && !internal && !isFloating)
+    .sort((a, b) => Number(a.label > b.label) - Number(a.label < b.label))
+    .map((entry) => ({ ip: entry.address, device: entry.label, isSingle: isSingle(entry) }));
 }
 
 function defaultDevice(): string | undefined {

@@ -22,6 +22,8 @@ export interface Settings extends LogSettings {
   readonly hostIPSource?: 'detected' | 'given' | 'external' | undefined;
   /** The interface of a detected address. */
   readonly hostDevice?: string | undefined;
+  /** That address is a /32, as on some clouds. */
+  readonly hostIPIsSingle?: true | undefined;
   /** Where to look for members that have moved, as `host:port`. Names are resolved at each attempt. */
   readonly peers?: readonly string[];
   readonly nodeLabels?: Readonly<Record<string, string>>;

@@ -1,11 +1,10 @@
 // Floating addresses on this host's interfaces. Each is a /32 with a label and a lifetime: it brings no route, is never
 // chosen as a source address, and disappears by itself if the peer dies.
 
-import { networkInterfaces } from 'node:os';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
 import { isHostAddress } from '../../../cluster/objects/floating-ip.ts';
 import { parseSubnet } from '../../../cluster/objects/ipv4.ts';
-import { floatingLabelSuffix, isFloatingLabel, isVirtualDevice } from '../../host/interfaces.ts';
+import { floatingLabelSuffix, isVirtualDevice, labelledAddresses } from '../../host/interfaces.ts';
 import { launchNow } from '../../host/launcher.ts';
 
 export interface InterfaceAddress {
@@ -20,17 +19,15 @@ export interface InterfaceAddress {
 const labelLengthMax = 15;
 
 export function interfaceAddresses(): readonly InterfaceAddress[] {
-  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) =>
-    all
-      .filter(({ family }) => family === 'IPv4')
-      .map(({ address, cidr, mac }) => ({
-        ip: address,
-        cidr: cidr ?? '',
-        device: label.split(':')[0] ?? '',
-        isFloating: isFloatingLabel(label),
-        isEthernet: mac !== '00:00:00:00:00:00',
-      })),
-  );
+  return labelledAddresses()
+    .filter(({ family }) => family === 'IPv4')
+    .map(({ address, cidr, mac, label, isFloating }) => ({
+      ip: address,
+      cidr: cidr ?? '',
+      device: label.split(':')[0] ?? '',
+      isFloating,
+      isEthernet: mac !== '00:00:00:00:00:00',
+    }));
 }
 
 /** The interface on whose LAN the address is. A bridge for VMs or containers counts only if it has the node's address. */
@@ -48,18 +45,22 @@ export function addressCommands(
   lifetimeSeconds: number,
   present: readonly InterfaceAddress[],
 ): readonly string[] {
-  // A label must begin with its interface's name. Linux answers ARP for an address on `lo` too.
-  const placeOf = (device: string): string =>
-    `${device}${floatingLabelSuffix}`.length <= labelLengthMax ? device : 'lo';
-  const places = new Map([...wanted].map(([ip, device]) => [ip, placeOf(device)]));
+  // A label must begin with its interface's name. If that is too long, an entry on `lo` carries the label. The
+  // interface needs the address all the same, or a host with arp_ignore set wouldn't answer for it.
+  const hasRoom = (device: string): boolean => `${device}${floatingLabelSuffix}`.length <= labelLengthMax;
+  const places = new Map([...wanted].map(([ip, device]) => [ip, hasRoom(device) ? [device] : [device, 'lo']]));
   return [
-    ...[...places].map(
-      ([ip, device]) =>
-        `address replace ${ip}/32 dev ${device} label ${device}${floatingLabelSuffix} ` +
-        `valid_lft ${lifetimeSeconds} preferred_lft ${lifetimeSeconds}`,
+    ...[...places].flatMap(([ip, devices]) =>
+      devices.map(
+        (device) =>
+          `address replace ${ip}/32 dev ${device} ${hasRoom(device) ? `label ${device}${floatingLabelSuffix} ` : ''}` +
+          `valid_lft ${lifetimeSeconds} preferred_lft ${lifetimeSeconds}`,
+      ),
     ),
     ...present
-      .filter(({ ip, device, isFloating }) => isFloating && places.get(ip) !== device)
+      .filter(({ ip, device, isFloating }) => isFloating && !places.get(ip)?.includes(device))
+      // A twin is known only by its entry on `lo`, so it goes first.
+      .sort((a, b) => Number(a.device === 'lo') - Number(b.device === 'lo'))
       .map(({ ip, device }) => `address delete ${ip}/32 dev ${device}`),
   ];
 }

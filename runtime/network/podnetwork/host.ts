@@ -2,11 +2,11 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { endianness, networkInterfaces } from 'node:os';
+import { endianness } from 'node:os';
 import { formatAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { run } from '../../host/command.ts';
-import { isFloatingLabel } from '../../host/interfaces.ts';
+import { floatingAmong, labelledAddresses } from '../../host/interfaces.ts';
 import { bridgePrefix, routeMetrics } from './names.ts';
 
 export interface HostRoute {
@@ -74,11 +74,7 @@ export function isForeignRoute({ device, metric }: HostRoute): boolean {
 
 /** Without the floating addresses that it holds. */
 export function hostAddresses(): ReadonlySet<string> {
-  return new Set(
-    Object.entries(networkInterfaces()).flatMap(([label, all = []]) =>
-      isFloatingLabel(label) ? [] : all.map(({ address }) => address),
-    ),
-  );
+  return new Set(labelledAddresses().flatMap(({ address, isFloating }) => (isFloating ? [] : [address])));
 }
 
 interface ListedLink {
@@ -89,11 +85,21 @@ interface ListedLink {
   readonly ifalias?: string;
   readonly link_type?: string;
   readonly linkinfo?: { readonly info_data?: Readonly<Record<string, unknown>> };
-  readonly addr_info?: readonly { readonly family: string; readonly local: string; readonly label?: string }[];
+  readonly addr_info?: readonly {
+    readonly family: string;
+    readonly local: string;
+    readonly prefixlen: number;
+    readonly label?: string;
+  }[];
 }
 
 export async function readLinks(): Promise<readonly HostLink[]> {
   const listed = JSON.parse(await run('ip', ['-json', '-details', 'address', 'show'])) as readonly ListedLink[];
+  const isFloating = floatingAmong(
+    listed.flatMap(({ addr_info: addresses = [] }) =>
+      addresses.map(({ local, label = '' }) => ({ address: local, label })),
+    ),
+  );
   return listed.map(
     ({ ifname, mtu, flags, master, ifalias, link_type: type, linkinfo, addr_info: addresses = [] }) => ({
       name: ifname,
@@ -104,7 +110,10 @@ export async function readLinks(): Promise<readonly HostLink[]> {
       alias: ifalias,
       options: linkinfo?.info_data,
       addresses: addresses
-        .filter(({ family, label = '' }) => family === 'inet' && !isFloatingLabel(label))
+        .filter(
+          ({ family, local, prefixlen, label = '' }) =>
+            family === 'inet' && !isFloating({ address: local, label }, prefixlen === 32),
+        )
         .map(({ local }) => local),
     }),
   );

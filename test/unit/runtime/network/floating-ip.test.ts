@@ -77,7 +77,7 @@ test('an address goes on the Ethernet interface of its LAN', () => {
   );
 });
 
-test('only floating addresses are deleted, and a long interface name falls back to lo', () => {
+test('only floating addresses are deleted, and a long interface name has its label on lo', () => {
   const present = [
     address('10.0.0.1/24', 'eth0'),
     address('10.0.0.7/32', 'eth0'),
@@ -94,6 +94,7 @@ test('only floating addresses are deleted, and a long interface name falls back 
     ),
     [
       'address replace 10.0.0.9/32 dev eth0 label eth0:shoal valid_lft 6 preferred_lft 6',
+      'address replace 10.0.1.9/32 dev enx001122334455 valid_lft 6 preferred_lft 6',
       'address replace 10.0.1.9/32 dev lo label lo:shoal valid_lft 6 preferred_lft 6',
       'address delete 10.0.0.8/32 dev eth0',
     ],
