@@ -34,7 +34,7 @@ Description=Shoal peer
 Wants=network-online.target
 # A shutdown stops units in reverse order, so the peer can still stop its pods gracefully.
 After=network-online.target remote-fs.target time-sync.target dbus.service
-After=docker.service containerd.service podman.socket podman.service
+After=docker.service snap.docker.dockerd.service containerd.service podman.socket podman.service
 RequiresMountsFor=${quoted(dir)}
 # Wait for a disk of volumes, even with nofail. If it never comes, the peer still votes, and only the claims' pods wait.
 Wants=${mountUnitOf(`${dir}/volumes`)}

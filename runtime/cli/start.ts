@@ -22,7 +22,7 @@ import { completePromotion } from '../admin/promotion.ts';
 import { cleanUpAfterLeaving } from '../admin/remove-peer.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
 import { isOwnAddress, mustBeFree } from '../host/free-port.ts';
-import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
+import { isHostShuttingDown, shutdownGrace, takeOverShutdown } from './host-shutdown.ts';
 import { networkSettings } from './network-flags.ts';
 import type { NetworkFlags } from './network-flags.ts';
 import { oidcSettings } from './oidc-flags.ts';
@@ -225,6 +225,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     void reportLeftovers(running.id, atLevel(log, 'warn'));
   }
+  if (grace !== null) void takeOverShutdown(log);
   log(isWorker ? `peer ${running.id} is a worker` : `peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
   const unserved = running.serving.then(async () => {
