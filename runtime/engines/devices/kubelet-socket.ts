@@ -19,18 +19,27 @@ export async function listenForPlugins(
   // A socket's path has at most 107 bytes, and a plugin chose its name for a shorter directory than ours may be.
   const fd = openSync(dir, 'r'),
     short = process.platform === 'linux' ? `/proc/self/fd/${fd}` : dir;
-  let acceptor: Promise<GrpcAcceptor> | undefined;
+  let acceptor: Promise<GrpcAcceptor> | undefined,
+    requests = 0;
+
+  async function admit(version: string, endpoint: string, resource: string): Promise<void> {
+    if (version !== apiVersion)
+      throw new Error(`requested API version "${version}" is not supported; use ${apiVersion}`);
+    if (basename(endpoint) !== endpoint || endpoint === '')
+      throw new Error(`the endpoint must be the name of a socket in ${dir}`);
+    await register(resource, join(short, endpoint));
+  }
 
   async function load(): Promise<GrpcAcceptor> {
     const { acceptGrpc, serve } = await import('../../host/grpc/server.ts');
     return acceptGrpc([
       serve(registration, {
         async Register({ version, endpoint, resource }) {
-          if (version !== apiVersion)
-            throw new Error(`requested API version "${version}" is not supported; use ${apiVersion}`);
-          if (basename(endpoint) !== endpoint || endpoint === '')
-            throw new Error(`the endpoint must be the name of a socket in ${dir}`);
-          await register(resource, join(short, endpoint));
+          requests += 1;
+          await admit(version, endpoint, resource).catch((error: Error) => {
+            log(`warning: refused the device plugin of ${JSON.stringify(resource)}: ${error.message}`);
+            throw error;
+          });
           return {};
         },
       }),
@@ -38,7 +47,12 @@ export async function listenForPlugins(
   }
 
   const server = createServer((socket) => {
+    const requestsBefore = requests;
     socket.on('error', () => socket.destroy());
+    socket.on('close', () => {
+      if (socket.bytesRead > 0 && requests === requestsBefore)
+        log(`warning: a device plugin connected, but sent no valid ${apiVersion} registration; check its log`);
+    });
     (acceptor ??= load())
       .then(({ accept }) => accept(socket))
       .catch((error: Error) => {

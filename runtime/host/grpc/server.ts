@@ -1,9 +1,10 @@
 // A gRPC server on a Unix socket.
 
 import { rm } from 'node:fs/promises';
-import type { Duplex } from 'node:stream';
+import { Duplex, pipeline } from 'node:stream';
 import type grpc from '@grpc/grpc-js';
 import { loadGrpc } from '../libraries.ts';
+import { authorityRewriter } from './authority.ts';
 import { decode, encode } from './schema.ts';
 import type { Decoded, Encodable } from './schema.ts';
 import { GrpcError } from './service.ts';
@@ -41,7 +42,12 @@ export interface GrpcAcceptor {
 export function acceptGrpc(implementations: readonly Implementation[]): GrpcAcceptor {
   const server = serverWith(implementations);
   const injector = server.createConnectionInjector(loadGrpc().ServerCredentials.createInsecure());
-  return { accept: (connection) => injector.injectConnection(connection), close: () => server.forceShutdown() };
+  function accept(connection: Duplex): void {
+    // A failure destroys both streams, and so ends the session.
+    const readable = pipeline(connection, authorityRewriter(), () => undefined);
+    injector.injectConnection(Duplex.from({ readable, writable: connection }).on('error', () => undefined));
+  }
+  return { accept, close: () => server.forceShutdown() };
 }
 
 function serverWith(implementations: readonly Implementation[]): grpc.Server {

@@ -1,6 +1,9 @@
 // Device plugins, against a stand-in that speaks their protocol.
 
+import { once } from 'node:events';
 import fs from 'node:fs';
+import http2 from 'node:http2';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +13,7 @@ import { openDevices } from '../../../../runtime/engines/devices.ts';
 import { resolveCdi } from '../../../../runtime/engines/devices/cdi.ts';
 import { devicePlugin, registration } from '../../../../runtime/engines/devices/messages.ts';
 import { connectGrpc } from '../../../../runtime/host/grpc/client.ts';
+import { encode } from '../../../../runtime/host/grpc/schema.ts';
 import { serve, serveGrpc } from '../../../../runtime/host/grpc/server.ts';
 import { openKubeletRoot } from '../../../../runtime/host/kubelet-dirs.ts';
 import { defaultSettings, writeSettings } from '../../../../runtime/peer/settings.ts';
@@ -21,12 +25,14 @@ let dir,
   port,
   events,
   closers,
+  logged,
   ops = 0;
 
 async function startPeer(cdiDirs = [join(dir, 'cdi')]) {
   port?.close();
-  events = [];
-  port = await openDevices({ dir, kubeletRoot: root, cdiDirs, deliver: (event) => events.push(event), log() {} });
+  [events, logged] = [[], []];
+  const log = (line) => logged.push(line);
+  port = await openDevices({ dir, kubeletRoot: root, cdiDirs, deliver: (event) => events.push(event), log });
 }
 
 test.before.each(async () => {
@@ -100,6 +106,29 @@ async function access(pod, livePods, more = {}) {
 
 const allocate = (...request) => access(...request).then((reply) => reply.env?.[0].value ?? reply);
 const none = `can't allocate ${gpu}: requested: 1, healthy and free: 0`;
+
+test("an older plugin, which sends the socket's path as its authority, registers", async () => {
+  await startPlugin({ a: true });
+  const socket = join(root, 'device-plugins/kubelet.sock');
+  const session = http2.connect('http://unused', { createConnection: () => connect(socket) });
+  closers.push(() => session.destroy());
+  // The second request names the authority by its place in the connection's table of headers.
+  for (const resource of ['example.com/first', 'example.com/second']) {
+    const body = encode(registration.methods.Register[0], { version: 'v1beta1', endpoint: 'gpu.sock', resource });
+    const headers = { ':method': 'POST', ':authority': socket, 'content-type': 'application/grpc' };
+    const call = session.request({ ...headers, ':path': `/${registration.name}/Register` });
+    call.resume().end(Buffer.concat([Buffer.from([0, 0, 0, 0, body.length]), body]));
+    assert.is((await once(call, 'trailers'))[0]['grpc-status'], '0', resource);
+    await until(resource, () => events.at(-1).event.inventory[resource]?.healthy === 1);
+  }
+});
+
+test('a plugin that is refused, or not understood, is logged', async () => {
+  connect(join(root, 'device-plugins/kubelet.sock')).resume().end('GET / HTTP/1.1\r\nHost: kubelet\r\n\r\n');
+  assert.match(await until('a warning', () => logged[0]), 'sent no valid v1beta1 registration');
+  await register({ version: 'v1alpha' });
+  assert.match(logged[1], /^warning: refused the device plugin of "example.com\/gpu": .*"v1alpha" is not supported/);
+});
 
 test('a healthy device goes to one pod at a time, also across a restart of the peer', async () => {
   const plugin = await startPlugin({ a: true, b: true, c: false }),
