@@ -21,7 +21,7 @@ import { wireguardOf } from '../objects/node-wireguard.ts';
 import { expectSame, keyOf, resources } from '../objects/objects.ts';
 import { storageNodes, volumeRecords } from '../objects/replicated-volume.ts';
 import type { VolumeRecord } from '../objects/replicated-volume.ts';
-import { localDataFinalizer, localVolumeOf, storage } from '../objects/storage.ts';
+import { awaitsDataDeletion, localDataFinalizer, localVolumeOf, storage } from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
 import type { KubeEvent, KubeObject, Lease, Node, Pod } from '../objects/types.ts';
 import { isFinished, volumeTasks } from '../objects/volume-task.ts';
@@ -174,12 +174,17 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
       ? forbidden('it is not its own')
       : { ...forbidden('it is no longer its own'), reason: 'Conflict' };
   if (conflict !== null) return conflict;
-  // A pod never changes its node, nor a lease its pod. Renewals that overtake each other must not conflict.
+  // A pod never changes its node, nor a lease its pod, and a terminating pod gets no new finalizers.
+  // Renewals that overtake each other must not conflict.
+  const isTerminating = stored.metadata.deletionTimestamp !== undefined;
   const expect =
-    op.expect?.revision === undefined && (op.op === 'delete' || resource === resources.leases)
+    op.expect?.revision === undefined && ((op.op === 'delete' && isTerminating) || resource === resources.leases)
       ? { uid: uid(stored.metadata.uid) }
       : expectSame(stored);
-  if (op.op === 'delete') return { op: 'delete', key, expect };
+  if (op.op === 'delete') {
+    const { finalizers = [] } = stored.metadata;
+    return finalizers.length > 0 ? forbidden(`it waits for ${finalizers.join(', ')}`) : { op: 'delete', key, expect };
+  }
 
   const fields = applies.fields ?? [],
     object = withFields(stored, op.object, fields);
@@ -267,15 +272,13 @@ function allowsVolume(volume: PersistentVolume, old: PersistentVolume | null): b
     now = volume.metadata.finalizers ?? [];
   if (localVolumeOf(volume) === null)
     return sameContent(now, before) && changesOnly(volume, old, (name) => name === useAnnotation);
+  const fewest =
+    old !== null && awaitsDataDeletion(old) ? before.filter((name) => name !== localDataFinalizer) : before;
   return (
     changesOnly(volume, old, (name) =>
       [dataAnnotation, usedBytesAnnotation, useAnnotation, 'shoal.dev/deleting-data-since'].includes(name),
     ) &&
-    (sameContent(now, before) ||
-      sameContent(
-        now,
-        before.filter((name) => name !== localDataFinalizer),
-      ))
+    (sameContent(now, before) || sameContent(now, fewest))
   );
 }
 

@@ -7,6 +7,7 @@ import { withAt } from '../../../../cluster/objects/fields.ts';
 import { keyOf } from '../../../../cluster/objects/objects.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
+import { localDataFinalizer, localProvisioner } from '../../../../cluster/objects/storage.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
 import { decodeWorkerMessage, encodeWorkerMessage } from '../../../../cluster/wire/workers.ts';
 import { createInterests } from '../../../../cluster/workers/interests.ts';
@@ -142,6 +143,40 @@ const report = {
   transfers: [],
   compared: [],
 };
+/** Checks a write as if `key` held this object. */
+function checkOn(key, object, op) {
+  const other = { ...emptyContents('10.96.0.0/16') };
+  place(other, key, object);
+  return checkWrite(other, stored('_shoal/workers//a'), { key, ...op });
+}
+
+test("a worker can't cut a finalizer's wait short", () => {
+  const key = keyOf('core/pods', own),
+    terminating = withAt(own, 'metadata.deletionTimestamp', '2030-01-01T00:00:30Z');
+  for (const pod of [own, terminating]) {
+    const held = withAt(pod, 'metadata.finalizers', ['example.com/audit']);
+    assert.match(checkOn(key, held, { op: 'delete' }).message, 'it waits for example.com/audit');
+  }
+  assert.equal(checkOn(key, own, { op: 'delete' }).expect, { uid: 'uid-own', revision: 7 }, 'one may yet be added');
+  assert.equal(checkOn(key, terminating, { op: 'delete' }).expect, { uid: 'uid-own' });
+
+  const csi = { driver: localProvisioner, volumeHandle: 'local', volumeAttributes: { node: 'a' } };
+  const spec = {
+    csi,
+    accessModes: ['ReadWriteOnce'],
+    capacity: { storage: '1Gi' },
+    volumeMode: 'Filesystem',
+    persistentVolumeReclaimPolicy: 'Delete',
+    claimRef: { uid: 'claim' },
+  };
+  const outcomes = ['Bound', 'Released'].map((phase) => {
+    const volume = made('PersistentVolume', 'local', { spec, status: { phase } }, { finalizers: [localDataFinalizer] });
+    const object = withAt(volume, 'metadata.finalizers', []);
+    return checkOn('core/persistentvolumes//local', volume, { op: 'update', object }).reason ?? 'allowed';
+  });
+  assert.equal(outcomes, ['Forbidden', 'allowed'], "a local volume's finalizer stays while the volume is in use");
+});
+
 const [ownPod, ownNode, volume] = ['core/pods/default/own', 'core/nodes//a', '_shoal/replicatedvolumes//data'];
 const annotated = (more) => ({ ...stored(ownNode).metadata.annotations, ...more });
 const lease = (of, terms = { seconds: 10, volumes: [] }) => newFenceLease(of, { uid: 'lease', nowWallMs: 0 }, terms);
