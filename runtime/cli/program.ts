@@ -11,6 +11,7 @@ import {
   address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, nodeLabels, number, peerAddresses,
   peers, port, socketPath, tlsSans, WrongCall,
 } from './arguments.ts';
+import { addAccessCommands } from './access-flags.ts';
 import { addCompletion } from './completion.ts';
 import type { DashboardFlags } from './dashboard.ts';
 import type { DevFlags } from './dev.ts';
@@ -119,7 +120,7 @@ peerFlags(program.command('start').description(
   .action(async (flags: StartFlags) => (await import('./start.ts')).start(flags));
 
 addTokenFlags(peerFlags(program.command('join').description('run a new peer that joins a cluster')
-  .argument('<address>', 'host:port of any member (its --listen port, 7443 by default)', address)))
+  .argument('<address>', 'host[:port] of any member (its --listen port, 7443 by default)', address)))
   .action(async (address: string, flags: StartFlags & TokenFlags) =>
     (await import('./start.ts')).join(address, flags));
 
@@ -139,6 +140,8 @@ clientFlags(token.command('delete').description('revoke a join token')
   .action(lazy(async () => (await import('./token.ts')).deleteToken));
 clientFlags(token.command('rotate-keys').description('rotate the key that signs ServiceAccount tokens'))
   .action(lazy(async () => (await import('./token.ts')).rotateKeys));
+
+addAccessCommands(program).forEach(clientFlags);
 
 const certs = program.command('certs').description('inspect, renew and rotate certificates and keys');
 clientFlags(certs.command('status').description('show when the CA and this kubeconfig expire'))
@@ -161,7 +164,7 @@ clientFlags(program.command('dashboard').description('open the dashboard in a br
   .option('--no-open', 'only print the link'))
   .action(async (flags: DashboardFlags) => (await import('./dashboard.ts')).dashboard(flags));
 
-clientFlags(program.command('leave').description('permanently remove a peer from the cluster')
+clientFlags(program.command('leave').alias('remove').description('permanently remove a peer from the cluster')
   .argument('[name]', 'the peer to remove (default: the one that the kubeconfig points to)')
   .option('-y, --yes', 'do not ask for confirmation; required to remove a live peer from a script')
   .option('--force', 'go on even if a replicated volume loses its last good copy, or too many for writes'))
@@ -215,6 +218,8 @@ program.command('sim').description('simulate a cluster under injected faults')
   .action(async (args: string[]) => {
     process.exitCode = await (await import('./sim.ts')).sim(args);
   });
+
+program.command('version').description('print the version').action(() => console.log(version));
 
 addCompletion(program);
 

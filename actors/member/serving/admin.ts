@@ -1,6 +1,6 @@
 // What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`, `/shoal/v1/promote`,
 // `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
-// administrators (`system:masters`) alone.
+// administrators (`system:masters`) alone, except for reading the status and the list of volumes.
 
 import { workerOf } from '../../../cluster/api/access/workers.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
@@ -23,6 +23,7 @@ import { serveDecision } from './decisions.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
 import { serveVolumes } from './volumes.ts';
+import { mayObserve } from './observers.ts';
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
@@ -118,7 +119,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     if (worker !== null && (nameIn(request.body) === '' || nameIn(request.body) === worker) && workerNamed(core.state, worker) !== null) {
       if (objectIn(request.body)?.['force'] === true) respond(failure(403, 'Forbidden', 'only an administrator may pass --force; run this on a member'));
       else answerLeave(worker, false, respond);
-    } else if (!request.user.groups.includes('system:masters')) {
+    } else if (!request.user.groups.includes('system:masters') && !mayObserve(core.state, request)) {
       respond(failure(403, 'Forbidden', `forbidden: User ${JSON.stringify(request.user.name)} cannot `
         + `${request.method.toLowerCase()} path ${JSON.stringify(request.path)}`));
     } else if (request.path === '/shoal/v1/status' && request.method === 'GET') {
