@@ -7,6 +7,8 @@ export const addLimits = {
   healthyTimeoutMs: 300_000,
   /** How long the cluster must stay healthy before the next restart. A node's own checks need a few seconds to fail. */
   settleMs: 10_000,
+  /** A clock that differs by more gets a warning. Tokens allow a minute, and an hour keeps peers apart. */
+  clockWarningMs: 120_000,
   pollMs: 1_000,
   /** Characters of a command's output that are kept. The largest is the status of a cluster of thousands. */
   outputMax: 16 * 2 ** 20,

@@ -8,6 +8,7 @@ import { isIP, isIPv4 } from 'node:net';
 import { resolve } from 'node:path';
 import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
+import { peerPortDefault } from '../peer/settings.ts';
 
 /** The call is wrong, whatever the machine and the cluster are like: exit code 2. */
 export { WrongCall };
@@ -66,8 +67,9 @@ export function listenAddress(text: string): string {
 
 /** Where somebody else listens. */
 export function address(text: string): string {
-  hostOf(text);
-  return text;
+  const whole = /^([\w.-]*[a-z.][\w.-]*|\[.+\])$/i.test(text) ? `${text}:${peerPortDefault}` : text;
+  hostOf(whole);
+  return whole;
 }
 
 /** Adds one `--peer`. An empty one clears those that the peer remembers. */

@@ -8,7 +8,7 @@ import { servicePaths } from '../admin/service-unit.ts';
 
 export function addHostCommands(program: Command, peerFlags: (command: Command) => Command): void {
   const peerOptions = peerFlags(new Command()).options;
-  const memberHelp = 'host:port of a member of the cluster to join';
+  const memberHelp = 'host[:port] of a member of the cluster to join';
 
   const add = peerFlags(program.command('add'));
   for (const option of add.options) option.hideHelp();

@@ -62,7 +62,13 @@ export async function install(member: string | undefined, given: InstallFlags, c
   const needs = { ports: neededPorts(settings), podRange: await podRangeOf(dir, settings, through !== null) };
   const opening = await planOpening(needs);
   const opens = opening !== null && (await mayOpen(opening.summary, flags));
-  if (flags.skipChecks !== true) await preflight(dir, settings, through?.address, opens && opening.summary.length > 0);
+  if (
+    flags.skipChecks !== true &&
+    !(await preflight(dir, settings, through?.address, opens && opening.summary.length > 0))
+  )
+    throw new Error(
+      `${unchanged(flags)}; fix the failures above${flags.brief === true ? '' : ', or pass --skip-checks'}`,
+    );
 
   const wasInstalled = existsSync(servicePaths.unit);
   // From here on, `shoal uninstall` finds what there is to undo.
@@ -82,6 +88,10 @@ export async function install(member: string | undefined, given: InstallFlags, c
   console.log(`${await awaitRedundancy(openLocalClient(dir))}\n`);
   console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
 }
+
+/** `shoal add` passes `--brief`, and has installed packages by then. */
+const unchanged = ({ brief }: InstallFlags): string =>
+  brief === true ? 'its service was not changed' : 'nothing was changed';
 
 async function refuseOtherPeer(dir: string): Promise<void> {
   const installed = installedDirectory() ?? dir,
@@ -113,11 +123,11 @@ export async function joinTarget(address: string | undefined, flags: InstallFlag
   return { address, token: await givenToken(flags) };
 }
 
-async function settleRuntime(settings: Settings, { skipChecks }: InstallFlags): Promise<Settings['runtime']> {
+async function settleRuntime(settings: Settings, flags: InstallFlags): Promise<Settings['runtime']> {
   const found = await chooseRuntime(settings);
   if ('runtime' in found) return found.runtime;
-  if (skipChecks === true) return settings.runtime;
-  throw new Error(`nothing was changed: ${found.problem}`);
+  if (flags.skipChecks === true) return settings.runtime;
+  throw new Error(`${unchanged(flags)}: ${found.problem}`);
 }
 
 async function mayOpen(summary: readonly string[], { openFirewall }: InstallFlags): Promise<boolean> {
@@ -141,17 +151,18 @@ async function followPodRange(dir: string, assumed: FirewallNeeds): Promise<void
   if (opening !== null) await open(opening);
 }
 
+/** Prints what is wrong, and returns whether the peer can run. */
 async function preflight(
   dir: string,
   settings: Settings,
   member: string | undefined,
   opensFirewall: boolean,
-): Promise<void> {
+): Promise<boolean> {
   const findings = [
     ...(await examine(dir, settings, member)),
     ...(await examineFloatingIps(dir, settings, member !== undefined)),
   ];
   const problems = findings.filter(({ check, status }) => status !== 'ok' && !(opensFirewall && check === 'firewall'));
   if (problems.length > 0) console.log(formatFindings(problems));
-  if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');
+  return !hasFailures(problems);
 }

@@ -8,7 +8,9 @@ import { agreed } from './ask.ts';
 import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient, openLocalClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
+import { renewCertificate } from './certs.ts';
 import { findCredentials } from './credentials.ts';
+import { forgetMember, savedContexts } from './saved-contexts.ts';
 
 export type LeaveFlags = ClientFlags & { readonly yes?: boolean; readonly force?: boolean };
 
@@ -21,19 +23,23 @@ export async function leave(name: string | undefined, flags: LeaveFlags): Promis
   const worker = status.workers?.find((each) => each.name === wanted);
   if (worker !== undefined) return removeWorker(client, wanted, worker.liveness !== 'dead', flags);
   const member = status.members.find((each) => each.name === wanted);
-  const credentials = findCredentials(flags);
+  const credentials = findCredentials(flags), contexts = savedContexts(flags);
   const revokesCaller = credentials !== null && !credentials.managed && owningPeer(credentials.certificate) === member?.id;
-  if (flags.yes !== true && member !== undefined && (member.liveness !== 'dead' || revokesCaller)) {
-    if (revokesCaller) {
-      console.log(`${credentials.path} was copied from ${wanted} and will be revoked. To keep it, run \`shoal certs renew\` first.`);
-    }
+  if (flags.yes !== true && member !== undefined && member.liveness !== 'dead') {
     await agreed(wanted, `${wanted} will be removed from the cluster permanently, along with its pods. `);
+  }
+  if (revokesCaller) {
+    await renewCertificate(flags).catch(async ({ message }: Error) => {
+      console.error(`${credentials.path} was copied from ${wanted} and will be revoked. It could not be renewed: ${message}`);
+      if (flags.yes !== true) await agreed(wanted, '');
+    });
   }
   console.log(await requestLeave(client, { ...name !== undefined && { name }, ...flags.force === true && { force: true } }));
   console.error(member?.liveness === 'alive'
     ? 'It erases its keys, and its kubeconfig is revoked. If they may have been copied, run `shoal certs rotate`.'
     : 'Its kubeconfig is revoked, but its disk still holds the CA key, the token keys and all Secrets. '
       + 'Unless you can wipe that disk, run `shoal certs rotate` and change your Secrets.');
+  forgetMember(contexts, wanted, status);
 }
 
 async function removeWorker(client: Client, name: string, mayBeAlive: boolean, { yes, force }: LeaveFlags): Promise<void> {

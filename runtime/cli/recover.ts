@@ -85,7 +85,7 @@ function page(survivors: readonly Survivor[], chosen: Survivor, best: Survivor):
     ...gone.length === 0 ? [] : [
       `Writes that only ${gone.join(', ')} held will be lost: those after entry ${chosen.status.lastIndex}.`,
       `Make sure that these are stopped: ${gone.join(', ')}. Otherwise they may run as a second cluster until they `
-        + 'reach this one. To bring one back, run `shoal join` on it with a new token.',
+        + 'reach this one. To bring one back, use `shoal add`, or run `shoal join` on it with a new token.',
     ],
   ];
   if (chosen === best) return lines.join('\n');

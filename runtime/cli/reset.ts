@@ -31,7 +31,7 @@ export async function reset(flags: ResetFlags): Promise<void> {
 
   await removePeer(dir, flags.deleteVolumes === true);
   if (isLinuxRoot()) await removeLeftovers(settings?.runtimeEndpoint, console.log);
-  console.log('Done. Use `shoal join` to join a cluster, or `shoal start` to create one.');
+  console.log('Done. Use `shoal add` or `shoal join` to join a cluster, or `shoal start` to create one.');
   if (settings?.membership === 'member') {
     console.log(`If its cluster lists ${settings.name} as dead, run \`shoal leave ${settings.name}\` there.`);
   }

@@ -41,7 +41,7 @@ export async function restore(file: string | undefined, given: RestoreFlags): Pr
   console.log(
     `Restored into ${flags.dir} as a new cluster. Old kubeconfigs and tokens don't work with it.\n` +
       `${flags.start ? 'Add' : 'Run it with `shoal start` or `shoal install`, then add'} machines with ` +
-      '`shoal token create` and `shoal join`, and set `shoal backup schedule` again.',
+      '`shoal add` or `shoal join`, and set `shoal backup schedule` again.',
   );
   if (flags.start) await start(flags);
 }

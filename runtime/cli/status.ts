@@ -8,6 +8,7 @@ import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { floatingIpColumns, floatingIpRows } from './floating-ips.ts';
+import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
 import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './worker-status.ts';
 
@@ -16,7 +17,9 @@ export async function status(flags: ClientFlags & { readonly output: 'text' | 'j
   if (worker !== null) return showOwnStatus(worker, flags.output);
   const found = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
   console.log(flags.output === 'json' ? JSON.stringify(found, null, 2) : page(found));
-  if (flags.output === 'text') for (const warning of await certificateWarnings(flags)) console.log(pc.yellow(warning));
+  if (flags.output === 'text') {
+    for (const warning of [...await certificateWarnings(flags), ...await outdatedContexts(flags, found)]) console.log(pc.yellow(warning));
+  }
 }
 
 /** For people: members by name, columns as wide as their longest cell. */

@@ -81,7 +81,7 @@ export function openLocalClient(dir: string): Client {
 
 function errorOf(status: number, body: string): Error {
   if (status === 401) {
-    return new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
+    return new Error('Unauthorized: this kubeconfig has expired or was revoked; get a new one with `shoal add MEMBER`, or from an administrator');
   }
   return new Error((JSON.parse(body) as { message?: string }).message ?? `HTTP ${status}`);
 }

@@ -85,7 +85,7 @@ export function notAMember(dir: string, membership: Exclude<Membership, 'none'>)
     member: 'was a member of a cluster, but its log is gone',
   }[membership];
   return new Error(
-    `the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, ` +
+    `the peer in ${dir} ${what}; add it again with \`shoal add\`, or run \`shoal token create\` on a member and \`shoal join\` here, ` +
       `or \`shoal reset --dir ${dir}\` to start a new cluster`,
   );
 }

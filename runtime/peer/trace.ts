@@ -16,7 +16,11 @@ export function traceTo(log: (line: string) => void, isDebug: boolean): Ports['t
   return (area, what, fields) => {
     if (area === 'join' && what === 'again' && fields['reason'] !== told) {
       told = String(fields['reason']);
-      atLevel(log, 'warn')(`can't join yet: ${told}; trying again`);
+      // A member hangs up on a certificate that isn't valid yet, and can't say why.
+      const hint = told.includes('the connection was lost')
+        ? ". If it stays so, check that this machine's clock isn't over an hour ahead"
+        : '';
+      atLevel(log, 'warn')(`can't join yet: ${told}; trying again${hint}`);
     }
     const line = logLineOf(area, what, fields);
     if (line !== null) atLevel(log, line[0])(line[1]);

@@ -198,7 +198,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
         tell({ type: 'dialled', address, peer: idOf(connection.remotePeer), error: null });
       }).catch((error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
-        tell({ type: 'dialled', address, peer: null, error: `${address}: ${reason}` });
+        tell({ type: 'dialled', address, peer: null, error: `${address}: ${reason}${clockAdvice(reason)}` });
       });
     },
     askToCallBack: (address, port) => dial(node(), address).then((connection) => requestCallBack(connection, port), () => null),
@@ -307,3 +307,10 @@ async function dial(node: Libp2p, address: string): Promise<Connection> {
   return node.dial(parseAddress(address), { signal: AbortSignal.timeout(limits.dialTimeoutMs) });
 }
 
+
+/** A peer's certificate is valid from an hour before its own time. */
+function clockAdvice(reason: string): string {
+  return reason.includes('not valid yet')
+    ? ", so this machine's clock is over an hour behind that peer's; run `timedatectl set-ntp true` on the one that is wrong"
+    : '';
+}

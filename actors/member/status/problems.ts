@@ -99,13 +99,13 @@ function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly M
   const name = members.find((member) => member.id === id)?.name ?? id;
   const message =
     `${name} runs at ${kept}, and a copy of it at ${refused} was refused. ` +
-    'On the copy, run `shoal reset` and then `shoal join`.';
+    'On the copy, run `shoal reset` and then add it with `shoal add` or `shoal join`.';
   return { reason: 'DuplicateMember', subject: `node/${name}`, message };
 }
 
 function tooFew(count: number): Problem {
   const risk = count === 2 ? ' With two, only the voter is sure to hold every write.' : '';
-  const message = `Surviving a failure takes three machines.${risk} Add ${count === 2 ? 'one' : 'two'} with \`shoal join\`.`;
+  const message = `Surviving a failure takes three machines.${risk} Add ${count === 2 ? 'one' : 'two'} with \`shoal add\` or \`shoal join\`.`;
   return { reason: 'TooFewMembers', subject: 'cluster', message };
 }
 

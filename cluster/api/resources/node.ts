@@ -4,6 +4,7 @@
 import { compareQuantities, quantityFormatMessage } from '../../objects/quantity.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Node, ResourceList, StatusCause, Taint } from '../../objects/types.ts';
+import { isWorkerNode } from '../../objects/workers.ts';
 import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy } from './kind.ts';
 import { labelKeyErrors, labelValueErrors } from './names.ts';
@@ -80,6 +81,7 @@ function roles(object: KubeObject): readonly string[] {
     if (key.startsWith(roleLabel) && key.length > roleLabel.length) found.add(key.slice(roleLabel.length));
     else if (key === 'kubernetes.io/role' && value !== '') found.add(value);
   }
+  if (isWorkerNode(object)) found.add('worker');
   return [...found].sort();
 }
 

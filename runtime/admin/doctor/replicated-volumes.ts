@@ -32,6 +32,13 @@ export async function checkReplicatedVolumes(
       "install the kernel's extra modules",
     );
   }
+  // RHEL builds QEMU without it.
+  if (!hasNbd && (await host.run('qemu-storage-daemon', '--help'))?.includes('fuse') === false) {
+    return warn(
+      `pods with replicated volumes need the kernel module nbd, because this ${engine} has no FUSE export`,
+      "install the kernel's extra modules",
+    );
+  }
   const { portFirst, portLast } = volumeEngineLimits;
   return ok(`replicated with ${engine} on ${hasNbd ? '/dev/nbd' : 'FUSE'}, using TCP ports ${portFirst}-${portLast}`);
 }

@@ -3,8 +3,9 @@
 // that was interrupted is simply repeated.
 
 import { addLimits } from '../../../cluster/limits/add.ts';
+import { humanDuration } from '../../../cluster/objects/time.ts';
 import { answers, chooseServers, parseMemberKubeconfig, sharesAuthority } from './api-servers.ts';
-import type { Member } from './api-servers.ts';
+import type { Member, MemberAccess } from './api-servers.ts';
 import { accessCluster } from './cluster-access.ts';
 import type { ClusterAccess, Route, Timing } from './cluster-access.ts';
 import { quote } from './connection.ts';
@@ -13,8 +14,15 @@ import { obstacleTo, problemOf } from './health.ts';
 import type { ClusterStatus } from './health.ts';
 import { describePlan, hasJoined, planMachine, rankOf } from './plan.ts';
 import type { Plan, Wanted } from './plan.ts';
-import { chooseJoinAddress, installPackages, installRelease, installService, joinCandidates } from './provision.ts';
-import { installPaths } from './software.ts';
+import {
+  chooseJoinAddress,
+  installPackages,
+  installRelease,
+  installService,
+  issueCredential,
+  joinCandidates,
+} from './provision.ts';
+import { installPaths, missingFeatures } from './software.ts';
 import { surveyMachine } from './survey.ts';
 import type { Survey } from './survey.ts';
 import { readSavedCluster, saveCluster } from './user-kubeconfig.ts';
@@ -53,6 +61,8 @@ interface Session {
   readonly machines: readonly Machine[];
   readonly cluster: ClusterAccess;
   saved: SavedCluster | null;
+  /** Whether this run has saved a credential that is tied to no member. */
+  hasCredential: boolean;
   /** Through the saved contexts that answer. They come first, because they cost the machines least. */
   local: readonly Route[];
 }
@@ -63,7 +73,15 @@ export async function addMachines(destinations: readonly string[], options: AddO
   const saved = readSavedCluster(options.kubeconfig, options.cluster),
     machines = await surveyAll(destinations, options);
   const cluster = accessCluster(() => [...session.local, ...remoteRoutes(machines)], timing.pollMs, print);
-  const session: Session = { options, timing, machines, cluster, saved, local: await localRoutes(saved, options) };
+  const session: Session = {
+    options,
+    timing,
+    machines,
+    cluster,
+    saved,
+    hasCredential: false,
+    local: await localRoutes(saved, options),
+  };
   refuseMixedClusters(session);
   const steps = await planAll(session);
 
@@ -82,7 +100,7 @@ export async function addMachines(destinations: readonly string[], options: AddO
     );
   }
   if (changes.some(({ lines }) => lines.length > 0)) await options.confirm();
-  await saveKubeconfig(session, true);
+  await saveKubeconfig(session);
 
   for (const [index, { machine, plan }] of steps.entries()) {
     const rest = steps
@@ -95,7 +113,10 @@ export async function addMachines(destinations: readonly string[], options: AddO
       rest.length > 0 ? `\nNot changed: ${rest.join(', ')}.` : '',
     );
   }
-  return { ...(await saveKubeconfig(session, false)), status: await cluster.status() };
+  const result = await saveKubeconfig(session);
+  if (!session.hasCredential && machines.some((machine) => memberOf(machine) !== null))
+    print('The cluster issued no new credential; run `shoal certs renew` once it has a quorum.');
+  return { ...result, status: await cluster.status() };
 }
 
 async function on<T>(destination: string, work: () => T | Promise<T>, more = ''): Promise<T> {
@@ -118,6 +139,10 @@ async function surveyAll(destinations: readonly string[], { connect, dir, print 
     report(
       `${survey.system} on ${survey.arch}, ${survey.shoal === null ? 'without Shoal' : `with Shoal ${survey.shoal.version}`}`,
     );
+    if (Math.abs(survey.clockAheadMs) > addLimits.clockWarningMs) {
+      const gap = `${humanDuration(Math.abs(survey.clockAheadMs))} ${survey.clockAheadMs > 0 ? 'ahead of' : 'behind'}`;
+      report(`warning: its clock is ${gap} this computer's; run \`timedatectl set-ntp true\` on the one that is wrong`);
+    }
     machines.push({ connection, report, survey });
   }
   return machines;
@@ -236,8 +261,9 @@ async function carryOut(session: Session, machine: Machine, plan: Plan): Promise
       );
     machine.survey = await surveyMachine(connection, options.dir, report);
     // A later failure must not leave a new cluster without a kubeconfig.
-    if (plan.peer === 'create') await saveKubeconfig(session, true);
-  }
+    if (plan.peer === 'create') await saveKubeconfig(session);
+  } else if (plan.packages !== null) machine.survey = await surveyMachine(connection, options.dir, report);
+  for (const line of missingFeatures(machine.survey.has)) report(`warning: ${line}`);
   const node = machine.survey.settings?.name ?? '',
     version = machine.survey.shoal?.version;
   const problem = await cluster.awaitHealthy(
@@ -271,19 +297,32 @@ async function joinAddress({ cluster, machines, saved, options }: Session, newco
   return chooseJoinAddress(newcomer, joinCandidates(status, hosts));
 }
 
-/** A member's credential is revoked when it leaves, so a newcomer's doesn't replace the saved one. */
-async function saveKubeconfig(session: Session, renews: boolean): Promise<Omit<Added, 'status'>> {
+async function saveKubeconfig(session: Session): Promise<Omit<Added, 'status'>> {
   const { machines, saved, options } = session;
   const { kubeconfig, cluster } = options,
     members = machines.flatMap((machine) => memberOf(machine) ?? []),
     [first] = members;
   if (first === undefined) return { isCurrentContext: saved?.isCurrent === true, unreachable: null };
-  const { ca, user } = first.access,
+  const { ca } = first.access,
     servers = await chooseServers(cluster, members, saved),
     main = servers.get(cluster);
-  const isCurrentContext = saveCluster(kubeconfig, cluster, { ca, servers, user: renews ? user : null });
+  // A member's own credential is revoked when it leaves, so it never replaces one that works.
+  const fallback = saved !== null && sharesAuthority(saved.ca, ca) ? null : first.access.user;
+  const user = (await newCredential(session)) ?? fallback;
+  const isCurrentContext = saveCluster(kubeconfig, cluster, { ca, servers, user });
   session.saved = readSavedCluster(kubeconfig, cluster);
   session.local = await localRoutes(session.saved, options);
   const works = main === undefined || saved?.servers.get(cluster)?.hasProxy === true || (await answers(main, ca));
   return { isCurrentContext, unreachable: works ? null : main.url };
+}
+
+/** Null if this run has one already, or if no member can issue one. */
+async function newCredential(session: Session): Promise<MemberAccess['user'] | null> {
+  for (const machine of session.hasCredential ? [] : session.machines) {
+    const issued = memberOf(machine) && (await issueCredential(machine.connection, machine.survey).catch(() => null));
+    if (issued === null) continue;
+    session.hasCredential = true;
+    return parseMemberKubeconfig(issued, '').user;
+  }
+  return null;
 }

@@ -2,7 +2,7 @@
 // address than its cluster does.
 
 import { once } from 'node:events';
-import { isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { connect } from 'node:tls';
 import { parse } from 'yaml';
 import { limits } from '../../../cluster/limits.ts';
@@ -55,7 +55,11 @@ export function sharesAuthority(a: string, b: string): boolean {
   return certificates(a).some((pem) => certificates(b).includes(pem));
 }
 
-/** `members` is not empty. A context keeps its server for as long as that answers. */
+/** Such a server is a node's own address, which may change, and then even be another member's. */
+export const isNodeAddress = ({ url, tlsName }: Server): boolean =>
+  tlsName === undefined && isIPv4(URL.parse(url)?.hostname ?? '');
+
+/** `members` is not empty. A context follows its node's address, but keeps any other server for as long as that answers. */
 export async function chooseServers(
   cluster: string,
   members: readonly Member[],
@@ -82,10 +86,13 @@ export async function chooseServers(
         const context = `${cluster}/${node}`,
           kept = saved?.servers.get(context),
           host = members.find(({ access }) => access.name === node)?.hostname;
-        const bySsh = host
-          ? { url: `https://${isIPv6(host) ? `[${host}]` : host}:${new URL(url).port || 443}`, tlsName: apiName }
-          : undefined;
-        return [context, await firstUp([kept, { url }, bySsh], kept ?? { url })] as const;
+        // A URL can't hold the zone of a link-local address.
+        const bySsh =
+          host && !host.includes('%')
+            ? { url: `https://${isIPv6(host) ? `[${host}]` : host}:${new URL(url).port || 443}`, tlsName: apiName }
+            : undefined;
+        const preferred = kept === undefined || isNodeAddress(kept) ? { url } : kept;
+        return [context, await firstUp([preferred, { url }, kept, bySsh], preferred)] as const;
       }),
     ),
   );

@@ -3,6 +3,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { addLimits } from '../../../cluster/limits/add.ts';
 import { eraseFolder } from '../../host/ownership.ts';
@@ -34,8 +35,12 @@ export const quote = (word: string): string =>
 
 /** Returns ssh's arguments for `[user@]host[:port]` or an ssh:// URL, or null if it is neither. */
 export function parseDestination(text: string): string[] | null {
-  const [, user = '', bracketed, plain, port] =
-    /^(?:ssh:\/\/)?(\w[\w.@\\+$-]*@)?(?:\[([\da-f:.]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?$/i.exec(text) ?? [];
+  const [, user = '', rest = ''] = /^(?:ssh:\/\/)?([\p{L}\d_][\p{L}\p{M}\w.@\\+$-]*@)?([^@]+)$/iu.exec(text) ?? [];
+  // An IPv6 address needs its brackets only before a port.
+  const [, bracketed, plain, port] =
+    /^(?:\[([\da-f:.]+(?:%[\w.-]+)?)\]|([\p{L}\d_][\p{L}\p{M}\w.+-]*))(?::(\d{1,5}))?$/iu.exec(
+      isIPv6(rest) ? `[${rest}]` : rest,
+    ) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || Number(port ?? 22) < 1 || Number(port ?? 22) > 65_535) return null;
   return [...(port === undefined ? [] : ['-p', port]), '--', user + host];

@@ -35,7 +35,9 @@ export const hasJoined = ({ settings }: Survey): boolean => settings?.membership
 export function planMachine(survey: Survey, wanted: Wanted, isFirst: boolean, status: ClusterStatus | null): Plan {
   const { settings, shoal } = survey,
     release = chooseRelease(survey, wanted.releases);
-  const packages = missingPackages(survey.has, wanted.runtime ?? runtimeOf(survey));
+  // A peer keeps the Docker that it runs on, wherever that came from.
+  const has = hasJoined(survey) && runtimeOf(survey) === 'docker' ? new Set([...survey.has, 'dockerd']) : survey.has;
+  const packages = missingPackages(has, wanted.runtime ?? runtimeOf(survey));
   const firewall = wanted.openFirewall ? survey.firewall : null;
   if (isFirst && wanted.worker)
     throw new Error('a worker needs a cluster to join; add a member first, or name one too');
@@ -54,7 +56,8 @@ export function planMachine(survey: Survey, wanted: Wanted, isFirst: boolean, st
     running !== shoal?.version ||
     !survey.isServing ||
     wanted.peerArguments.length > 0 ||
-    (firewall !== null && !survey.isFirewallOpen);
+    // The ports of volumes' copies are opened only where QEMU is installed.
+    (firewall !== null && (!survey.isFirewallOpen || packages?.names.some((name) => name.startsWith('qemu')) === true));
   return { packages, release, firewall: restarts ? firewall : null, peer: restarts ? 'restart' : 'keep' };
 }
 
@@ -99,7 +102,7 @@ export function rankOf({ settings, isServing }: Survey, { peer }: Plan, status: 
 }
 
 export function describePlan(
-  { shoal }: Survey,
+  { shoal, has }: Survey,
   { packages, release, firewall, peer }: Plan,
   cluster: string,
   isWorker: boolean,
@@ -112,6 +115,9 @@ export function describePlan(
   }[peer];
   return [
     ...(packages === null ? [] : [`install ${packages.names.join(', ')}`]),
+    ...(has.has('other-arping') && packages?.names.includes('iputils-arping') === true
+      ? ['remove arping, which conflicts with iputils-arping']
+      : []),
     ...(release === null
       ? []
       : [

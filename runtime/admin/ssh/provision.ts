@@ -10,6 +10,7 @@ import type { Plan } from './plan.ts';
 import { openRelease } from './releases.ts';
 import { installScript } from './software.ts';
 import { lockFile } from './survey.ts';
+import type { Survey } from './survey.ts';
 
 type Report = (line: string) => void;
 
@@ -43,6 +44,13 @@ export async function installService(
     input: through === null ? [] : [through.token],
     onLine: report,
   });
+}
+
+/** Returns a copy of a member's kubeconfig, with a new certificate that is tied to no member. It needs a quorum. */
+export function issueCredential(member: Connection, { shoal, dir }: Survey): Promise<string> {
+  return member.run(`work=$(mktemp -d /run/shoal-add.XXXXXX); trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT PIPE TERM
+    cp ${quote(`${dir}/kubeconfig`)} "$work/copy"
+    ${quote(shoal?.path ?? 'shoal')} certs renew --kubeconfig "$work/copy" >/dev/null; cat "$work/copy"`);
 }
 
 /** A member's own addresses, then the one by which this computer knows it, which matters across networks. */

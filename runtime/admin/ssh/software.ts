@@ -22,47 +22,97 @@ const packageNames = {
   dockerd: { 'apt-get': 'docker.io', dnf: 'moby-engine' },
   containerd: { 'apt-get': 'containerd', dnf: 'containerd' },
   cni: { 'apt-get': 'containernetworking-plugins', dnf: 'containernetworking-plugins' },
+  'qemu-storage-daemon': { 'apt-get': 'qemu-system-common', dnf: 'qemu-img' },
+  'qemu-img': { 'apt-get': 'qemu-utils', dnf: 'qemu-img' },
+  'mkfs.ext4': { 'apt-get': 'e2fsprogs', dnf: 'e2fsprogs' },
+  restic: { 'apt-get': 'restic', dnf: 'restic' },
+  arping: { 'apt-get': 'iputils-arping', dnf: 'iputils' },
 } as const;
 
 type Need = keyof typeof packageNames;
 const managers = ['apt-get', 'dnf'] as const;
+type Manager = (typeof managers)[number];
 
-export const programs: readonly string[] = [...Object.keys(packageNames).filter((name) => name !== 'cni'), ...managers];
+/** A machine is still set up if its distribution lacks the package for one of these. */
+const features: Readonly<Record<string, readonly Need[]>> = {
+  'replicated volumes': ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4'],
+  'backups of volumes': ['restic'],
+  'floating addresses': ['arping'],
+};
+
+/** Those for which a name on the PATH is proof enough. */
+export const programs: readonly string[] = [
+  ...Object.keys(packageNames).filter((name) => name !== 'cni' && name !== 'arping'),
+  ...managers,
+];
 
 export interface Packages {
   readonly names: readonly string[];
   readonly script: string;
 }
 
-/** Null if nothing is missing. With the runtime `auto`, a machine keeps the engine that it has, or gets Docker. */
+const managerOf = (has: ReadonlySet<string>): Manager | undefined => managers.find((name) => has.has(name));
+
+function packagesFor(needs: readonly Need[], has: ReadonlySet<string>): string[] {
+  const missing = needs.filter((need) => !has.has(need));
+  return [...new Set(missing.flatMap((need) => packageNames[need][managerOf(has) ?? 'apt-get'] ?? []))];
+}
+
+/** Null if there is nothing to install. With the runtime `auto`, a machine keeps the engine that it has, or gets Docker. */
 export function missingPackages(has: ReadonlySet<string>, runtime: string): Packages | null {
-  const usesContainerd =
-    runtime === 'containerd' || (runtime === 'auto' && !has.has('dockerd') && has.has('containerd'));
-  const engine: Need[] = runtime === 'process' ? [] : usesContainerd ? ['containerd', 'cni'] : ['dockerd'];
-  const manager = managers.find((name) => has.has(name));
-  const wanted: Need[] = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', ...engine];
-  if (!has.has('wireguard') && manager === 'apt-get') wanted.push('wireguard-go');
-  const missing = wanted.filter((need) => !has.has(need));
-  if (missing.length === 0) return null;
+  const manager = managerOf(has),
+    engine = engineFor(has, runtime);
+  const tunnel: Need[] = !has.has('wireguard') && manager === 'apt-get' ? ['wireguard-go'] : [];
+  const required = packagesFor(['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', ...engine, ...tunnel], has);
   if (manager === undefined) {
+    if (required.length === 0) return null;
+    throw new Error(`it has neither apt-get nor dnf; install ${required.join(', ')} there first`);
+  }
+  const optional = Object.values(features)
+    .map((needs) => packagesFor(needs, has))
+    .filter((names) => names.length > 0);
+  if (required.length + optional.length === 0) return null;
+  // Docker needs what it recommends, such as AppArmor's parser. wireguard-tools would bring a kernel.
+  const plain = required.filter((name) => name !== 'docker.io'),
+    install = manager === 'dnf' ? 'dnf install -y' : `${aptGet} install --no-install-recommends`;
+  const [daemon] = engine,
+    startsEngine = daemon !== undefined && !has.has(daemon);
+  const commands = [
+    ...(manager === 'dnf' ? [] : [finishDpkg, `${aptGet} update || true`]),
+    ...(plain.length > 0 ? [`${install} ${plain.join(' ')}`] : []),
+    ...(required.includes('docker.io') ? [`${aptGet} install docker.io`] : []),
+    ...(startsEngine ? [`systemctl enable --now ${daemon === 'dockerd' ? 'docker' : daemon}`] : []),
+    ...optional.map((names) => `${install} ${names.join(' ')} || true`),
+  ];
+  return { names: [...required, ...optional.flat()], script: logged(commands) };
+}
+
+/** Throws if installing the engine would fail, or do harm. */
+function engineFor(has: ReadonlySet<string>, runtime: string): Need[] {
+  if (runtime === 'process') return [];
+  if (runtime !== 'containerd' && has.has('docker-snap') && !has.has('dockerd')) {
     throw new Error(
-      `it has neither apt-get nor dnf; install ${missing.map((need) => packageNames[need]['apt-get']).join(', ')} there first`,
+      "its Docker is a snap, which can't mount pods' files or share the machine with another Docker; " +
+        'remove it with `snap remove docker`, or pass --runtime containerd',
     );
   }
-  const names = missing.flatMap((need) => packageNames[need][manager] ?? []);
-  // Docker needs what it recommends, such as AppArmor's parser. wireguard-tools would bring a kernel.
-  const plain = names.filter((name) => name !== 'docker.io');
-  const commands =
-    manager === 'dnf'
-      ? [`dnf install -y ${names.join(' ')}`]
-      : [
-          finishDpkg,
-          `${aptGet} update || true`,
-          ...(plain.length > 0 ? [`${aptGet} install --no-install-recommends ${plain.join(' ')}`] : []),
-          ...(names.includes('docker.io') ? [`${aptGet} install docker.io`] : []),
-        ];
-  const service = missing.includes('dockerd') ? 'docker' : missing.includes('containerd') ? 'containerd' : null;
-  return { names, script: logged([...commands, ...(service === null ? [] : [`systemctl enable --now ${service}`])]) };
+  const usesContainerd =
+    runtime === 'containerd' || (runtime === 'auto' && !has.has('dockerd') && has.has('containerd'));
+  if (has.has('enterprise-linux') && !has.has(usesContainerd ? 'containerd' : 'dockerd')) {
+    throw new Error(
+      `its distribution has no ${usesContainerd ? 'containerd' : 'Docker'}; ` +
+        "install it from Docker's repository first (https://docs.docker.com/engine/install/rhel/)",
+    );
+  }
+  return usesContainerd ? ['containerd', 'cni'] : ['dockerd'];
+}
+
+/** One line for each feature that the machine can't serve. */
+export function missingFeatures(has: ReadonlySet<string>): string[] {
+  return Object.entries(features).flatMap(([feature, needs]) => {
+    const names = packagesFor(needs, has);
+    return names.length === 0 ? [] : [`${feature} won't work there until you install ${names.join(' and ')}`];
+  });
 }
 
 /** Reads a release's file from standard input, and installs it if it has this checksum. */

@@ -14,8 +14,13 @@ export interface Survey {
   readonly system: string;
   /** Tells whether two destinations are one machine. */
   readonly identity: string;
-  /** The programs that it has, of those that matter. `cni` and `wireguard` stand for the plugins and the kernel's module. */
+  /**
+   * The programs that it has, of those that matter. `cni` and `wireguard` stand for the plugins and the kernel's
+   * module, and `arping` for that of iputils. Also `other-arping`, `docker-snap` and `enterprise-linux`.
+   */
   readonly has: ReadonlySet<string>;
+  /** How far its clock is ahead of this computer's. */
+  readonly clockAheadMs: number;
   readonly firewall: string | null;
   /** Whether it has rules that `shoal install` added. */
   readonly isFirewallOpen: boolean;
@@ -34,11 +39,15 @@ export const lockFile = '/run/shoal-add.lock';
 const script = (dir: string | undefined): string => `
 say() { echo "$1=$2"; }
 say kernel "$(uname -s)"; say machine "$(uname -m)"; say libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
+say bits "$(getconf LONG_BIT 2>/dev/null)"
 [ -d /run/systemd/system ] || exit 0
 say systemd yes; say identity "$(uname -n) $(cat /proc/sys/kernel/random/boot_id)"
 say system "$(. /etc/os-release && echo "$PRETTY_NAME")"
 [ ! -e ${lockFile} ] || flock -n ${lockFile} true || { echo "waiting for an earlier run to finish"; flock ${lockFile} true; }
 for program in ${programs.join(' ')}; do if command -v $program >/dev/null; then say has $program; fi; done
+if arping -V 2>&1 | grep -q iputils; then say has arping; elif command -v arping >/dev/null; then say has other-arping; fi
+[ ! -e /snap/bin/docker ] || say has docker-snap
+! grep -qs '^PLATFORM_ID=.*platform:el' /etc/os-release || say has enterprise-linux
 for folder in /opt/cni/bin /usr/lib/cni /usr/libexec/cni; do [ ! -x $folder/bridge ] || say has cni; done
 if [ -d /sys/module/wireguard ] || modprobe -qn wireguard 2>/dev/null; then say has wireguard; fi
 ufw=$(LC_ALL=C ufw status 2>/dev/null || true)
@@ -57,7 +66,7 @@ esac
 if [ -n "$version" ]; then say shoal "$shoal"; say version "$version"; fi
 dir=$(sed -n "s/^X-DataDirectory=//p" ${servicePaths.unit} 2>/dev/null || true)
 [ -n "$dir" ] || dir=${quote(dir ?? '/var/lib/shoal')}
-say dir "$dir"
+say dir "$dir"; say time "$(date +%s)"
 for file in settings.json kubeconfig; do [ ! -f "$dir/$file" ] || say $file "$(base64 -w0 "$dir/$file")"; done
 `;
 
@@ -81,6 +90,7 @@ export function parseSurvey(output: string): Survey {
   const [major = 0, minor = 0] = /^glibc (\d+)\.(\d+)/.exec(fact('libc'))?.slice(1).map(Number) ?? [];
   if (fact('kernel') !== 'Linux') throw new Error(`it runs ${fact('kernel')}, and a node needs Linux`);
   if (arch === undefined) throw new Error(`its processor is ${fact('machine')}, and a node needs x86_64 or aarch64`);
+  if (fact('bits') === '32') throw new Error('it runs a 32-bit system on a 64-bit kernel; install the 64-bit edition');
   if (major * 100 + minor < 228)
     throw new Error(`a release needs glibc 2.28 or newer, and it has ${fact('libc') || 'another C library'}`);
   if (!facts.has('systemd'))
@@ -92,6 +102,7 @@ export function parseSurvey(output: string): Survey {
     identity: fact('identity'),
     dir: fact('dir'),
     has: new Set(pairs.filter(([key]) => key === 'has').map(([, value]) => value)),
+    clockAheadMs: facts.has('time') ? Number(fact('time')) * 1000 - Date.now() : 0,
     firewall: facts.get('firewall') ?? null,
     isFirewallOpen: facts.has('opened'),
     shoal: facts.has('shoal') ? { path: fact('shoal'), version: fact('version').replace(/^v/, '') } : null,

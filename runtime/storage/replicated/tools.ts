@@ -18,6 +18,12 @@ const packages = {
   fallocate: 'util-linux',
 };
 
+const redHatPackages: Readonly<Record<string, string>> = {
+  'qemu-system-common': 'qemu-img',
+  'qemu-utils': 'qemu-img',
+  mount: 'util-linux',
+};
+
 /** Why this node can't hold or mount a replicated volume, as `problem; remedy`, or null if it can. Starts no process. */
 export function engineProblem(): string | null {
   if (!isLinuxRoot()) return 'replicated volumes need root on Linux; run the peer as root';
@@ -26,7 +32,8 @@ export function engineProblem(): string | null {
     ([program]) => !path.some((directory) => existsSync(join(directory, program))),
   );
   if (missing.length === 0) return null;
-  const names = [...new Set(missing.map(([, name]) => name))];
+  const renamed = existsSync('/etc/redhat-release') ? redHatPackages : {};
+  const names = [...new Set(missing.map(([, name]) => renamed[name] ?? name))];
   return (
     `replicated volumes need ${missing.map(([program]) => program).join(', ')}; ` +
     `install the package${names.length === 1 ? '' : 's'} ${names.join(' and ')}`

@@ -10,7 +10,7 @@ import { joinCandidates } from '../../../../runtime/admin/ssh/provision.ts';
 import { missingPackages } from '../../../../runtime/admin/ssh/software.ts';
 import { parseSurvey } from '../../../../runtime/admin/ssh/survey.ts';
 import { createAuthority } from '../../../../runtime/api/http/certificates.ts';
-import { base64, withMachines } from './mock-machines.ts';
+import { base64, extras, withMachines } from './mock-machines.ts';
 
 const failure = (promise) =>
   promise.then(
@@ -36,7 +36,33 @@ test('one command a machine makes one cluster, and no token is on a command line
       saved(world).contexts.map(({ name }) => name),
       ['shoal', 'shoal/a', 'shoal/b'],
     );
-    assert.is(saved(world).users[0].user['client-certificate-data'], base64('a'));
+    assert.is(saved(world).users[0].user['client-certificate-data'], base64('issued by b'));
+  }));
+
+test("a member's own credential is saved only if there is no other", () =>
+  withMachines(async (world) => {
+    const after = async (name, issuesNothing) => {
+      await Object.assign(world, { issuesNothing }).add([name]);
+      return atob(saved(world).users[0].user['client-certificate-data']);
+    };
+    assert.equal(
+      [await after('a', true), await after('a', false), await after('b', true)],
+      ['a', 'issued by a', 'issued by a'],
+    );
+    assert.match(world.printed.at(-1), 'shoal certs renew');
+  }));
+
+test('a member gets what its features need without a restart, and what stays wrong is named', () =>
+  withMachines(async (world) => {
+    await world.add(['a']);
+    const has = [...world.machine('a').has.filter((name) => !extras.includes(name)), 'other-arping'];
+    Object.assign(world.machine('a'), { has, unavailable: 'restic', time: Math.round(Date.now() / 1000) - 7230 });
+    await world.add(['a']);
+    assert.equal(world.log.slice(2), ['a packages']);
+    const [clock, plan, , warning] = world.printed.slice(-4);
+    assert.match(clock, /^a: warning: its clock is (120m|2h) behind/);
+    assert.match(plan, 'install qemu-system-common, qemu-utils, e2fsprogs, restic, iputils-arping\n  - remove arping');
+    assert.is(warning, "a: warning: backups of volumes won't work there until you install restic");
   }));
 
 test('a run that is cut off at any step is completed by repeating it, and a further run changes nothing', async () => {
@@ -65,7 +91,7 @@ test('nothing changes before every machine is checked and the user has agreed', 
     Object.assign(world.machine('b'), {
       machine: 'aarch64',
       firewall: 'firewalld',
-      has: ['apt-get', 'containerd', 'wireguard', 'tar', 'ip'],
+      has: ['apt-get', 'containerd', 'wireguard', 'tar', 'ip', ...extras],
     });
     assert.match(
       await failure(world.add(['a', 'b'])),
@@ -190,12 +216,15 @@ test('a newcomer tries live members at their own addresses, and at those that th
 });
 
 test('a machine keeps the engine that it has, and gets Docker if it has none', () => {
-  const base = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar'],
+  const base = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', ...extras],
     names = (has, runtime) => missingPackages(new Set([...base, ...has]), runtime)?.names;
   assert.equal(names(['apt-get'], 'auto'), ['docker.io', 'wireguard-go']);
   assert.equal(names(['dnf', 'dockerd'], 'containerd'), ['containerd', 'containernetworking-plugins']);
   assert.equal([names(['containerd', 'cni'], 'auto'), names([], 'process')], [undefined, undefined]);
   assert.throws(() => names([], 'auto'), /neither apt-get nor dnf; install docker.io/);
+  assert.throws(() => names(['apt-get', 'docker-snap', 'containerd'], 'auto'), /Docker is a snap/);
+  assert.throws(() => names(['dnf', 'enterprise-linux'], 'auto'), /has no Docker; install it from Docker's repository/);
+  assert.is(names(['dnf', 'enterprise-linux', 'dockerd'], 'auto'), undefined);
 });
 
 test("a machine that can't run a release is refused with the reason", () => {
@@ -204,6 +233,7 @@ test("a machine that can't run a release is refused with the reason", () => {
   for (const [from, to, reason] of [
     ['Linux', 'Darwin', /needs Linux/],
     ['aarch64', 'armv7l', /armv7l/],
+    ['systemd=yes', 'systemd=yes\nbits=32', /32-bit system/],
     ['2.28', '2.9', /glibc 2.9/],
     ['glibc 2.28', '', /another C library/],
     ['systemd=yes', '', /does not run systemd/],

@@ -10,7 +10,8 @@ import { findReleases } from '../../../../runtime/admin/ssh/releases.ts';
 import { createAuthority, issueServing } from '../../../../runtime/api/http/certificates.ts';
 
 export const base64 = (text) => Buffer.from(text).toString('base64');
-const tools = ['apt-get', 'nft', 'ip', 'iptables', 'conntrack', 'wg', 'wireguard', 'tar', 'dockerd'];
+export const extras = ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4', 'restic', 'arping'];
+const tools = ['apt-get', 'nft', 'ip', 'iptables', 'conntrack', 'wg', 'wireguard', 'tar', 'dockerd', ...extras];
 
 export async function withMachines(use) {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-add-test-')),
@@ -66,12 +67,18 @@ async function run(world, machine, script, { input = [] } = {}) {
   const given = (await Array.fromAsync(input)).join('');
   if (script.includes('say kernel')) return survey(world, machine);
   if (script.includes('/dev/tcp')) return /in (\S+?)[ ;]/.exec(script)[1];
+  if (script.includes('certs renew')) {
+    if (world.issuesNothing) throw new Error('this peer has no quorum');
+    return JSON.stringify({ users: [{ user: { 'client-certificate-data': base64(`issued by ${machine.name}`) } }] });
+  }
   if (!script.includes('flock')) return command(world, script);
   const step = script.includes('install --brief') ? 'service' : script.includes('cat >') ? 'release' : 'packages';
   if (world.failAt === `${machine.name} ${step}`) throw new Error('the connection was lost');
   world.log.push(`${machine.name} ${step}`);
   if (step === 'packages')
-    machine.has = [...machine.has, ...tools, 'cni'].filter((name) => name !== 'dockerd' || script.includes('docker'));
+    machine.has = [...machine.has, ...tools, 'cni'].filter(
+      (name) => name !== machine.unavailable && (name !== 'dockerd' || script.includes('docker')),
+    );
   if (step === 'release') Object.assign(machine, { file: given, version: /\d+\.\d+\.\d+/.exec(given)[0] });
   if (step !== 'service') return '';
   if (script.includes('--token-file') && !world.tokens.has(given)) throw new Error('the token is not valid');
@@ -110,7 +117,7 @@ function command(world, words) {
   });
 }
 
-function survey(world, { name, machine, has, version, role, ca, firewall, isOpen }) {
+function survey(world, { name, machine, has, version, role, ca, firewall, isOpen, time }) {
   const server = `https://127.0.0.1:${world.api.address()?.port ?? 1}`;
   const kubeconfig = {
     'current-context': name,
@@ -137,6 +144,7 @@ function survey(world, { name, machine, has, version, role, ca, firewall, isOpen
     'dir=/var/lib/shoal',
     ...has.map((each) => `has=${each}`),
     ...(firewall ? [`firewall=${firewall}`] : []),
+    ...(time ? [`time=${time}`] : []),
     ...(isOpen ? ['opened=yes'] : []),
     ...(version ? ['shoal=/usr/lib/shoal/bin/shoal', `version=v${version}`] : []),
     ...(role ? ['serving=yes', `settings.json=${base64(JSON.stringify(settings))}`] : []),

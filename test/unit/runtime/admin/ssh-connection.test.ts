@@ -122,6 +122,11 @@ test('a destination is never an option or a command', () => {
     ['-p', '2222', '--', 'a.b@corp@10.0.0.1'],
     ['-p', '22', '--', 'me@fd00::1'],
   ]);
+  assert.equal(['fd00::1', 'rené@fe80::1%eth0', '[fe80::1%eth0]:2222'].map(parseDestination), [
+    ['--', 'fd00::1'],
+    ['--', 'rené@fe80::1%eth0'],
+    ['-p', '2222', '--', 'fe80::1%eth0'],
+  ]);
   for (const text of [
     '',
     '-oProxyCommand=x',

@@ -143,4 +143,22 @@ test('a member that is out of reach at its own address is reached where ssh foun
   assert.equal((await chooseServers('shoal', members, saved, async () => true)).get('shoal'), { url: urls.get('b') });
 });
 
+test("a context follows its node's address, even if another member answers at the old one", async () => {
+  const urls = new Map(['a', 'b'].map((name, index) => [name, `https://10.0.0.${index + 1}:6443`]));
+  const named = { url: 'https://b.example.com:6443' };
+  const saved = {
+    servers: new Map([
+      ['shoal/a', { url: urls.get('b') }],
+      ['shoal/b', named],
+    ]),
+  };
+  const servers = await chooseServers(
+    'shoal',
+    [{ hostname: '', access: { ca, name: 'a', urls } }],
+    saved,
+    async () => true,
+  );
+  assert.equal([servers.get('shoal/a'), servers.get('shoal/b')], [{ url: urls.get('a') }, named]);
+});
+
 test.run();
