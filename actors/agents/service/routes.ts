@@ -4,6 +4,7 @@
 // What always holds: routes are sorted by name, their backends by address and port, so that equal states give
 // equal routes. Where no endpoint is ready, those that still serve while they end get the connections.
 
+import { isIngressService } from '../../../cluster/objects/ingress.ts';
 import { isIpv4, parseSubnet } from '../../../cluster/objects/ipv4.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { grantedClaims, nameOfPort } from '../../../cluster/objects/service-claims.ts';
@@ -69,7 +70,9 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
   const { metadata: { name, namespace = '' }, spec } = service;
   const { clusterIP = '', healthCheckNodePort = 0 } = spec;
   const own = candidates.filter(({ backend }) => backend.node === from.node);
-  const internal = spec.internalTrafficPolicy === 'Local', external = spec.externalTrafficPolicy === 'Local';
+  const internal = spec.internalTrafficPolicy === 'Local';
+  // The virtual IP stays on its node whether or not that has an Ingress proxy, so a node without one uses the others'.
+  const external = spec.externalTrafficPolicy === 'Local' && (!isIngressService(service) || own.some(isReady));
   const addresses = externalAddresses(service, port);
   const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   return {

@@ -7,6 +7,7 @@ import { splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
 import { isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
 import { floatingIps } from '../../../../cluster/objects/floating-ip.ts';
+import { isIngressService } from '../../../../cluster/objects/ingress.ts';
 import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
 import type { NetworkAccess } from '../../../../cluster/objects/network-access.ts';
 import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
@@ -108,9 +109,11 @@ function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number): R
     const allotment = floating.get(keyOf(resources.services, service));
     const assignment = waits.has(service.metadata.uid)
       ? backOff(service)
-      : allotment === undefined
-        ? assign(state, service, nodes, holders)
-        : assignFloating(state, service, allotment, holders);
+      : isIngressService(service)
+        ? assignIngress(state, service, allotment, nodes, holders)
+        : allotment === undefined
+          ? assign(state, service, nodes, holders)
+          : assignFloating(state, service, allotment, holders);
     if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
   }
   const { reason, message } = contested;
@@ -124,6 +127,41 @@ function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number): R
 
 /** A controller that has removed the condition as well would remove it again. */
 const backOff = (service: Service): Assignment | null => (ownStatus(service) === 'True' ? contested : null);
+
+/**
+ * DNS records point at the Ingress controller, so it keeps the nodes' addresses when it gets one of the range.
+ * It is also served on the virtual IP, unless that would hide a program of every node.
+ */
+function assignIngress(
+  state: State,
+  service: Service,
+  allotment: Allotment | undefined,
+  nodes: readonly Node[],
+  holders: PortHolders,
+): Assignment | null {
+  const isOnNodes =
+    allotment === undefined || nodes.some((node) => ingressOf(service).includes(internalAddress(node) ?? ''));
+  const parts = [
+    allotment && assignFloating(state, service, allotment, holders),
+    // With `spec.loadBalancerIP` in the range, that is all that it asks for.
+    isOnNodes && !(allotment && service.spec.loadBalancerIP) ? assign(state, service, nodes, holders) : null,
+  ].filter((part) => part !== null && part !== undefined);
+  const ip = floatingIpSettingsOf(state).virtualIP,
+    access = networkAccessOf(state),
+    slices = slicesOfService(state, service);
+  const hasVirtualIp =
+    ip !== null &&
+    floatingIpAt(state, ip)?.phase === 'active' &&
+    reservedPort(service, nodes, access) === null &&
+    nodes.some((node) => conflictOn(node, service, slices, access) === null) &&
+    holders.take(
+      service,
+      (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) })),
+    ) === null;
+  const addresses = [...(hasVirtualIp ? [ip] : []), ...parts.flatMap((part) => part.addresses)];
+  const outcome = parts.find(({ reason }) => reason !== ensured.reason) ?? parts[0];
+  return outcome === undefined ? null : { ...outcome, addresses };
+}
 
 /** Null while the address is being checked. The Service stays on the nodes until then, if it was served there. */
 function assignFloating(

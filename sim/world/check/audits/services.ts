@@ -87,7 +87,7 @@ function wrongRoutes(view: View, node: SimNode, service: Service, down: readonly
   const isReadyTarget = ({ conditions }: Target): boolean => conditions?.ready !== false;
   const isOwn = ({ nodeName }: Target): boolean => nodeName === node.name;
   const internal = spec.internalTrafficPolicy === 'Local',
-    external = spec.externalTrafficPolicy === 'Local';
+    isIngress = metadata.namespace === 'shoal-ingress' && metadata.name === 'traefik';
   const balanced = spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : [];
   const ranges = spec.loadBalancerSourceRanges?.map((cidr) => addressOf(cidr.split('/')[0] ?? ''));
   for (const port of spec.ports ?? []) {
@@ -99,6 +99,7 @@ function wrongRoutes(view: View, node: SimNode, service: Service, down: readonly
     const targets = targetsOf(view, service, port),
       own = targets.filter(isOwn),
       backends = addressesOf(route.backends);
+    const external = spec.externalTrafficPolicy === 'Local' && (!isIngress || own.some(isReadyTarget));
     const exact =
       down !== null &&
       spec.selector !== undefined &&
