@@ -7,6 +7,7 @@
 
 import type { PeerId, Term } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
+import { createAcmeController } from './controllers/acme/controller.ts';
 import { apiServicesController } from './controllers/apiservices.ts';
 import { createAutoscalerController } from './controllers/autoscaler/controller.ts';
 import { availabilityController } from './controllers/availability.ts';
@@ -156,6 +157,7 @@ const controllers: Readonly<Record<string, Define>> = {
   'floating-ips': createFloatingIpController,
   'load-balancer': createLoadBalancerController,
   'attach-detach': createAttachmentController,
+  'acme': createAcmeController,
 };
 
 export const controllerNames: readonly string[] = Object.keys(controllers);

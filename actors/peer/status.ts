@@ -61,6 +61,8 @@ export interface PeerStatus {
   readonly floatingIPs?: readonly FloatingIpStatus[];
   /** Absent if none are scheduled. */
   readonly backups?: readonly BackupStatus[];
+  /** Those of Ingresses. Absent if there are none. */
+  readonly certificates?: readonly CertificateStatus[];
   /** Absent in answers of release 0.1.0. */
   readonly upgrade?: UpgradeStatus | undefined;
   /** Null where nobody counts. */
@@ -76,6 +78,8 @@ export interface Problem {
     | 'VolumeRestoring'
     | 'BackupFailed'
     | 'BackupOverdue'
+    | 'CertificateNotIssued'
+    | 'CertificateExpiring'
     | 'InternalError'
     | 'StateNearlyFull'
     | 'StateFull'
@@ -114,6 +118,17 @@ export interface FloatingIpStatus {
   readonly phase: FloatingIp['phase'];
   /** The node that answers for it. */
   readonly holder: string | null;
+}
+
+export interface CertificateStatus {
+  /** Its TLS Secret, as `namespace/name`. */
+  readonly secret: string;
+  readonly names: readonly string[];
+  /** Null until one has been issued. */
+  readonly expiresAt: string | null;
+  readonly state: 'Ready' | 'Ordering' | 'Renewing' | 'Failing' | 'Expired';
+  /** What is wrong and the fix, or empty. */
+  readonly message: string;
 }
 
 export interface UpgradeStatus {

@@ -1,6 +1,7 @@
 // Optional ports to the node's operating system, used by agents. A peer runs without any of them.
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
+import type { AcmePort, AcmeReply } from './acme.ts';
 import type { ContactsPort } from './contacts.ts';
 import type { CsiEvent, CsiPort } from './csi.ts';
 import type { DevicesEvent, DevicesPort } from './devices.ts';
@@ -24,6 +25,7 @@ export interface HostContract<Port, Event> {
 
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
+  readonly acme: HostContract<AcmePort, AcmeReply>;
   readonly csi: HostContract<CsiPort, CsiEvent>;
   readonly devices: HostContract<DevicesPort, DevicesEvent>;
   readonly dns: HostContract<DnsPort, DnsEvent>;

@@ -4,13 +4,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
+import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import { createHttpTransport } from '../client/transport.ts';
 import { duration } from './arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
-import { addressesOf, install, obstacleOf, uninstall } from './ingress/installation.ts';
+import { acmeSettings, addAcmeFlags } from './ingress/acme-flags.ts';
+import type { AcmeFlags } from './ingress/acme-flags.ts';
+import { addressesOf, install, installedAcme, obstacleOf, uninstall } from './ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
 import { createProgress } from './progress.ts';
 
@@ -18,7 +21,7 @@ interface WaitFlags extends ClientFlags {
   readonly wait: boolean;
   readonly timeout: number;
 }
-interface EnableFlags extends WaitFlags {
+interface EnableFlags extends WaitFlags, AcmeFlags {
   readonly image: string;
   readonly print?: boolean;
 }
@@ -29,9 +32,8 @@ const pollMs = 500;
 export function addIngress(program: Command): readonly Command[] {
   const ingress = program
     .command('ingress')
-    .description('serve Ingresses with Traefik on ports 80 and 443 of every node');
-  ingress
-    .command('enable')
+    .description('serve Ingresses with Traefik on ports 80 and 443 of the virtual IP and every node');
+  addAcmeFlags(ingress.command('enable'))
     .description('install or update Traefik')
     .argument('[traefik-flags...]', 'extra flags for Traefik, after --')
     .option('--image <image>', 'the Traefik 3 image', traefikImage)
@@ -48,18 +50,21 @@ export function addIngress(program: Command): readonly Command[] {
 }
 
 async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise<void> {
-  const options = { image: flags.image, extraArgs };
+  const options = { image: flags.image, extraArgs, acme: acmeSettings(flags) };
   if (flags.print === true) {
     const objects = ingressManifest({ ...options, isDefault: true });
     return console.log(objects.map((object) => stringify(object, { aliasDuplicateObjects: false })).join('---\n'));
   }
   const client = clientFor(flags),
     className = ingressClass.metadata.name;
+  // Renewals must not end just because a flag was left out.
+  const acme = options.acme === undefined ? await installedAcme(client) : options.acme;
   console.log(
-    (await install(client, options))
+    (await install(client, { ...options, acme }))
       ? `Installed Traefik with the default IngressClass, ${className}.`
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );
+  if (acme) console.log(`Ingresses annotated with ${tlsAcmeAnnotation}=true get certificates from ${acme.directory}.`);
   if (!flags.wait) return;
   await waitFor(flags, () => obstacleOf(client), 'Traefik is ready.');
   console.log(`Ingresses are served on ports 80 and 443 of ${(await addressesOf(client)).join(', ')}.`);

@@ -31,10 +31,13 @@ function page(found: PeerStatus): string {
   ]);
   const leader = found.members.find((member) => member.leader)?.name ?? 'none';
   const { workers = [] } = found, ofWorkers = workerRows(workers);
+  const certificates = (found.certificates ?? [])
+    .map(({ secret, state, expiresAt, names }) => [secret, state, expiresAt ?? '-', names.join(' ')]);
   return [
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
     ...ofWorkers.length > 0 ? [table(workerColumns, ofWorkers), ''] : [],
     ...found.floatingIPs?.length ? [table(floatingIpColumns, floatingIpRows(found)), ''] : [],
+    ...certificates.length > 0 ? [table(['CERTIFICATE', 'STATE', 'EXPIRES', 'HOSTS'], certificates), ''] : [],
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
     ...found.upgrade === undefined ? [] : [versions(members), describeUpgrade(found.upgrade)],
     ...workers.length > 0 ? [describeWorkers(workers)] : [],

@@ -11,6 +11,8 @@ import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
 import type { DiskRecovery } from '../../cluster/ports.ts';
 import { thisRelease } from '../../cluster/release.ts';
+import { challengeAnswer } from '../../cluster/state/acme.ts';
+import { createAcme } from '../api/acme.ts';
 import { installedDescriptions } from '../api/descriptions.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
@@ -49,9 +51,12 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
   function create(host: OpenHost): RunningRole {
     const { settings, lifecycle } = host;
     const { founds, authority } = origin;
-    const clients = createClients(deliver, undefined, issuer, host.ports.imageStore.serve);
+    const clients = createClients(deliver, undefined, issuer, host.ports.imageStore.serve, (path) =>
+      challengeAnswer(peer.state(), path),
+    );
     const outbound = createOutbound(deliver);
-    const ports = { ...host.ports, clients, outbound, ...(audit && { audit: audit.log }) };
+    const acme = createAcme(deliver);
+    const ports = { ...host.ports, clients, outbound, acme, ...(audit && { audit: audit.log }) };
     const config = {
       ...host.config,
       ...memberConfig(dir, host, authority, context.peer),
@@ -94,6 +99,7 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
       async close() {
         await clients.close();
         outbound.close();
+        acme.close();
         await audit?.log.close();
       },
     };

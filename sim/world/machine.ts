@@ -35,6 +35,7 @@ import { createSimDns } from './ports/dns.ts';
 import type { SimDns } from './ports/dns.ts';
 import type { SimNetwork } from './ports/network.ts';
 import type { SimCsi } from './ports/csi.ts';
+import type { SimAcme } from './ports/acme.ts';
 import type { SimLan } from './ports/floating-ip.ts';
 import type { SimPaths } from './ports/paths.ts';
 import type { SimTrace } from './ports/trace.ts';
@@ -160,6 +161,7 @@ export interface MachineWorld {
   readonly network: SimNetwork;
   readonly paths?: SimPaths;
   readonly lan?: SimLan;
+  readonly acme?: SimAcme;
   readonly csi?: SimCsi | undefined;
   readonly volumeTasks?: ((...args: Parameters<SimCsi['open']>) => NonNullable<Ports['volumeTasks']>) | undefined;
   readonly replication: SimReplication;
@@ -293,6 +295,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   const ports: Ports = {
     ...paths && { paths },
     ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
+    ...world.acme && { acme: world.acme.open(deliver) },
     ...world.csi && { csi: world.csi.open(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver) },
     ...world.volumeTasks && {
       volumeTasks: world.volumeTasks(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver),

@@ -23,6 +23,8 @@ import type { SimHeap } from './ports/heap.ts';
 import { createLinkLayer } from './links.ts';
 import { doorOf, refused } from './losing.ts';
 import type { SimCsi } from './ports/csi.ts';
+import { createSimAcme, proxyIn } from './ports/acme.ts';
+import type { SimAcme } from './ports/acme.ts';
 import { createSimLan } from './ports/floating-ip.ts';
 import type { SimLan } from './ports/floating-ip.ts';
 import { createSimPaths } from './ports/paths.ts';
@@ -57,6 +59,7 @@ export interface World {
   readonly network: SimNetwork;
   readonly paths: SimPaths;
   readonly lan: SimLan;
+  readonly acme: SimAcme;
   readonly replication: SimReplication;
   readonly throws: Throws;
   readonly checker: Checker;
@@ -146,8 +149,9 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const levels = createLevelCheck(report, heap.nowMs);
   const throws = createThrows(plan.seed);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
+  const acme = createSimAcme(heap, proxyIn(() => checker.history.state));
   const inner: MachineWorld = {
-    report, levels, paths, lan, csi: options.csi, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, acme, csi: options.csi, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)
@@ -251,7 +255,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, lan, replication, throws, checker, trace, machines, machine, start, report, inForce,
+    plan, heap, network, paths, lan, acme, replication, throws, checker, trace, machines, machine, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);

@@ -8,6 +8,7 @@ import { failuresSurvived, isQuorate } from '../../../cluster/log/voters.ts';
 import type { Core } from '../../core/core.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus } from '../../peer/status.ts';
 import { backupProblems, backupStatuses } from './backup-status.ts';
+import { certificateProblems, certificateStatuses } from './certificate-problems.ts';
 import { problemsOf } from './problems.ts';
 import { checksIn } from '../../../cluster/objects/node-checks.ts';
 import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
@@ -40,6 +41,8 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
   const healthy = new Set(members.filter((member) => member.keepsUp).map(({ id }) => id));
   const nowWallMs = core.ports.clock.wallMs();
   const backups = attempt(core, { name: 'status', key: 'backups' }, () => backupStatuses(core.state, nowWallMs)) ?? [];
+  const certificates =
+    attempt(core, { name: 'status', key: 'certificates' }, () => certificateStatuses(core.state, nowWallMs)) ?? [];
   return {
     id: core.self, name: core.config.name, phase, role: log.role, term: log.term, leader: log.leader,
     applied: core.state.revision, commit: log.commit, lastIndex: log.lastIndex,
@@ -51,8 +54,10 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
       ...failureProblems(core),
       ...problemsOf(core.state, members, livenessOf, core.ports.network.duplicates?.() ?? [], core.failures),
       ...backupProblems(backups, nowWallMs),
+      ...certificateProblems(certificates),
     ],
     ...backups.length > 0 && { backups },
+    ...certificates.length > 0 && { certificates },
     upgrade: attempt(core, { name: 'status', key: 'upgrade' }, () => upgradeStatus(core.state, members)),
     network: core.ports.network.stats?.() ?? null,
   };

@@ -2,6 +2,7 @@
 // on them yet. Source: Kubernetes, pkg/apis/networking/validation and pkg/printers/internalversion.
 
 import type { Resource } from '../model/resource.ts';
+import { withTlsSecret } from '../../objects/acme.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, selectorText, text, textOf } from './columns.ts';
 import { cidrContains, cidrErrors, parseCidr } from './cidr.ts';
@@ -29,6 +30,7 @@ export const ingress: Resource = served({
       (one) => (isMissing(at(one, 'spec.tls')) ? '80' : '80, 443')),
     ageColumn,
   ],
+  defaults: withTlsSecret,
   validate: judge(each('spec', validateIngress), onCreate((errors, one) => {
     const annotation = 'kubernetes.io/ingress.class', given = one.metadata.annotations?.[annotation];
     const named = at(one, 'spec.ingressClassName');

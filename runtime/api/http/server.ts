@@ -12,6 +12,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { requestId } from '../../../cluster/ids.ts';
 import type { RequestId } from '../../../cluster/ids.ts';
+import { challengePath } from '../../../cluster/objects/acme.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
@@ -84,7 +85,7 @@ const wantedHeaders = [
 
 export function createClients(
   deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs, issuer?: TokenIssuer,
-  serveTransfer?: ServeTransfer,
+  serveTransfer?: ServeTransfer, challengeAnswer?: (path: string) => string | null,
 ): Clients {
   const open = new Map<RequestId, Exchange>();
   /** The bearer token of a request, or null if it was authenticated by a certificate. */
@@ -108,6 +109,11 @@ export function createClients(
     const path = cut < 0 ? target : target.slice(0, cut), query = cut < 0 ? '' : target.slice(cut + 1);
     if (upgrade === null && issuer !== undefined && path === signInPath) return signIn(exchange, issuer);
     if (upgrade === null && isDashboardPage(method, path)) return serveDashboardPage(exchange, path);
+    // Traefik forwards these from the internet, so they never reach the peer.
+    if (upgrade === null && method === 'GET' && path.startsWith(challengePath)) {
+      const body = challengeAnswer?.(path) ?? '';
+      return exchange.answer({ status: body === '' ? 404 : 200, headers: { 'content-type': 'text/plain' }, body });
+    }
     const known = callers.userOf(exchange.socket);
     const shown = bearerToken(exchange.headers.authorization) ?? upgrade?.token ?? null;
     const token = known === null ? shown : null;

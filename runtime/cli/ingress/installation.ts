@@ -3,11 +3,13 @@
 import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import type { KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
+import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
+import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { DaemonSet } from '../../../cluster/objects/workloads.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import {
+  acmeConfigMap,
   clusterScoped,
   defaultClassAnnotation,
   ingressClass,
@@ -35,7 +37,15 @@ export async function install(client: Client, options: Omit<ManifestOptions, 'is
     (other) => isOurs(other) || other.metadata.annotations?.[defaultClassAnnotation] !== 'true',
   );
   for (const object of ingressManifest({ ...options, isDefault })) await client.apply(object);
+  if (options.acme === null) await client.delete(acmeConfigMap);
   return isDefault;
+}
+
+export async function installedAcme(client: Client): Promise<AcmeSettings | undefined> {
+  const { data } = (await client.get<ConfigMap>(acmeConfigMap)) ?? {};
+  return data?.['email'] && data['directory']
+    ? { ...data, email: data['email'], directory: data['directory'] }
+    : undefined;
 }
 
 /** Resolves to false if nothing was installed. Ingresses stay, without their addresses. */

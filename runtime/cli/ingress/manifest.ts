@@ -1,6 +1,8 @@
 // The objects that run Traefik as the cluster's Ingress controller: a pod on every node, behind a LoadBalancer
 // Service on ports 80 and 443.
 
+import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
+import { ingressNames } from '../../../cluster/objects/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
 export const traefikImage = 'docker.io/library/traefik:v3.6.12';
@@ -12,12 +14,13 @@ export interface ManifestOptions {
   /** False if another controller's IngressClass is the default. */
   readonly isDefault: boolean;
   readonly extraArgs: readonly string[];
+  /** Without it, no certificates are ordered. */
+  readonly acme?: AcmeSettings | null | undefined;
 }
 
 type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
 
-const namespace = 'shoal-ingress',
-  name = 'traefik',
+const { namespace, proxy: name } = ingressNames,
   rbac = 'rbac.authorization.k8s.io';
 const labels = { 'app.kubernetes.io/name': name, [managedByLabel]: 'shoal' };
 const metadata = { name, namespace, labels };
@@ -28,6 +31,12 @@ export const ingressNamespace = { apiVersion: 'v1', kind: 'Namespace', metadata:
 export const ingressClass = { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', metadata: { name, labels } };
 export const ingressService = { apiVersion: 'v1', kind: 'Service', metadata };
 export const ingressDaemonSet = { apiVersion: 'apps/v1', kind: 'DaemonSet', metadata };
+export const acmeConfigMap = {
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { ...metadata, name: ingressNames.settings },
+};
+const routesPath = '/etc/shoal-routes';
 const role = { apiVersion: `${rbac}/v1`, kind: 'ClusterRole', metadata: clusterWide };
 const binding = { ...role, kind: 'ClusterRoleBinding' };
 
@@ -71,6 +80,12 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
         ],
       },
     },
+    ...(options.acme
+      ? [
+          { ...acmeConfigMap, data: options.acme },
+          { ...acmeConfigMap, metadata: { ...metadata, name: ingressNames.routes } },
+        ]
+      : []),
     {
       ...ingressDaemonSet,
       spec: {
@@ -82,6 +97,9 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
             serviceAccountName: name,
             priorityClassName: 'system-cluster-critical',
             containers: [container(options)],
+            ...(options.acme && {
+              volumes: [{ name: 'routes', configMap: { name: ingressNames.routes, optional: true } }],
+            }),
           },
         },
       },
@@ -89,7 +107,7 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
   ];
 }
 
-function container({ image, isDefault, extraArgs }: ManifestOptions): object {
+function container({ image, isDefault, extraArgs, acme }: ManifestOptions): object {
   const httpGet = { path: '/ping', port: 'traefik' };
   return {
     name,
@@ -103,8 +121,11 @@ function container({ image, isDefault, extraArgs }: ManifestOptions): object {
       `--providers.kubernetesingress.ingressendpoint.publishedservice=${namespace}/${name}`,
       // Without this, Traefik also serves the Ingresses that have no class.
       ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),
+      // The second flag exempts challenges from a redirect of the whole entry point.
+      ...(acme ? [`--providers.file.directory=${routesPath}`, '--entrypoints.web.allowacmebypass=true'] : []),
       ...extraArgs,
     ],
+    ...(acme && { volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }] }),
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     readinessProbe: { httpGet, initialDelaySeconds: 2, periodSeconds: 2, timeoutSeconds: 2 },
     livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },

@@ -1,0 +1,81 @@
+// Keeps orders far below the limits of Let's Encrypt, whatever users create and delete.
+
+import { acmeLimits } from '../../../../cluster/limits/acme.ts';
+import type { AcmeOrder } from '../../../../cluster/objects/acme.ts';
+import { rfc3339 } from '../../../../cluster/objects/time.ts';
+
+type Request = Pick<AcmeOrder, 'directory' | 'names' | 'purpose'>;
+
+interface Limit {
+  readonly max: number;
+  readonly windowMs: number;
+  /** What it counts, and the fix if there is one. */
+  readonly what: string;
+  readonly fix?: string;
+  counts(order: AcmeOrder, ageMs: number): boolean;
+}
+
+export const startedAtMs = ({ metadata }: AcmeOrder): number => Date.parse(metadata.creationTimestamp);
+
+/** Why the order must wait, or null. */
+export function budgetObstacle(all: readonly AcmeOrder[], request: Request, nowWallMs: number): string | null {
+  // An order of a leader whose clock was far ahead would otherwise count for years.
+  const orders = all.filter(
+    (order) => order.directory === request.directory && startedAtMs(order) < nowWallMs + acmeLimits.orderMsMax,
+  );
+  for (const { max, windowMs, what, fix, counts } of limitsOn(request)) {
+    const startsMs = orders
+      .filter((order) => startedAtMs(order) + windowMs > nowWallMs && counts(order, nowWallMs - startedAtMs(order)))
+      .map(startedAtMs);
+    const oldestMs = startsMs.sort((a, b) => b - a)[max - 1];
+    if (oldestMs === undefined) continue;
+    return (
+      `To stay below the authority's limits, Shoal allows ${max} ${what}. ` +
+      `It goes on by ${rfc3339(oldestMs + windowMs)}.${fix === undefined ? '' : ` ${fix}`}`
+    );
+  }
+  return null;
+}
+
+/** An open order counts both as failed and as issued. */
+function limitsOn({ names, purpose }: Request): readonly Limit[] {
+  const isNew = (order: AcmeOrder): boolean => order.phase !== 'failed' && order.purpose !== 'renewal';
+  const onNew: readonly Limit[] = [
+    ...[...new Set(names.map(domainOf))].map((domain) => ({
+      ...acmeLimits.certificatesOfDomain,
+      what: `new certificates a week for ${domain}`,
+      fix: 'Ingresses that name the same Secret share one.',
+      counts: (order: AcmeOrder) => isNew(order) && order.names.some((name) => domainOf(name) === domain),
+    })),
+    { ...acmeLimits.newCertificates, what: 'new certificates a week', counts: isNew },
+  ];
+  return [
+    ...(purpose === 'renewal' ? [] : onNew),
+    {
+      ...acmeLimits.duplicates,
+      what: 'certificates a week for the same hosts',
+      fix: 'If you have a copy of its Secret, restore it.',
+      // An authority whose certificates last less than a week expects them to be ordered more often.
+      counts: (order, ageMs) =>
+        order.phase !== 'failed' && ageMs < (order.lifetimeMs ?? Infinity) && order.names.join() === names.join(),
+    },
+    ...names.map((name) => ({
+      ...acmeLimits.failuresOfName,
+      what: `unsuccessful orders an hour for ${name}`,
+      counts: (order: AcmeOrder) => order.phase !== 'issued' && !isRefusedAtOnce(order) && order.names.includes(name),
+    })),
+    { ...acmeLimits.ordersOfKind, what: 'such orders in three hours', counts: (order) => order.purpose === purpose },
+  ];
+}
+
+const isRefusedAtOnce = ({ phase, url }: AcmeOrder): boolean => phase === 'failed' && url === undefined;
+
+/** Without the public suffix list, all of `co.uk` counts as one domain, which errs on the safe side. */
+const domainOf = (name: string): string => name.split('.').slice(-2).join('.');
+
+/** When the record counts towards no limit any more. One without a URL has had no challenge, and no certificate. */
+export function obsoleteAtMs(order: AcmeOrder): number {
+  const { ordersOfKind, duplicates, orderMsMax } = acmeLimits;
+  if (order.phase === 'failed') return startedAtMs(order) + ordersOfKind.windowMs;
+  return startedAtMs(order) + (order.url === undefined ? orderMsMax : duplicates.windowMs);
+}

@@ -1,0 +1,152 @@
+// Keeps a certificate from an ACME authority in each TLS Secret that an Ingress asks for. Each certificate has a key of
+// its own, and one more key is for what they share.
+
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { acmeLimits } from '../../../../cluster/limits/acme.ts';
+import { acmeOrders, asksForCertificates } from '../../../../cluster/objects/acme.ts';
+import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/acme.ts';
+import { dueAtMs } from '../../../../cluster/objects/acme-secret.ts';
+import { ingresses, ingressNames } from '../../../../cluster/objects/ingress.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { Service } from '../../../../cluster/objects/types.ts';
+import {
+  acmeAccountKey,
+  acmeSettingsKey,
+  acmeSettingsOf,
+  recordKey,
+  recordName,
+  standingOf,
+  wantedCertificates,
+} from '../../../../cluster/state/acme.ts';
+import type { WantedCertificate } from '../../../../cluster/state/acme.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
+import type { PeerServices } from '../../../core/services.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { ingressOf } from '../network/balanced-services.ts';
+import { startedAtMs } from './budget.ts';
+import { createCalls } from './calls.ts';
+import type { Conversation } from './calls.ts';
+import { decide } from './order.ts';
+import type { Situation } from './order.ts';
+import { event, note, stepFor } from './records.ts';
+import { routesKey, upkeep } from './upkeep.ts';
+
+const sharedKey = 'acme/cluster';
+
+export function createAcmeController(services: PeerServices): ControllerDefinition {
+  const calls = createCalls(services);
+  /** Finding these takes a pass over all Ingresses. */
+  let cached: ReadonlyMap<string, WantedCertificate> | null = null;
+  const wantedIn = (state: State): ReadonlyMap<string, WantedCertificate> => (cached ??= wantedCertificates(state));
+  /** The certificates whose keys have been queued, and for what. */
+  let announced = new Map<string, string>();
+  const allKeys = (state: State): readonly string[] =>
+    get(state, acmeAccountKey) === null && acmeSettingsOf(state) === null
+      ? []
+      : [sharedKey, ...[...wantedIn(state).keys()].map(recordKey)];
+
+  function keysOf(state: State, { type, key, object, previous }: Change): readonly string[] {
+    const { resource, namespace, name } = splitKey(key);
+    switch (resource) {
+      case ingresses:
+        return [object, previous].some((each) => each !== null && asksForCertificates(each)) ? changedKeys(state) : [];
+      case resources.namespaces:
+        return object.metadata.deletionTimestamp === undefined ? [] : changedKeys(state);
+      case resources.secrets:
+        return wantedIn(state).has(recordName(namespace, name))
+          ? [sharedKey, recordKey(recordName(namespace, name))]
+          : [];
+      case acmeOrders:
+        return [sharedKey];
+      default:
+        if (key === routesKey) return [sharedKey];
+        return key === acmeSettingsKey || (key === acmeAccountKey && type === 'ADDED') ? allKeys(state) : [];
+    }
+  }
+
+  /** One Ingress can change other certificates too, by sharing a Secret or by making room. */
+  function changedKeys(state: State): readonly string[] {
+    const before = announced;
+    cached = null;
+    announced = new Map([...wantedIn(state)].map(([name, { names, refusal }]) => [name, refusal ?? names.join()]));
+    const names = [...new Set([...before.keys(), ...announced.keys()])];
+    return [sharedKey, ...names.filter((name) => before.get(name) !== announced.get(name)).map(recordKey)];
+  }
+
+  function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+    if (key === sharedKey) return upkeep(state, wantedIn(state), context);
+    const situation = situationOf(state, wantedIn(state).get(splitKey(key as ObjectKey).name), context.nowWallMs);
+    const dueInMs =
+      situation && dueAtMs(situation.held, situation.wanted.names, situation.settings.directory) - context.nowWallMs;
+    if (situation !== null && dueInMs !== null && dueInMs <= 0) {
+      const { wanted, settings, order } = situation;
+      const topic = [settings.version, order?.metadata.uid, wanted.names].join();
+      return advance(situation, calls.conversation(key, topic), context);
+    }
+    calls.forget(key);
+    if (situation === null || dueInMs === null) return nothing;
+    const ops = note(situation, { obstacle: undefined, failure: undefined }, context);
+    return { steps: ops.length > 0 ? [{ ops }] : [], requeueAfterMs: Math.min(dueInMs, acmeLimits.lookMs) };
+  }
+
+  return { name: 'acme', component: 'acme-controller', keysOf, allKeys, reconcile, forget: calls.forget };
+}
+
+function advance(situation: Situation, conversation: Conversation, context: ReconcileContext): Reconciliation {
+  const waitMs = conversation.waitMs();
+  if (waitMs > 0) return { steps: [], requeueAfterMs: Math.min(waitMs, acmeLimits.lookMs) };
+  const decision = decide(situation, conversation.reply);
+  if (decision.do === 'call') {
+    conversation.call(decision.call, () => context.wake?.());
+    return nothing;
+  }
+  if (decision.do !== 'wait') return { steps: [stepFor(situation, decision, context)] };
+  const { obstacle, mayPass, atLeastMs } = decision;
+  conversation.pause(atLeastMs);
+  const isQuiet = mayPass === true && conversation.pauses <= acmeLimits.quietTriesMax;
+  const ops = isQuiet ? [] : note(situation, { obstacle }, context);
+  if (ops.length === 0) return { steps: [], requeueAfterMs: conversation.waitMs() };
+  return {
+    steps: [{ ops, notes: obstacle === undefined ? [] : event(situation, 'Warning', 'OrderWaiting', obstacle) }],
+  };
+}
+
+/** Null if nothing can be ordered. `shoal status` finds the reason by itself. */
+function situationOf(state: State, wanted: WantedCertificate | undefined, nowWallMs: number): Situation | null {
+  const settings = acmeSettingsOf(state),
+    account = get<AcmeAccount>(state, acmeAccountKey);
+  if (wanted === undefined || wanted.refusal !== null || settings === null || account === null) return null;
+  const standing = standingOf(state, wanted);
+  if (standing.secret !== null && standing.held === null) return null;
+  const orders = list<AcmeOrder>(state, acmeOrders);
+  const order = orders.find(
+    (each) =>
+      each.phase === 'open' &&
+      each.certificate === recordName(wanted.namespace, wanted.secretName) &&
+      each.directory === settings.directory &&
+      each.names.join() === wanted.names.join() &&
+      nowWallMs < startedAtMs(each) + acmeLimits.orderMsMax,
+  );
+  return { ...standing, ...frontDoor(state), nowWallMs, wanted, settings, account, orders, order: order ?? null };
+}
+
+/** The leader asks Traefik's pods directly, so the check needs no route from inside to a public address. */
+function frontDoor(state: State): Pick<Situation, 'proxies' | 'addresses'> {
+  const { namespace, proxy } = ingressNames,
+    service = get<Service>(state, objectKey(resources.services, namespace, proxy));
+  const proxies = slicesNaming(state, namespace, proxy).flatMap(({ ports = [], endpoints = [] }) => {
+    const port = ports.find(({ name }) => name === 'web')?.port;
+    return endpoints.flatMap(({ addresses: [ip], conditions, nodeName: node = '' }) =>
+      ip === undefined || port === undefined || conditions?.ready === false ? [] : [{ node, ip, port }],
+    );
+  });
+  return {
+    proxies: proxies.slice(0, acmeLimits.checkedProxiesMax),
+    addresses: service === null ? [] : ingressOf(service),
+  };
+}

@@ -1,0 +1,140 @@
+// Decides the next step towards a certificate, from the state and the last reply of the ACME port:
+//
+//   check → record the order and its key → create → record its URL → check → accept → finalize → download → Secret
+//
+// The key and the URL are all that a new leader needs. It asks the authority how far the order has got.
+
+import { acmeLimits } from '../../../../cluster/limits/acme.ts';
+import type { AcmeAccount, AcmeOrder, AcmeSettings } from '../../../../cluster/objects/acme.ts';
+import type { AcmeCall, AcmeReply, CheckCall, OrderStep } from '../../../../cluster/ports/acme.ts';
+import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
+import { budgetObstacle } from './budget.ts';
+
+export interface Situation extends Standing {
+  readonly nowWallMs: number;
+  readonly wanted: WantedCertificate;
+  readonly settings: AcmeSettings & { readonly version: string };
+  readonly account: AcmeAccount;
+  /** Of all certificates. */
+  readonly orders: readonly AcmeOrder[];
+  /** This certificate's open order. */
+  readonly order: AcmeOrder | null;
+  readonly proxies: CheckCall['proxies'];
+  /** Where Ingresses are served. */
+  readonly addresses: readonly string[];
+}
+
+type Reply<Type> = Extract<AcmeReply, { type: Type }>;
+
+export type Decision =
+  | { readonly do: 'call'; readonly call: AcmeCall }
+  /** An obstacle that `mayPass` is reported only if it lasts. */
+  | {
+      readonly do: 'wait';
+      readonly obstacle?: string;
+      readonly mayPass?: true;
+      readonly atLeastMs?: number | undefined;
+    }
+  | ({ readonly do: 'open' } & Pick<AcmeOrder, 'purpose' | 'foreignAddresses'>)
+  | { readonly do: 'record-url'; readonly order: AcmeOrder; readonly url: string }
+  | { readonly do: 'store'; readonly order: AcmeOrder; readonly certificate: Reply<'certificate'> }
+  | { readonly do: 'fail'; readonly order: AcmeOrder; readonly message: string; readonly atLeastMs: number };
+
+export function decide(situation: Situation, reply: AcmeReply | null): Decision {
+  const { order, settings } = situation;
+  if (reply?.type === 'unavailable') {
+    const obstacle = `${settings.directory} is unavailable: ${reply.detail}. Check that the members can reach it.`;
+    return { do: 'wait', obstacle, mayPass: true, atLeastMs: reply.retryAfterMs };
+  }
+  return order === null ? beforeOrder(situation, reply) : duringOrder(situation, order, reply);
+}
+
+function beforeOrder(situation: Situation, reply: AcmeReply | null): Decision {
+  const { wanted, settings, record, orders, nowWallMs } = situation,
+    { names } = wanted;
+  const isRenewal = situation.held?.directory === settings.directory && record?.issuedFor?.join() === names.join();
+  const purpose = isRenewal ? 'renewal' : record?.failure === undefined ? 'first' : 'retry';
+  const obstacle = budgetObstacle(orders, { directory: settings.directory, names, purpose }, nowWallMs);
+  if (obstacle !== null) return { do: 'wait', obstacle };
+  if (reply?.type !== 'checked') return check(situation);
+  const foreignAddresses = reply.addresses.filter((address) => !situation.addresses.includes(address)).sort();
+  return (
+    failedCheck(situation, reply) ??
+    (isBackingOff(situation, foreignAddresses) ? { do: 'wait' } : { do: 'open', purpose, foreignAddresses })
+  );
+}
+
+/** A change that may have fixed the last failure ends the pause. */
+function isBackingOff({ record, wanted, settings, nowWallMs }: Situation, foreign: readonly string[]): boolean {
+  const { failure } = record ?? {};
+  if (failure === undefined || nowWallMs >= failure.retryAtMs) return false;
+  // No pause is this long, so the clock of the leader that began it was wrong.
+  if (failure.retryAtMs > nowWallMs + acmeLimits.retryAfterMsMax) return false;
+  if (failure.settingsVersion !== settings.version || failure.names.join() !== wanted.names.join()) return false;
+  return failure.count > acmeLimits.earlyRetriesMax || failure.foreignAddresses.join() === foreign.join();
+}
+
+function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | null): Decision {
+  const { url, names, key } = order;
+  const call = (step: OrderStep): Decision => ({
+    do: 'call',
+    call: { ...step, settings: situation.settings, accountKey: situation.account.key },
+  });
+  if (reply?.type === 'refused') {
+    return { do: 'fail', order, message: refusalMessage(situation, order, reply), atLeastMs: reply.retryAfterMs ?? 0 };
+  }
+  if (url === undefined) {
+    return reply?.type === 'order' ? { do: 'record-url', order, url: reply.url } : call({ type: 'create', names });
+  }
+  if (reply?.type === 'certificate') return { do: 'store', order, certificate: reply };
+  if (reply?.type === 'checked') return failedCheck(situation, reply) ?? call({ type: 'accept', url });
+  if (reply?.type !== 'order') return call({ type: 'inspect', url });
+  switch (reply.status) {
+    // The order may have been opened long ago, or by a leader that has since died with its proxy.
+    case 'pending':
+      return check(situation);
+    case 'ready':
+      return call({ type: 'finalize', url, names, key });
+    case 'valid':
+      return call({ type: 'download', url, names, key });
+    default:
+      return { do: 'wait', obstacle: `The authority has not finished the order ${url} yet.`, mayPass: true };
+  }
+}
+
+const seeTraefik = 'See `kubectl -n shoal-ingress get all`, and run `shoal ingress enable` again.';
+
+function check({ wanted, settings, account, proxies, addresses }: Situation): Decision {
+  if (proxies.length === 0 || addresses.length === 0) {
+    return { do: 'wait', obstacle: `Traefik is not serving port 80. ${seeTraefik}`, mayPass: true };
+  }
+  const { thumbprint } = account;
+  return { do: 'call', call: { type: 'check', names: wanted.names, resolver: settings.resolver, proxies, thumbprint } };
+}
+
+/**
+ * A foreign address is no reason to wait. It may be a router's, and only a client outside can tell whether that
+ * forwards to the cluster.
+ */
+function failedCheck({ addresses }: Situation, { missing, unanswered }: Reply<'checked'>): Decision | null {
+  if (missing !== null) return { do: 'wait', obstacle: `${missing} has no address in DNS. ${dnsFix(addresses)}` };
+  if (unanswered === null) return null;
+  const obstacle = `Traefik on ${unanswered.node} doesn't answer the challenge: ${unanswered.detail}. ${seeTraefik}`;
+  return { do: 'wait', obstacle, mayPass: true };
+}
+
+function refusalMessage({ addresses }: Situation, order: AcmeOrder, { of, detail }: Reply<'refused'>): string {
+  if (of === 'request') {
+    return `The authority refused the order: ${detail}. Correct the Ingress, or the flags of \`shoal ingress enable\`.`;
+  }
+  const fix =
+    order.foreignAddresses.length === 0
+      ? 'Check that its public DNS records lead to the cluster, and that port 80 is open to the internet.'
+      : `DNS leads to ${some(order.foreignAddresses)}, which is not the cluster. ${dnsFix(addresses)}`;
+  return `The authority could not validate it: ${detail}. ${fix}`;
+}
+
+const dnsFix = (addresses: readonly string[]): string =>
+  `Point it at ${some(addresses)}, or at a router that forwards ports 80 and 443 there.`;
+
+const some = (addresses: readonly string[]): string => addresses.slice(0, 3).join(' or ');

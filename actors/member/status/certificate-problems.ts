@@ -1,0 +1,114 @@
+// The certificates of Ingresses, and what is wrong with them.
+
+import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
+import { readCertificate } from '../../../cluster/api/certificates/x509.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { acmeLimits } from '../../../cluster/limits/acme.ts';
+import { certificateLimits } from '../../../cluster/limits/certificates.ts';
+import { memoize } from '../../../cluster/memoize.ts';
+import { tlsAcmeAnnotation, tlsEntriesOf } from '../../../cluster/objects/acme.ts';
+import { dueAtMs, whenLeft } from '../../../cluster/objects/acme-secret.ts';
+import { ingresses } from '../../../cluster/objects/ingress.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { Secret } from '../../../cluster/objects/types.ts';
+import { acmeSettingsOf, standingOf, wantedCertificates } from '../../../cluster/state/acme.ts';
+import type { Standing, WantedCertificate } from '../../../cluster/state/acme.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { CertificateStatus, Problem } from '../../peer/status.ts';
+
+export function certificateStatuses(state: State, nowWallMs: number): readonly CertificateStatus[] {
+  const ordered = orderedCertificates(state, nowWallMs);
+  return [...ordered, ...usersCertificates(state, new Set(ordered.map(({ secret }) => secret)), nowWallMs)];
+}
+
+function orderedCertificates(state: State, nowWallMs: number): readonly CertificateStatus[] {
+  const settings = acmeSettingsOf(state);
+  return [...wantedCertificates(state).values()].map((wanted) => {
+    const standing = standingOf(state, wanted),
+      { held } = standing;
+    const isDue = dueAtMs(held, wanted.names, settings?.directory) <= nowWallMs;
+    const isLate = held !== null && whenLeft(held, acmeLimits.warningShare) <= nowWallMs;
+    const message = (isDue ? obstacleOf(wanted, standing, settings !== null) : null) ?? (isLate ? unexplained : '');
+    const progress = !isDue ? 'Ready' : held === null ? 'Ordering' : 'Renewing';
+    return {
+      secret: `${wanted.namespace}/${wanted.secretName}`,
+      names: wanted.names.slice(0, acmeLimits.certificateNamesMax),
+      expiresAt: held && rfc3339(held.notAfterMs),
+      state: held !== null && held.notAfterMs <= nowWallMs ? 'Expired' : message === '' ? progress : 'Failing',
+      message,
+    };
+  });
+}
+
+const unexplained = "Its renewal is overdue. Check the leader's clock, and the events of its Ingress.";
+
+function obstacleOf(wanted: WantedCertificate, { secret, held, record }: Standing, isOn: boolean): string | null {
+  const removal = `remove the annotation ${tlsAcmeAnnotation} from Ingress ${wanted.ingress.metadata.name}`;
+  if (wanted.refusal !== null) return wanted.refusal;
+  if (secret !== null && held === null) {
+    return `Shoal did not write what its Secret holds, and leaves it alone. Delete the Secret or name another, or ${removal}.`;
+  }
+  if (!isOn) return `Certificates are turned off. Run \`shoal ingress enable --acme EMAIL\`, or ${removal}.`;
+  const { failure, obstacle } = record ?? {};
+  if (failure === undefined) return obstacle ?? null;
+  return `${failure.message} ${obstacle ?? `Shoal tries again by ${rfc3339(failure.retryAtMs)}.`}`;
+}
+
+const validityIn = memoize(({ data }: Secret) => {
+  const found = readCertificate(decodeBase64Text(data?.['tls.crt'] ?? '') ?? '');
+  return found && { notBeforeMs: found.notBefore, notAfterMs: found.notAfter };
+});
+
+const replaceIt = `Replace it in its Secret, or delete the Secret and annotate its Ingress with ${tlsAcmeAnnotation}=true.`;
+
+/** Those that Shoal doesn't renew. The warning comes after cert-manager would have. */
+function usersCertificates(state: State, listed: Set<string>, nowWallMs: number): readonly CertificateStatus[] {
+  const found: CertificateStatus[] = [],
+    sizeMax = listed.size + acmeLimits.listedMax;
+  for (const ingress of list(state, ingresses)) {
+    const { namespace = '' } = ingress.metadata;
+    for (const { secretName, hosts } of tlsEntriesOf(ingress)) {
+      const secret = `${namespace}/${secretName}`,
+        stored = get<Secret>(state, objectKey(resources.secrets, namespace, secretName));
+      if (stored === null || listed.has(secret) || listed.size >= sizeMax) continue;
+      listed.add(secret);
+      const validity = validityIn(stored);
+      if (validity === null) continue;
+      const leftMs = validity.notAfterMs - nowWallMs;
+      const isLate =
+        leftMs < certificateLimits.expiryWarningMs && whenLeft(validity, acmeLimits.warningShare) <= nowWallMs;
+      found.push({
+        secret,
+        names: hosts.slice(0, acmeLimits.certificateNamesMax),
+        expiresAt: rfc3339(validity.notAfterMs),
+        state: leftMs <= 0 ? 'Expired' : isLate ? 'Failing' : 'Ready',
+        message: isLate ? replaceIt : '',
+      });
+    }
+  }
+  return found;
+}
+
+/** Those that expire first come first, and those that were never issued last. */
+export function certificateProblems(certificates: readonly CertificateStatus[]): readonly Problem[] {
+  const expiry = ({ expiresAt }: CertificateStatus): number => (expiresAt === null ? 2 ** 50 : Date.parse(expiresAt));
+  return certificates
+    .filter(({ message }) => message !== '')
+    .sort((a, b) => expiry(a) - expiry(b))
+    .map(({ secret, names: [first, ...others], expiresAt, state, message }) => {
+      const hosts = first === undefined ? '' : ` for ${first}${others.length > 0 ? ` and ${others.length} more` : ''}`;
+      const what =
+        expiresAt === null
+          ? 'has not been issued'
+          : state === 'Expired'
+            ? `expired at ${expiresAt}`
+            : `has not been renewed, and expires at ${expiresAt}`;
+      return {
+        reason: expiresAt === null ? 'CertificateNotIssued' : 'CertificateExpiring',
+        subject: `certificate/${secret}`,
+        message: `The certificate ${secret}${hosts} ${what}. ${message}`,
+      };
+    });
+}

@@ -1,0 +1,56 @@
+// Limits of certificates from an ACME authority.
+
+const minuteMs = 60_000,
+  hourMs = 60 * minuteMs,
+  dayMs = 24 * hourMs;
+
+export const acmeLimits = {
+  /** Let's Encrypt allows 300 in all. First orders, retries and renewals get this many each, so none starves another. */
+  ordersOfKind: { max: 20, windowMs: 3 * hourMs },
+  /** New certificates below one registered domain. Let's Encrypt allows 50. */
+  certificatesOfDomain: { max: 20, windowMs: 7 * dayMs },
+  /** New certificates of all domains. It bounds the records of orders. */
+  newCertificates: { max: 200, windowMs: 7 * dayMs },
+  /** Certificates for the same set of names. Let's Encrypt allows 5. */
+  duplicates: { max: 3, windowMs: 7 * dayMs },
+  /** Failed orders that name one host. Let's Encrypt allows 5. */
+  failuresOfName: { max: 2, windowMs: hourMs },
+  /** The pause after a failed order. Let's Encrypt suspends a name that fails more than once a day for long. */
+  backoffMsMin: 15 * minuteMs,
+  backoffMsMax: dayMs,
+  /** The longest pause that an authority can ask for. */
+  retryAfterMsMax: 7 * dayMs,
+  /** A change in DNS ends that pause only up to this many failures, since some names change their address all day. */
+  earlyRetriesMax: 10,
+  /** An order that is still open by then is given up. */
+  orderMsMax: dayMs,
+  /** Names in one certificate. Let's Encrypt allows 100. */
+  certificateNamesMax: 50,
+  /** Names in all certificates, which keeps Traefik's routes within one ConfigMap. */
+  namesMax: 1_000,
+  /** Users' own certificates that `shoal status` reads. Each takes a millisecond, once. */
+  listedMax: 200,
+  /** The share of its lifetime that a certificate has left when it is renewed, and when it becomes a problem anyway. */
+  renewalShare: 1 / 3,
+  warningShare: 1 / 6,
+  /** The pause between looks at an order, and after a failed check or call. */
+  pollMsMin: 1_000,
+  pollMsMax: minuteMs,
+  /** A failed check or call is reported once it has failed this often in a row, which takes half a minute. */
+  quietTriesMax: 5,
+  /** Timers don't follow the wall clock, so dates are looked at this often. */
+  lookMs: 10 * minuteMs,
+  callsInFlightMax: 4,
+  /** A call makes several requests. */
+  callMs: 90_000,
+  requestMs: 15_000,
+  /** For a DNS query, or a request to one of the cluster's proxies. */
+  checkMs: 3_000,
+  /** Proxies that are asked for the challenge before an order. */
+  checkedProxiesMax: 16,
+  /** The newest of an account's orders that are searched for one whose URL was lost. */
+  searchedOrdersMax: 30,
+  /** Bytes of an authority's answer, and characters of its error that are kept. */
+  answerBytesMax: 64 * 1024,
+  detailCharsMax: 400,
+} as const;

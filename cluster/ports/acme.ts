@@ -1,0 +1,57 @@
+// The port to an ACME authority (RFC 8555), and for the checks that come before an order.
+
+import type { AcmeSettings } from '../objects/acme.ts';
+
+/** Each call gets one reply. All are safe to repeat. */
+export interface AcmePort {
+  call(op: string, call: AcmeCall): void;
+}
+
+export type AcmeCall = CheckCall | OrderCall;
+
+/** Looks up the names, and asks each proxy for the answer to a challenge of each name. */
+export interface CheckCall {
+  readonly type: 'check';
+  readonly names: readonly string[];
+  readonly resolver: string | undefined;
+  readonly proxies: readonly { readonly node: string; readonly ip: string; readonly port: number }[];
+  readonly thumbprint: string;
+}
+
+/** The adapter registers the account if the authority doesn't know it. */
+export type OrderCall = { readonly settings: AcmeSettings; readonly accountKey: string } & OrderStep;
+
+export type OrderStep =
+  /** Returns the account's unfinished order for these names, if it has one. */
+  | { readonly type: 'create'; readonly names: readonly string[] }
+  | { readonly type: 'inspect'; readonly url: string }
+  /** Asks the authority to validate the challenges that it has not begun with. */
+  | { readonly type: 'accept'; readonly url: string }
+  | { readonly type: 'finalize'; readonly url: string; readonly names: readonly string[]; readonly key: string }
+  /** Refused unless the certificate is for this key and these names. */
+  | { readonly type: 'download'; readonly url: string; readonly names: readonly string[]; readonly key: string };
+
+/** `pending` needs `accept`. While an order is `validating` or `processing`, it is the authority's turn. */
+export type OrderStatus = 'pending' | 'validating' | 'ready' | 'processing' | 'valid';
+
+export type AcmeReply =
+  | {
+      readonly type: 'checked';
+      /** A name for which DNS says that it has no address. */
+      readonly missing: string | null;
+      /** Those of all names, as far as DNS answers. */
+      readonly addresses: readonly string[];
+      /** A node whose proxy gave no answer or a wrong one, and what happened. */
+      readonly unanswered: { readonly node: string; readonly detail: string } | null;
+    }
+  | { readonly type: 'order'; readonly url: string; readonly status: OrderStatus }
+  | { readonly type: 'certificate'; readonly chain: string; readonly notBeforeMs: number; readonly notAfterMs: number }
+  /** The order has failed for good. With `challenge`, the authority didn't get a challenge's answer. */
+  | {
+      readonly type: 'refused';
+      readonly of: 'challenge' | 'request';
+      readonly detail: string;
+      readonly retryAfterMs?: number;
+    }
+  /** The call may or may not have had its effect. */
+  | { readonly type: 'unavailable'; readonly detail: string; readonly retryAfterMs?: number };

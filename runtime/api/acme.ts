@@ -1,0 +1,25 @@
+// The ACME port. The client library is loaded with the first order.
+
+import { acmeLimits } from '../../cluster/limits/acme.ts';
+import type { AcmeCall, AcmePort, AcmeReply } from '../../cluster/ports/acme.ts';
+import type { HostEvent } from '../../cluster/ports/host.ts';
+
+export function createAcme(deliver: (event: HostEvent<'acme'>) => void): AcmePort & { close(): void } {
+  const closing = new AbortController();
+
+  async function run(call: AcmeCall): Promise<AcmeReply> {
+    // A call that the leader has given up on must not overlap with its repetition.
+    const signal = AbortSignal.any([closing.signal, AbortSignal.timeout(acmeLimits.callMs)]);
+    if (call.type === 'check') return (await import('./acme/check.ts')).check(call, signal);
+    return (await import('./acme/orders.ts')).takeStep(call, signal);
+  }
+
+  return {
+    call(op, call) {
+      void run(call)
+        .catch((error: Error): AcmeReply => ({ type: 'unavailable', detail: error.message }))
+        .then((event) => closing.signal.aborted || deliver({ type: 'host', port: 'acme', op, event }));
+    },
+    close: () => closing.abort(),
+  };
+}

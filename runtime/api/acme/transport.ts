@@ -1,0 +1,42 @@
+// Sends the ACME library's requests through Shoal's HTTP client, which knows the host's proxy and CA store.
+// The library would repeat failed requests for minutes. Here they fail at once, and the leader decides what follows.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import acme from 'acme-client';
+import { acmeLimits } from '../../../cluster/limits/acme.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import { fetchUrl } from '../../host/http/fetch.ts';
+
+/** An answer with an error status. */
+export class AuthorityError extends Error {
+  readonly status: number;
+  readonly retryAfterMs: number;
+
+  constructor(status: number, detail: string, retryAfter = '') {
+    super(detail || `status ${status}`);
+    this.status = status;
+    const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1_000 : Date.parse(retryAfter) - Date.now();
+    this.retryAfterMs = Math.min(ms > 0 ? ms : 0, acmeLimits.retryAfterMsMax);
+  }
+}
+
+/** The library has one HTTP client for the whole process, so each call brings its options this way. */
+export const connection = new AsyncLocalStorage<{ readonly ca: string | undefined; readonly signal: AbortSignal }>();
+
+acme.axios.defaults.adapter = async (config) => {
+  if (!config.url?.startsWith('https://')) throw new Error('the authority must use https');
+  const { status, headers, body } = await fetchUrl(config.url, {
+    ...connection.getStore(),
+    method: config.method?.toUpperCase(),
+    ...(typeof config.data === 'string' && { body: config.data, headers: { 'content-type': 'application/jose+json' } }),
+    timeoutMs: acmeLimits.requestMs,
+    bodyBytesMax: acmeLimits.answerBytesMax,
+  });
+  const data: unknown =
+    body.length > 0 && headers['content-type']?.includes('json') ? JSON.parse(`${body}`) : `${body}`;
+  // The library repeats a request whose nonce was stale.
+  if (status >= 400 && !textAt(data, 'type').endsWith(':badNonce')) {
+    throw new AuthorityError(status, textAt(data, 'detail'), headers['retry-after']);
+  }
+  return { status, statusText: '', headers: headers as Record<string, string>, data, config };
+};
