@@ -25,6 +25,7 @@ export function startAudits(world: World): () => Finding | null {
     plan,
     history,
     report,
+    acme: world.acme,
     nowMs,
     nodes: () => world.machines.map(nodeOf),
     ...clocksOf(plan),

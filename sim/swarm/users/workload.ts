@@ -59,6 +59,7 @@ import { startSigner } from './signer.ts';
 import { startSingleton } from './singleton.ts';
 import { startTinkerer } from './tinkerer.ts';
 import { startAnnouncer } from './announcer.ts';
+import { startPublisher } from './publisher.ts';
 import { startTuner } from './tuner.ts';
 import type { WatcherOptions } from './watcher.ts';
 import type { World } from '../../world/world.ts';
@@ -184,6 +185,7 @@ export function startUsers(world: World): readonly string[] {
   user('elector', (client) => startElector(client, world, during));
   user('keeper', (client) => startKeeper(client, world, during));
   user('announcer', (client) => startAnnouncer(client, during));
+  user('publisher', (client) => startPublisher(client, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

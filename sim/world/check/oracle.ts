@@ -108,6 +108,7 @@ export const oracles = {
   'services-as-told': 'routes, load balancer addresses and endpoints follow from Services and pods',
   'avoids-broken-paths': 'a node soon stops routing to endpoints that it can\'t reach',
   'addresses-float': 'a floating address has one owner, and clients reach it at one healthy node of its LAN',
+  'certificates-as-told': 'an Ingress that asks gets a certificate, and a Secret that Shoal did not write stays as it is',
   'policies-hold': 'a node lets through exactly the connections that the NetworkPolicies allow',
   'claims-as-told': 'a claim gets a volume that fits, stays while it is used, and is reclaimed by its policy',
   'data-is-not-invented': 'a volume whose data has gone missing is not created again, empty',

@@ -13,6 +13,7 @@ import type { ProbeRequest, ProbeResult } from '../../../../cluster/ports/probes
 import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { Fault, FaultPlan } from '../../faults/plan.ts';
+import type { SimAcme } from '../../ports/acme.ts';
 import type { Observed, SimHost } from '../../ports/containers.ts';
 import type { SimPressure } from '../../ports/pressure.ts';
 import type { SimStorage } from '../../ports/volumes.ts';
@@ -48,6 +49,7 @@ export interface AuditContext {
   readonly plan: FaultPlan;
   readonly history: History;
   readonly report: Report;
+  readonly acme: SimAcme;
   nowMs(): number;
   nodes(): readonly SimNode[];
   /** The share by which the clocks of this run may be fast or slow. */

@@ -2,6 +2,7 @@
 
 import type { Audit, AuditContext } from './audit.ts';
 import { auditAutoscalers } from './autoscalers.ts';
+import { auditCertificates } from './certificates.ts';
 import { auditClaims } from './claims.ts';
 import { auditContainerLives } from './container-lives.ts';
 import { auditContainerSpecs } from './container-specs.ts';
@@ -35,6 +36,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditNetworkPolicies,
   auditPaths,
   auditFloatingIps,
+  auditCertificates,
   auditClaims,
   auditMounts,
   auditReplicatedVolumes,
