@@ -12,6 +12,11 @@ test('they stay editable, one key at a time', () => {
   const metadata = { namespace: 'kube-system', name: 'shoal-network' },
     birth = { uid: 'settings', nowWallMs: world.nowWallMs };
   world.write([
+    createOp(
+      resources.namespaces,
+      newborn({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'kube-system' } }, birth),
+    ),
+
     createOp(resources.configMaps, newborn({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: wrong }, birth)),
   ]);
   const patch = (data: object) =>
@@ -20,7 +25,7 @@ test('they stay editable, one key at a time', () => {
       path: networkConfigPath,
       headers: { 'content-type': 'application/merge-patch+json' },
       body: new TextEncoder().encode(JSON.stringify({ data })),
-    }).status;
+    }).response.status;
   assert.is(patch({ mtu: 'automatic' }), 403, 'another wrong value');
   for (const data of [
     { takeoverPorts: '80' },
