@@ -34,12 +34,12 @@ function cluster(data, seed = 1) {
     problems: () =>
       peer()
         .status()
-        .problems.filter(({ reason }) => reason === 'FloatingIP')
+        .problems.filter(({ reason }) => reason === 'FloatingIP' || reason === 'BadSetting')
         .map(({ message }) => message)
         .join('\n'),
-    expose(name, spec = {}) {
+    expose(name, spec = {}, annotations = {}) {
       const body = {
-        metadata: { name },
+        metadata: { name, annotations },
         spec: { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port: 80 }], ...spec },
       };
       accepted(scene.call(1, 'POST', services, body), 201);
@@ -81,6 +81,64 @@ test('each Service gets a free address of the range, until the range is changed 
   assert.equal(
     [['second', 'third'].map(address).sort(), holders('10.0.201.0')],
     [['10.0.0.1,10.0.0.2,10.0.0.3', 'PortInUse'], 0],
+  );
+});
+
+test('Services share an address if both agree and their ports differ, and it outlasts the first of them', () => {
+  const { scene, expose, address, problems, holders } = cluster({ loadBalancerRange: '10.0.201.1-10.0.201.9' });
+  const ip = '10.0.201.5',
+    key = { 'metallb.universe.tf/allow-shared-ip': 'dns' };
+  const [tcp, udp] = ['TCP', 'UDP'].map((protocol) => ({ ports: [{ port: 53, protocol }] }));
+  expose('tcp', { ...tcp, loadBalancerIP: ip });
+  expose('udp', { ...udp, loadBalancerIP: ip });
+  expose('same-port', { ...udp, loadBalancerIP: ip });
+  expose('local', { loadBalancerIP: ip, externalTrafficPolicy: 'Local' });
+  expose('keyed-tcp', tcp, key);
+  expose('keyed-udp', udp, key);
+  expose('stranger', { loadBalancerIP: '10.0.201.1' });
+  const addresses = (...names) => Object.fromEntries(names.map((name) => [name, address(name)]));
+  const kept = {
+    udp: ip,
+    'keyed-udp': '10.0.201.1',
+    'same-port': 'AddressInUse',
+    local: 'AddressInUse',
+    stranger: 'AddressInUse',
+  };
+  assert.equal(addresses('tcp', 'keyed-tcp', ...Object.keys(kept)), { ...kept, tcp: ip, 'keyed-tcp': '10.0.201.1' });
+  assert.match(
+    problems(),
+    'same-port has no address: 10.0.201.5 belongs to Service default/udp, which also has port 53/UDP',
+  );
+  for (const name of ['tcp', 'keyed-tcp']) accepted(scene.call(1, 'DELETE', `${services}/${name}`), 200);
+  for (let step = 0; step < 20; step++) {
+    scene.pass(100);
+    assert.equal(addresses(...Object.keys(kept)), kept);
+    assert.is(holders(ip), 1, 'nodes that answer for the shared address');
+  }
+});
+
+test("other load balancers' annotations choose a new Service's address, and never go unheeded in silence", () => {
+  const { scene, expose, address, problems } = cluster({ loadBalancerRange: '10.0.201.1-10.0.201.9' });
+  expose('metal', {}, { 'metallb.io/loadBalancerIPs': 'fd00::8, 10.0.201.8' });
+  expose('vip', {}, { 'kube-vip.io/loadbalancerIPs': '10.0.201.9' });
+  expose('outside', {}, { 'kube-vip.io/loadbalancerIPs': '10.0.202.9' });
+  expose('running');
+  const annotations = { 'metallb.io/loadBalancerIPs': '10.0.201.7' };
+  accepted(scene.call(1, 'PATCH', `${services}/running`, { metadata: { annotations } }), 200);
+  scene.pass(5_000);
+  assert.equal(['metal', 'vip', 'outside', 'running'].map(address), [
+    '10.0.201.8',
+    '10.0.201.9',
+    'InvalidAddress',
+    '10.0.201.1',
+  ]);
+  assert.match(
+    problems(),
+    'outside has no address: kube-vip.io/loadbalancerIPs must be an address of the load balancer range',
+  );
+  assert.match(
+    problems(),
+    'running has 10.0.201.1, but its annotation metallb.io/loadBalancerIPs asks for 10.0.201.7. To move it',
   );
 });
 

@@ -31,7 +31,7 @@ export function withFloatingIps(status: PeerStatus, observer: Observer): PeerSta
   const records = floatingIpsOf(state)
     .filter(({ owner, metadata }) => plan.get(owner)?.ip === metadata.name)
     .sort((a, b) => (parseAddress(a.metadata.name) ?? 0) - (parseAddress(b.metadata.name) ?? 0));
-  const refusals = [...plan.values()].flatMap(({ owner, refusal }) =>
+  const refusals = [...plan].flatMap(([owner, { refusal }]) =>
     refusal === null
       ? []
       : [

@@ -1,17 +1,40 @@
 // Network settings and requests for addresses that have no effect, as `shoal status` lists them.
 
+import { inRanges } from '../../../cluster/objects/floating-ip-settings.ts';
+import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import { networkConfigKey } from '../../../cluster/objects/network-config.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
+import { floatingIpSettingsOf } from '../../../cluster/state/floating-ips.ts';
 import { networkSettingsName, settingErrorsIn } from '../../../cluster/state/network-settings.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { requestOf } from '../../leader/controllers/network/address-requests.ts';
+import { balancedServices, ingressOf } from '../../leader/controllers/network/balanced-services.ts';
 import type { Problem } from '../../peer/status.ts';
 
-export function settingProblems(state: State): Problem[] {
+export const settingProblems = (state: State): Problem[] => [...ofSettings(state), ...ofAddressRequests(state)];
+
+function ofSettings(state: State): Problem[] {
   const settings = get<ConfigMap>(state, networkConfigKey);
   return [...(settings === null ? [] : settingErrorsIn(state, settings))].map(([key, error]) => ({
     reason: 'BadSetting',
     subject: `setting/${key}`,
     message: `Edit ${networkSettingsName}: ${error}${error.endsWith('?') ? '' : '.'}`,
   }));
+}
+
+/** A Service without any address has a problem of its own. */
+function ofAddressRequests(state: State): Problem[] {
+  return balancedServices(state).flatMap((service) => {
+    const request = service.spec.loadBalancerIP ? null : requestOf(service),
+      addresses = ingressOf(service);
+    if (request === null || addresses.length === 0 || addresses.includes(request.ip)) return [];
+    const name = `${service.metadata.namespace}/${service.metadata.name}`;
+    const fix = inRanges(floatingIpSettingsOf(state).ranges, request.ip)
+      ? 'To move it, put that address into spec.loadBalancerIP'
+      : `Add that address to loadBalancerRange in ${networkSettingsName}`;
+    const asked = isIpv4(request.ip) ? request.ip : 'what is no IPv4 address';
+    const message = `Service ${name} has ${addresses[0]}, but its annotation ${request.field} asks for ${asked}. ${fix}, or remove the annotation.`;
+    return { reason: 'BadSetting', subject: `service/${name}`, message };
+  });
 }

@@ -21,9 +21,11 @@ import {
 import { networkSettingsName } from '../../../../cluster/state/network-settings.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { haveOneKey, requestOf, sharingObstacle } from './address-requests.ts';
 import { balancedServices, ingressOf } from './balanced-services.ts';
 
 export interface Allotment {
+  /** Of the Services that share an address, the first one owns its record. */
   readonly owner: ObjectKey;
   readonly ownerUid: string;
   /** Null for the API. */
@@ -39,7 +41,7 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** By the owner's key. A Service that asks for an address outside the range is not listed. */
+/** By the key of the Service or the settings. A Service whose `loadBalancerIP` is outside the range is not listed. */
 export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment> {
   const { virtualIP, ranges } = floatingIpSettingsOf(state),
     plan = new Map<ObjectKey, Allotment>();
@@ -57,11 +59,11 @@ export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment>
   // Nobody takes an address from a Service that has it. The status remembers it after a restore.
   for (const choose of [pool.recorded, pool.published, pool.requested, pool.next]) {
     for (const service of services) {
-      const owner = keyOf(resources.services, service),
-        choice = plan.has(owner) ? undefined : choose(service);
+      const key = keyOf(resources.services, service),
+        choice = plan.has(key) ? undefined : choose(service);
       if (choice === undefined) continue;
-      if (choice.ip !== null) pool.take(choice.ip, service);
-      plan.set(owner, { owner, ownerUid: service.metadata.uid, service, ...choice });
+      const first = choice.ip === null ? service : pool.take(choice.ip, service);
+      plan.set(key, { owner: keyOf(resources.services, first), ownerUid: first.metadata.uid, service, ...choice });
     }
   }
   return plan;
@@ -71,7 +73,8 @@ type Choice = Pick<Allotment, 'ip' | 'refusal'>;
 type Chooser = (service: Service) => Choice | undefined;
 
 interface Pool extends Record<'recorded' | 'published' | 'requested' | 'next', Chooser> {
-  take(ip: string, service: Service): void;
+  /** Returns the first Service that took the address. */
+  take(ip: string, service: Service): Service;
 }
 
 const granted = (ip: string | undefined): Choice | undefined => (ip === undefined ? undefined : { ip, refusal: null });
@@ -86,14 +89,24 @@ function createPool(
 ): Pool {
   const records = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
   const byOwner = Map.groupBy(records.values(), ({ ownerUid }) => ownerUid);
-  const users = new Map([...nodeAddresses(nodes)].map(([ip, name]) => [ip, `node ${name}`]));
-  users.set(floatingIpSettingsOf(state).virtualIP ?? '', "the cluster's API");
+  const reserved = new Map([...nodeAddresses(nodes)].map(([ip, name]) => [ip, `node ${name}`]));
+  reserved.set(floatingIpSettingsOf(state).virtualIP ?? '', "the cluster's API");
+  const users = new Map<string, readonly Service[]>();
   const spokenFor = addressesNamed(state, new Set(services));
   const canHold = (ip: string): boolean => nodes.some((node) => holdingObstacle(node, ip, 'service') === null);
-  const mayKeep = ({ spec }: Service, ip: string): boolean =>
-    inRanges(ranges, ip) && !users.has(ip) && (spec.loadBalancerIP || ip) === ip;
+  // An annotation moves no Service that has an address, because earlier releases ignored it.
+  const mayKeep = (service: Service, ip: string): boolean =>
+    inRanges(ranges, ip) && (service.spec.loadBalancerIP || ip) === ip && rivalFor(service, ip) === undefined;
   const isTaken = (ip: string): boolean => records.get(ip)?.phase === 'refused';
   let holdable: readonly string[] | undefined;
+
+  function rivalFor(service: Service, ip: string): string | undefined {
+    for (const user of users.get(ip) ?? []) {
+      const obstacle = sharingObstacle(service, user, ip);
+      if (obstacle !== null) return `${nameOf(user)}, ${obstacle}`;
+    }
+    return reserved.get(ip);
+  }
 
   function unheld(what: string, ip: string): Choice {
     if (nodes.every(isUnreported)) return { ip: null, refusal: null };
@@ -101,7 +114,11 @@ function createPool(
   }
 
   return {
-    take: (ip, service) => void users.set(ip, nameOf(service)),
+    take(ip, service) {
+      const earlier = users.get(ip) ?? [];
+      users.set(ip, [...earlier, service]);
+      return earlier[0] ?? service;
+    },
     recorded: (service) =>
       granted(
         byOwner
@@ -110,23 +127,32 @@ function createPool(
           .find((ip) => mayKeep(service, ip) && !isTaken(ip)),
       ),
     published: (service) => granted(ingressOf(service).find((ip) => mayKeep(service, ip) && !isTaken(ip))),
-    requested({ spec: { loadBalancerIP: ip } }) {
-      if (!ip) return undefined;
-      if (users.has(ip))
-        return refused('AddressInUse', `${ip} belongs to ${users.get(ip)}; choose another spec.loadBalancerIP`);
+    requested(service) {
+      const request = requestOf(service);
+      if (request === null) return undefined;
+      const { ip, field } = request,
+        rival = rivalFor(service, ip);
+      if (!inRanges(ranges, ip)) {
+        if (ingressOf(service).length > 0) return undefined;
+        return refused(
+          'InvalidAddress',
+          `${field} must be an address of the load balancer range, ${formatRanges(ranges)}`,
+        );
+      }
+      if (rival !== undefined) return refused('AddressInUse', `${ip} belongs to ${rival}; choose another ${field}`);
       if (!canHold(ip)) return unheld(ip, ip);
       const record = records.get(ip);
       if (record?.phase !== 'refused') return granted(ip);
-      return {
-        ip,
-        refusal: { reason: 'AddressInUse', message: `${inUseMessage(record)}; choose another spec.loadBalancerIP` },
-      };
+      return { ip, refusal: { reason: 'AddressInUse', message: `${inUseMessage(record)}; choose another ${field}` } };
     },
-    next() {
+    next(service) {
+      for (const [ip, [first]] of users) {
+        if (first && haveOneKey(service, first) && mayKeep(service, ip) && !isTaken(ip)) return granted(ip);
+      }
       holdable ??= addressesIn(ranges).filter(canHold);
       if (holdable.length === 0) return unheld(`an address of ${formatRanges(ranges)}`, addressesIn(ranges)[0] ?? '');
       return (
-        granted(holdable.find((ip) => !users.has(ip) && !spokenFor.has(ip) && !isTaken(ip))) ??
+        granted(holdable.find((ip) => !users.has(ip) && !reserved.has(ip) && !spokenFor.has(ip) && !isTaken(ip))) ??
         refused('RangeFull', fullMessage(ranges, [...records.values()]))
       );
     },
@@ -139,7 +165,7 @@ function addressesNamed(state: State, own: ReadonlySet<Service>): ReadonlySet<st
     list<Service>(state, resources.services).flatMap((service) => [
       ...(service.spec.externalIPs ?? []),
       ...(service.spec.type === 'LoadBalancer'
-        ? [service.spec.loadBalancerIP ?? '', ...(own.has(service) ? [] : ingressOf(service))]
+        ? [requestOf(service)?.ip ?? '', ...(own.has(service) ? [] : ingressOf(service))]
         : []),
     ]),
   );

@@ -167,14 +167,14 @@ function assignIngress(
 function assignFloating(
   state: State,
   service: Service,
-  { ip, refusal }: Allotment,
+  { ip, ownerUid, refusal }: Allotment,
   holders: PortHolders,
 ): Assignment | null {
   if (refusal !== null) return pending(refusal.reason, refusal.message);
   const record = ip === null ? null : floatingIpAt(state, ip);
-  if (ip === null || record?.phase !== 'active' || record.ownerUid !== service.metadata.uid) {
+  if (ip === null || record?.phase !== 'active' || record.ownerUid !== ownerUid) {
     const isGivenAway = (old: string): boolean =>
-      (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
+      old !== ip && (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
     return ingressOf(service).some(isGivenAway) ? pending('AddressInUse', 'its former address has a new owner') : null;
   }
   const taken = holders.take(
