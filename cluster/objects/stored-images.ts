@@ -51,14 +51,23 @@ export interface ImageTag extends KubeObject {
   readonly pushedBy: string;
 }
 
+/** Leads from a registry's digest to the image. Unlike a tag, it doesn't keep the image, and may outlast it. */
+export interface ImageAlias extends KubeObject {
+  /** In full, such as `docker.io/library/app@sha256:…`. */
+  readonly reference: string;
+  readonly digest: string;
+}
+
 /** Clients reach these only through the routes of api/verbs/images.ts. */
 export const storedImages = resourceName('_shoal/images');
 export const imageTags = resourceName('_shoal/imagetags');
+export const imageAliases = resourceName('_shoal/imagealiases');
 
 export const imageKey = (digest: string): ObjectKey => objectKey(storedImages, '', hexOfDigest(digest));
 
 export const tagObjectName = (reference: string): string => reference.replaceAll('/', '!');
 export const tagKey = (reference: string): ObjectKey => objectKey(imageTags, '', tagObjectName(reference));
+export const aliasKey = (reference: string): ObjectKey => objectKey(imageAliases, '', tagObjectName(reference));
 
 /** The image ID if there is one build, and otherwise a digest of their IDs. */
 export function digestOfBuilds(builds: readonly Build[]): string {
@@ -78,7 +87,21 @@ export function blobsOf(builds: readonly Build[]): ImageBlob[] {
 
 export const bytesOf = (blobs: readonly ImageBlob[]): number => blobs.reduce((sum, { size }) => sum + size, 0);
 
+/** In the platform of an image that names no architecture. */
+export const anyArchitecture = 'any';
+
+/** What else a node runs, best first: other spellings of its architecture, and then its 32-bit predecessor. */
+const alsoRuns = new Map([
+  ['amd64', ['x86_64', '386', 'i386']],
+  ['arm64', ['aarch64', 'arm', 'armhf', 'armel']],
+  ['arm', ['armhf', 'armel']],
+]);
+
 /** Builds are sorted by platform, so the variant that asks least of the processor comes first. */
 export function buildFor<T extends Pick<Build, 'platform'>>(builds: readonly T[], architecture: string): T | null {
-  return builds.find(({ platform }) => platform.split('/')[1] === architecture) ?? null;
+  for (const name of [architecture, ...(alsoRuns.get(architecture) ?? []), anyArchitecture]) {
+    const build = builds.find(({ platform }) => platform.split('/')[1]?.toLowerCase() === name);
+    if (build !== undefined) return build;
+  }
+  return null;
 }

@@ -5,7 +5,7 @@
 //     POST   images/REPO?blob=DIGEST&size=N       create      the blob, compressed with zstd → {node}
 //     POST   images/REPO                          create      NewImage → ImageSummary
 //     POST   images/REPO?digest=DIGEST            create      → ImageSummary, to follow its copies
-//     POST   images/REPO?digest=DIGEST&tag=TAG    create      points the tag at the image
+//     POST   images/REPO?digest=DIGEST&tag=TAG    create      {manifests}; points the tag, and their digests, at the image
 //     DELETE images/REPO?tag=TAG or ?digest=…     delete      with &force even if pods use it
 //     GET    blobs/DIGEST?size=N                  get         between nodes: a stored blob
 //     GET    offers/NAME, exports/NAME            get         between nodes: an image pulled from a registry

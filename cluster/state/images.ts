@@ -9,8 +9,17 @@ import type { ImageName } from '../objects/image-name.ts';
 import { owningPeer } from '../objects/node-network.ts';
 import { resources } from '../objects/objects.ts';
 import { isEnded } from '../objects/pod-state.ts';
-import { blobId, blobsOf, imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
-import type { ImageBlob, ImageTag, StoredImage } from '../objects/stored-images.ts';
+import {
+  aliasKey,
+  blobId,
+  blobsOf,
+  imageAliases,
+  imageKey,
+  imageTags,
+  storedImages,
+  tagKey,
+} from '../objects/stored-images.ts';
+import type { ImageAlias, ImageBlob, ImageTag, StoredImage } from '../objects/stored-images.ts';
 import type { KubeObject, Node, Pod } from '../objects/types.ts';
 import { hash32, hashText } from '../random.ts';
 import { get, list, podsOnNode } from './query.ts';
@@ -19,6 +28,7 @@ import { isWorkerNode } from '../objects/workers.ts';
 
 export const imagesIn = (state: State): readonly StoredImage[] => list<StoredImage>(state, storedImages);
 export const tagsIn = (state: State): readonly ImageTag[] => list<ImageTag>(state, imageTags);
+export const aliasesIn = (state: State): readonly ImageAlias[] => list<ImageAlias>(state, imageAliases);
 
 /** The pushed image that a pod's `image` stands for. Null if the name is a registry's. */
 export function pushedImage(state: State, image: string): StoredImage | null {
@@ -27,9 +37,15 @@ export function pushedImage(state: State, image: string): StoredImage | null {
 }
 
 export function imageNamed(state: State, name: ImageName): StoredImage | null {
-  const digest = name.digest ?? get<ImageTag>(state, tagKey(fullName(name)))?.digest;
+  const digest = withoutAlias(state, name).digest ?? get<ImageTag>(state, tagKey(fullName(name)))?.digest;
   const image = digest === undefined ? null : get<StoredImage>(state, imageKey(digest));
   return image?.digest === digest ? image : null;
+}
+
+/** Puts the store's own digest in place of a registry's, while it has that image. */
+function withoutAlias(state: State, name: ImageName): ImageName {
+  const alias = name.digest === null ? null : get<ImageAlias>(state, aliasKey(fullName(name)));
+  return alias === null || get(state, imageKey(alias.digest)) === null ? name : { ...name, digest: alias.digest };
 }
 
 /** The nodes that can hold copies. */
@@ -109,22 +125,22 @@ const podSpecPaths = [
 export function usesByPods(state: State): ImageUse[] {
   return list<Pod>(state, resources.pods)
     .filter((pod) => !isEnded(pod))
-    .flatMap((pod) => usesIn(pod, 'spec'));
+    .flatMap((pod) => usesIn(state, pod, 'spec'));
 }
 
 export function usesOnNode(state: State, node: string): ImageUse[] {
   return podsOnNode(state, node)
     .filter((pod) => !isEnded(pod))
-    .flatMap((pod) => usesIn(pod, 'spec'));
+    .flatMap((pod) => usesIn(state, pod, 'spec'));
 }
 
 export function usesByWorkloads(state: State): ImageUse[] {
   return podSpecPaths.flatMap(([resource, path]) =>
-    list(state, resource).flatMap((workload) => usesIn(workload, path)),
+    list(state, resource).flatMap((workload) => usesIn(state, workload, path)),
   );
 }
 
-function usesIn(user: KubeObject, path: string): ImageUse[] {
+function usesIn(state: State, user: KubeObject, path: string): ImageUse[] {
   const spec = at(user, path);
   const containers = ['initContainers', 'containers', 'ephemeralContainers'].flatMap((field) => listAt(spec, field));
   return [
@@ -132,5 +148,5 @@ function usesIn(user: KubeObject, path: string): ImageUse[] {
     ...listAt(spec, 'volumes').map((each) => textAt(each, 'image.reference')),
   ]
     .flatMap((image) => parseImageName(image) ?? [])
-    .map((name) => ({ user, name }));
+    .map((name) => ({ user, name: withoutAlias(state, name) }));
 }

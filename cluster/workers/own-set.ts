@@ -32,8 +32,8 @@ import {
   volumeKey,
 } from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
-import { imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
-import type { ImageTag } from '../objects/stored-images.ts';
+import { aliasKey, imageAliases, imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
+import type { ImageAlias, ImageTag } from '../objects/stored-images.ts';
 import type { KubeObject, Lease, Pod } from '../objects/types.ts';
 import { isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
 import type { Task } from '../objects/volume-task.ts';
@@ -78,6 +78,7 @@ const rules = new Map([
   }),
   rule<FloatingIp>(floatingIps, { nodes: () => [everyNode] }),
   rule<ImageTag>(imageTags, { refers: ({ digest }) => [imageKey(digest)] }),
+  rule<ImageAlias>(imageAliases, { refers: ({ digest }) => [imageKey(digest)] }),
   rule(storedImages),
   rule(storage.classes),
   rule(storage.claims, { refers: claimReferences }),
@@ -194,7 +195,7 @@ const namedByPod = memoize((pod: Pod): readonly ObjectKey[] => {
     ...(runtimeClass === '' ? [] : [runtimeClassKey(runtimeClass)]),
     ...images
       .flatMap((image) => parseImageName(image ?? '') ?? [])
-      .map((name) => (name.digest ? imageKey(name.digest) : tagKey(fullName(name)))),
+      .flatMap((name) => (name.digest ? [imageKey(name.digest), aliasKey(fullName(name))] : tagKey(fullName(name)))),
   ];
 });
 

@@ -9,7 +9,7 @@ import type { Build } from '../../cluster/objects/stored-images.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { capabilitiesOf } from '../../cluster/ports/engine-capabilities.ts';
 import { pushImage } from '../admin/images/push.ts';
-import type { PushEvent } from '../admin/images/push.ts';
+import type { Push, PushEvent } from '../admin/images/push.ts';
 import { isArchive, openArchive, openFromDocker } from '../admin/images/source.ts';
 import type { Source } from '../admin/images/source.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
@@ -38,25 +38,25 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
       if (name !== null && source.images.length > 1)
         throw new WrongCall(`--as names one image, but ${argument} holds ${source.images.length}`);
       const nodes = await nodesOf(flags);
-      for (const image of source.images) {
-        const [first, ...others] =
-          name === null ? image.names.filter((each) => !each.includes('@')).map(taggedName) : [name];
-        if (first === undefined)
-          throw new WrongCall(`an image in ${argument} has no name; give it one with --as NAME:TAG`);
-        const shown = shortName(fullName(first)),
-          builds = image.builds.filter(({ platform }) => platform.startsWith('linux/'));
+      // All of them are checked before the first tag moves.
+      const pushes = namedImages(source, name, argument, warn).map(({ names, builds: all }) => {
+        const shown = shortName(fullName(names[0])),
+          builds = all.filter(({ platform }) => platform.startsWith('linux/'));
         if (builds.length === 0)
-          throw new Error(`${shown} is for ${platformsOf(image.builds)}, but Shoal runs only Linux images`);
+          throw new Error(`${shown} is for ${platformsOf(all)}, but Shoal runs only Linux images`);
         checkNodes(shown, builds, nodes, warn);
+        return { names, shown, builds };
+      });
+      for (const { names, shown, builds } of pushes) {
         const report = (event: PushEvent): void => show(shown, event, progress, tick);
         const { digest, copies, copiesWanted } = await pushImage(endpoint, {
-          names: [first, ...others],
+          names,
           builds,
           read: source.read,
           copiesMin: flags.minCopies,
           report,
         });
-        for (const each of [first, ...others])
+        for (const each of names)
           progress.done(`pushed ${shortName(fullName(each))}@${digest} to ${copies.join(', ')}`);
         if (copies.length < copiesWanted)
           warn(
@@ -82,6 +82,24 @@ async function open(
   if (name === null) throw new WrongCall(`${argument} has no tag; give it one with --as NAME:TAG`);
   // Without a tag, Docker would save every tag of the repository.
   return { source: await openFromDocker(given === null ? argument : shortName(fullName(given)), onRead), name };
+}
+
+/** `renamed` replaces the archive's own names. Images without a name are left out. */
+function namedImages(
+  { images }: Source,
+  renamed: ImageName | null,
+  argument: string,
+  warn: (text: string) => void,
+): Pick<Push, 'names' | 'builds'>[] {
+  const named = images.flatMap(({ names, builds }) => {
+    const [first, ...others] =
+      renamed === null ? names.filter((each) => !each.includes('@')).map(taggedName) : [renamed];
+    return first === undefined ? [] : [{ names: [first, ...others] as const, builds }];
+  });
+  if (named.length === 0) throw new WrongCall(`no image in ${argument} has a name; give it one with --as NAME:TAG`);
+  if (named.length < images.length)
+    warn(`skipping ${images.length - named.length} of the ${images.length} images in ${argument}, for lack of a name`);
+  return named;
 }
 
 function taggedName(text: string): ImageName {

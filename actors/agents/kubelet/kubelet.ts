@@ -390,7 +390,7 @@ function stateLookup(services: PeerServices): Lookup {
   return {
     configMap: (namespace, name) =>
       get<ConfigMap>(services.state(), objectKey(resources.configMaps, namespace, name)),
-    isPushed: (image) => pushedImage(services.state(), image) !== null,
+    pushedDigest: (image) => pushedImage(services.state(), image)?.digest,
     secret: (namespace, name) => get<Secret>(services.state(), objectKey(resources.secrets, namespace, name)),
     runtimeClass: (name) => get<RuntimeClass>(services.state(), runtimeClassKey(name)),
     services: (namespace) => list<Service>(services.state(), resources.services, namespace),

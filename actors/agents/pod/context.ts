@@ -96,7 +96,7 @@ export interface Lookup {
   secret(namespace: string, name: string): Secret | null;
   runtimeClass?(name: string): RuntimeClass | null;
   /** Whether the name stands for an image in the cluster's store. */
-  isPushed?(image: string): boolean;
+  pushedDigest?(image: string): string | undefined;
   /** Sorted by name. */
   services(namespace: string): readonly Service[];
 }

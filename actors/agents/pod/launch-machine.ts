@@ -30,6 +30,8 @@ export interface LaunchContext extends LaunchInput {
   /** Fixed for the whole launch, so that a repeated create call finds the same container. */
   readonly attempt: number;
   readonly image: string;
+  /** What the image store had under that name when it was last looked up. */
+  readonly pushed?: string | undefined;
   readonly spec: ContainerSpec | null;
   readonly trouble: Trouble | null;
   /** Consecutive failures of the current step. */
@@ -41,11 +43,15 @@ type LaunchEvent = CallEvent | { readonly type: 'stop' | 'facts.changed' | 'runt
 
 const specOf = ({ deps, name }: LaunchInput) => containerNamed(deps.facts.pod, name);
 const factOf = ({ deps, name }: LaunchInput) => newest(deps.facts, name)?.fact;
+const pushedDigest = ({ deps, image }: LaunchContext) => deps.lookup.pushedDigest?.(image);
 
 const calling = (call: (context: LaunchContext) => RuntimeCall) => ({
   src: 'runtimeCall' as const,
   input: ({ context }: { context: LaunchContext }): CallInput => ({ deps: context.deps, call: call(context) }),
 });
+
+/** Ends a back-off. It is tested at each event, and the kubelet's list of containers brings one every few seconds. */
+const untilPushed = { guard: 'imageWasPushed', target: 'resolving' } as const;
 
 export const launchMachine = setup({
   types: { context: {} as LaunchContext, input: {} as LaunchInput, events: {} as LaunchEvent },
@@ -60,8 +66,8 @@ export const launchMachine = setup({
     imageIsPresent: ({ event }) => event.type === 'call.done' && event.value !== '',
     pullsAlways: ({ context }) => pullPolicy(specOf(context)) === 'Always',
     // A pushed image counts as present on every node.
-    pullsNever: ({ context }) =>
-      pullPolicy(specOf(context)) === 'Never' && context.deps.lookup.isPushed?.(context.image) !== true,
+    pullsNever: ({ context }) => pullPolicy(specOf(context)) === 'Never' && pushedDigest(context) === undefined,
+    imageWasPushed: ({ context }) => ![undefined, context.pushed].includes(pushedDigest(context)),
     isConfigured: ({ context }) => context.spec !== null && context.deps.facts.volumes === 'mounted',
     imageIsGone: ({ event }) =>
       event.type === 'call.failed' && /no such image|image.* not (found|known)/i.test(event.failure.message),
@@ -75,6 +81,7 @@ export const launchMachine = setup({
   actions: {
     cancel: assign({ cancelled: true }),
     clearTrouble: assign({ trouble: null, failures: 0 }),
+    notePushed: assign({ pushed: ({ context }) => pushedDigest(context) }),
     takeNewImage: assign({ image: ({ context }) => specOf(context).image }),
     configure: enqueueActions(({ context, enqueue }) => {
       const result = containerSpec(context.deps, specOf(context), context.attempt);
@@ -140,6 +147,7 @@ export const launchMachine = setup({
       initial: 'resolving',
       states: {
         resolving: {
+          entry: 'notePushed',
           always: [
             { guard: 'imageIsInvalid', target: 'invalidImage' },
             { guard: 'pullsAlways', target: 'pulling' },
@@ -162,7 +170,7 @@ export const launchMachine = setup({
             'call.failed': { target: 'imageBackOff', actions: ['noteFailure', 'reportFailure'] },
           },
         },
-        imageBackOff: { after: { retry: 'resolving' }, on: { 'runtime.up': 'resolving' } },
+        imageBackOff: { always: untilPushed, after: { retry: 'resolving' }, on: { 'runtime.up': 'resolving' } },
         pulling: {
           entry: 'reportPulling',
           invoke: calling(({ image }) => ({ call: 'pull', image })),
@@ -177,6 +185,7 @@ export const launchMachine = setup({
         pullFailed: { after: { pullErrorShown: 'pullBackOff' } },
         pullBackOff: {
           entry: ['notePullBackOff', 'reportPullBackOff', 'reportReason'],
+          always: untilPushed,
           after: { pullBackOff: 'resolving' },
         },
         imageReady: { always: [{ guard: 'isImageOnly', target: '#launch.done' }, { target: 'configuring' }] },

@@ -11,7 +11,7 @@ import { badRequest, isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { parseBody } from '../decoding/body.ts';
 
-const { layersMax, platformsMax, layerBytesMax, documentBytesMax } = imageStoreLimits;
+const { layersMax, platformsMax, layerBytesMax, documentBytesMax, manifestsMax, manifestLengthMax } = imageStoreLimits;
 /** Behind a load balancer, each blob may reach another node. */
 const uploadNodesMax = 16;
 
@@ -43,6 +43,13 @@ export function readBlobList(request: ApiRequest): readonly ImageBlob[] | Proble
     readBlobs(at(body, 'blobs'), countMax) ??
     badRequest(`"blobs" must list up to ${countMax} sha256 digests with their sizes`)
   );
+}
+
+/** Optional: earlier clients send none. */
+export function readManifests(request: ApiRequest): readonly string[] {
+  return listAt(bodyOf(request), 'manifests')
+    .slice(0, manifestsMax)
+    .filter((text): text is string => typeof text === 'string' && text.length <= manifestLengthMax);
 }
 
 export function readBlob(value: unknown): ImageBlob | null {

@@ -31,7 +31,8 @@ import { pathSegments } from '../model/path.ts';
 import { flag } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import { plainJson, respond } from '../output/output.ts';
-import { readBlob, readBlobList, readNewImage } from './image-requests.ts';
+import { aliasOps } from './image-aliases.ts';
+import { readBlob, readBlobList, readManifests, readNewImage } from './image-requests.ts';
 import { imageList, pushStatus } from './image-summaries.ts';
 
 interface Asking {
@@ -100,7 +101,7 @@ function push(asking: Asking, { repository, tag, digest }: ImageName): Answer {
   if (digest === null) return createImage(asking, repository);
   const image = get<StoredImage>(state, imageKey(digest));
   if (image === null) return problem(404, 'NotFound', `image ${digest} is not in the store; push it again`);
-  return tag === null ? json(pushStatus(state, image)) : setTag(asking, `${repository}:${tag}`, image);
+  return tag === null ? json(pushStatus(state, image)) : setTag(asking, repository, tag, image);
 }
 
 function blobTransfer(type: 'upload' | 'download', digest: string, query: Query): Answer {
@@ -150,7 +151,8 @@ function createImage({ request, state, context }: Asking, repository: string): A
   return command([createOp(storedImages, image)], pushStatus(state, image));
 }
 
-function setTag({ request, state, context }: Asking, reference: string, image: StoredImage): Answer {
+function setTag({ request, state, context }: Asking, repository: string, tag: string, image: StoredImage): Answer {
+  const reference = `${repository}:${tag}`;
   if (image.copies.length === 0) return problem(409, 'Conflict', `no node has a copy of ${image.digest} yet`);
   const stored = get<ImageTag>(state, tagKey(reference)),
     now = rfc3339(context.nowWallMs);
@@ -172,7 +174,12 @@ function setTag({ request, state, context }: Asking, reference: string, image: S
     stored === null || stored.digest === image.digest ? null : get<StoredImage>(state, imageKey(stored.digest));
   // Writing the image too makes this conflict with its removal, so that a tag never points at nothing.
   const touches = [image, ...(replaced === null ? [] : [replaced])].map((each) => touch(each, now));
-  return command([tagging, ...touches], { name: reference, digest: image.digest, replaced: replaced?.digest ?? null });
+  const aliases = aliasOps(state, context, { repository, image, manifests: readManifests(request) });
+  return command([tagging, ...touches, ...aliases], {
+    name: reference,
+    digest: image.digest,
+    replaced: replaced?.digest ?? null,
+  });
 }
 
 /** A tag takes its image along unless that has other tags, or a pod names its digest. A digest takes all its tags. */

@@ -1,14 +1,14 @@
 // Brings pushed images back. Their files go into the first peer's store, which reports them and copies them on.
 
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import { imageKey, tagKey } from '../../../cluster/objects/stored-images.ts';
+import { aliasKey, imageKey, tagKey } from '../../../cluster/objects/stored-images.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { imagesIn, tagsIn } from '../../../cluster/state/images.ts';
+import { aliasesIn, imagesIn, tagsIn } from '../../../cluster/state/images.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoreBlobs } from '../../storage/tasks/image-blobs.ts';
 import type { ClaimSources } from './restored-claims.ts';
 
-/** The records of the saved images and of their tags, with no copies yet. */
+/** The records of the saved images and of their names, with no copies yet. */
 export function restoredImages(saved: State, contents: ClaimSources['contents']): Map<ObjectKey, KubeObject> {
   const digests = new Set(contents?.images?.flatMap(({ images }) => images.map(({ digest }) => digest)));
   const placement = { assigned: [], copies: [], failures: [], uploadedTo: [] };
@@ -16,6 +16,7 @@ export function restoredImages(saved: State, contents: ClaimSources['contents'])
   for (const image of imagesIn(saved))
     if (digests.has(image.digest)) records.set(imageKey(image.digest), { ...image, ...placement });
   for (const tag of tagsIn(saved)) if (digests.has(tag.digest)) records.set(tagKey(tag.reference), tag);
+  for (const alias of aliasesIn(saved)) if (digests.has(alias.digest)) records.set(aliasKey(alias.reference), alias);
   return records;
 }
 

@@ -3,6 +3,7 @@
 // Every step is safe to repeat. If the peer fails, the push starts again on the next and skips what has arrived.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
 import { fullName, shortName } from '../../../cluster/objects/image-name.ts';
 import type { ImageName } from '../../../cluster/objects/image-name.ts';
 import { blobsOf, bytesOf } from '../../../cluster/objects/stored-images.ts';
@@ -18,7 +19,7 @@ import type { Post } from './store-client.ts';
 export interface Push {
   /** Each has a tag. */
   readonly names: readonly [ImageName, ...ImageName[]];
-  readonly builds: readonly Build[];
+  readonly builds: readonly (Build & { readonly manifests?: readonly string[] })[];
   read(blob: ImageBlob): Chunks;
   /** Succeed with this many copies. By default, with as many as the nodes that are up can hold. */
   readonly copiesMin?: number | undefined;
@@ -64,8 +65,11 @@ async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
   const uploadedTo = await upload(post, path, push);
   const builds = push.builds.map(({ platform, config, layers }) => ({ platform, config, layers }));
   const image = await awaitCopies(post, await post<PushedImage>(path, { builds, uploadedTo } satisfies NewImage), push);
+  const manifests = [...new Set(push.builds.flatMap((build) => build.manifests ?? []))]
+    .filter((text) => text.length <= imageStoreLimits.manifestLengthMax)
+    .slice(0, imageStoreLimits.manifestsMax);
   for (const { repository, tag } of push.names)
-    await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`);
+    await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`, { manifests });
   return image;
 }
 

@@ -11,7 +11,7 @@ import type { ImageBlob } from '../../../../cluster/objects/stored-images.ts';
 import { mebibytes } from '../../../../cluster/objects/volume-files.ts';
 import { isDiskFull } from '../../../host/room.ts';
 import { createStartQueue } from '../../shared/start-queue.ts';
-import { DamagedData, decompressed, drain, isDamage, verified } from './streams.ts';
+import { DamagedData, drain, expanded, isDamage, verified } from './streams.ts';
 import type { Chunks } from './streams.ts';
 import { draftName, openScratch, readRange } from './tar-file.ts';
 
@@ -87,7 +87,7 @@ export class Blobs {
       const file = await open(draft, 'wx', 0o600);
       try {
         // zstd adds under 1% to data that it can't compress.
-        await drain(verified(decompressed(this.#saving(data, file, blob.size * 1.01 + 1024), 'zstd'), blob));
+        await drain(verified(expanded(this.#saving(data, file, blob.size * 1.01 + 1024)), blob));
         await this.#syncs(() => file.sync());
       } finally {
         await file.close();
@@ -120,7 +120,7 @@ export class Blobs {
   /** Uncompressed and verified. */
   async *read(blob: ImageBlob): AsyncGenerator<Buffer> {
     try {
-      yield* verified(decompressed(this.#readFile(blob), 'zstd'), blob);
+      yield* verified(expanded(this.#readFile(blob)), blob);
       this.#verifiedAtMs.set(blobId(blob), Date.now());
     } catch (error) {
       if (isDamage(error) || (error as NodeJS.ErrnoException).code === 'EIO') {

@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { hexOfDigest, isSha256 } from '../../../../cluster/objects/image-name.ts';
+import { anyArchitecture } from '../../../../cluster/objects/stored-images.ts';
 import type { Build, ImageBlob } from '../../../../cluster/objects/stored-images.ts';
 import { compressionOf, decompressed, digestOf, verified } from './streams.ts';
 import type { Chunks, Compression } from './streams.ts';
@@ -26,6 +27,8 @@ export interface ArchivedImage {
 export interface ArchivedBuild extends Build {
   /** The verified digests that lead to it: those of its indexes, its manifest and its configuration. */
   readonly digests: readonly string[];
+  /** The texts of those indexes and of that manifest. */
+  readonly manifests: readonly string[];
 }
 
 const { documentBytesMax, layersMax, layerBytesMax } = imageStoreLimits;
@@ -49,7 +52,7 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
   async function buildOf(
     config: Document,
     layers: readonly (TarEntry | null)[],
-    above: readonly string[],
+    above: readonly Document[],
   ): Promise<ArchivedBuild[]> {
     const { platform, layerDigests } = readConfig(config.value);
     if (layers.length !== layerDigests.length) {
@@ -67,22 +70,27 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
     for (const { digest, entry } of entries) if (!contents.has(digest)) contents.set(digest, await measure(entry));
     const blob = (digest: string): ImageBlob => ({ digest, size: contents.get(digest)?.size ?? 0 });
     return [
-      { platform, config: blob(config.digest), layers: layerDigests.map(blob), digests: [...above, config.digest] },
+      {
+        platform,
+        config: blob(config.digest),
+        layers: layerDigests.map(blob),
+        digests: [...above, config].map(({ digest }) => digest),
+        manifests: above.map(({ text }) => text),
+      },
     ];
   }
 
   /** An index may name platforms whose data was never pulled. Those are left out. */
-  async function buildsAt(descriptor: unknown, above: readonly string[]): Promise<ArchivedBuild[]> {
+  async function buildsAt(descriptor: unknown, above: readonly Document[]): Promise<ArchivedBuild[]> {
     manifests += 1;
     if (above.length > depthMax || manifests > manifestsMax) throw new Error('its index has too many manifests');
     const manifest = await documentAt(descriptor);
     if (manifest === null) return [];
-    const path = [...above, manifest.digest],
+    const path = [...above, manifest],
       builds: ArchivedBuild[] = [];
     for (const inner of listAt(manifest.value, 'manifests')) builds.push(...(await buildsAt(inner, path)));
     const config = await documentAt(at(manifest.value, 'config'));
-    // Attestations and signatures are stored as manifests too.
-    if (config === null || ['', 'unknown'].includes(textAt(config.value, 'os'))) return builds;
+    if (config === null || !isImage(manifest.value, config.value)) return builds;
     return buildOf(
       config,
       listAt(manifest.value, 'layers').map((layer) => blobEntry(textAt(layer, 'digest'))),
@@ -147,12 +155,23 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
   };
 }
 
-export function readConfig(config: unknown): { platform: string; layerDigests: string[] } {
+/** Attestations and signatures are stored as manifests too. */
+function isImage(manifest: unknown, config: unknown): boolean {
   const os = textAt(config, 'os'),
-    architecture = textAt(config, 'architecture'),
+    layers = listAt(manifest, 'layers');
+  if (os !== '') return os !== 'unknown';
+  return (
+    listAt(config, 'rootfs.diff_ids').length > 0 && layers.every((layer) => /\.tar\b/.test(textAt(layer, 'mediaType')))
+  );
+}
+
+export function readConfig(config: unknown): { platform: string; layerDigests: string[] } {
+  // Engines run an image that names no platform.
+  const os = textAt(config, 'os') || 'linux',
+    architecture = textAt(config, 'architecture') || anyArchitecture,
     variant = textAt(config, 'variant');
   const layerDigests = listAt(config, 'rootfs.diff_ids');
-  if (os === '' || architecture === '') throw new Error("the image's configuration names no platform");
+  if (at(config, 'rootfs') === undefined) throw new Error("the image's configuration has no rootfs");
   if (layerDigests.length > layersMax) throw new Error(`the image has more than ${layersMax} layers`);
   if (!layerDigests.every((digest): digest is string => typeof digest === 'string' && isSha256(digest))) {
     throw new Error("the image's configuration has a layer without a sha256 digest");
@@ -166,14 +185,16 @@ export function readConfig(config: unknown): { platform: string; layerDigests: s
 interface Document {
   readonly entry: TarEntry;
   readonly digest: string;
+  readonly text: string;
   readonly value: unknown;
 }
 
 async function readDocument(entry: TarEntry, name: string): Promise<Document> {
   if (entry.size > documentBytesMax) throw new Error(`${name} is larger than ${documentBytesMax / 2 ** 20} MiB`);
-  const bytes = await buffer(entry.read());
+  const bytes = await buffer(entry.read()),
+    text = bytes.toString();
   try {
-    return { entry, digest: digestOf(bytes), value: JSON.parse(bytes.toString()) };
+    return { entry, digest: digestOf(bytes), text, value: JSON.parse(text) };
   } catch {
     throw new Error(`${name} is not valid JSON`);
   }

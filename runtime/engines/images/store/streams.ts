@@ -6,6 +6,7 @@ import type { Transform } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { createGunzip, createZstdCompress, createZstdDecompress } from 'node:zlib';
 import type { ImageBlob } from '../../../../cluster/objects/stored-images.ts';
+import { cutAtFrames, startsZstd } from './zstd-frames.ts';
 
 export type Chunks = AsyncIterable<Buffer>;
 
@@ -38,9 +39,9 @@ export async function* verified(chunks: Chunks, { digest, size }: ImageBlob): As
 }
 
 /** An error on either side ends both, and reaches whoever reads the result, even if they begin later. */
-const through = (chunks: Chunks, transform: Transform): Chunks =>
+const through = (chunks: Chunks, transform: Transform, objectMode = false): Chunks =>
   pipeline(
-    Readable.from(chunks, { objectMode: false }),
+    Readable.from(chunks, { objectMode }),
     transform.on('error', () => undefined),
     () => undefined,
   );
@@ -49,16 +50,19 @@ export const compressed = (chunks: Chunks): Chunks => through(chunks, createZstd
 
 export type Compression = 'gzip' | 'zstd' | 'none';
 
+/** For the store's own blobs, which are one zstd frame each. */
+export const expanded = (chunks: Chunks): Chunks => through(chunks, createZstdDecompress({ chunkSize }));
+
 export function decompressed(chunks: Chunks, compression: Compression): Chunks {
-  return compression === 'none'
-    ? chunks
-    : through(chunks, (compression === 'gzip' ? createGunzip : createZstdDecompress)({ chunkSize }));
+  if (compression === 'none') return chunks;
+  if (compression === 'gzip') return through(chunks, createGunzip({ chunkSize }));
+  // As objects, the chunks are not joined again.
+  return through(cutAtFrames(chunks), createZstdDecompress({ chunkSize }), true);
 }
 
 /** Judged by the first four bytes. */
 export function compressionOf(head: Buffer): Compression {
-  const magic = head.toString('hex', 0, 4);
-  return magic.startsWith('1f8b08') ? 'gzip' : magic === '28b52ffd' ? 'zstd' : 'none';
+  return head.toString('hex', 0, 3) === '1f8b08' ? 'gzip' : startsZstd(head) ? 'zstd' : 'none';
 }
 
 /** Only the time spent waiting for the sender counts, not the time that the reader takes. */

@@ -1,5 +1,6 @@
 // The image store's routes, and what the leader and `shoal status` make of the records that they write.
 
+import { createHash } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { imageController } from '../../../../actors/leader/controllers/images/controller.ts';
@@ -8,10 +9,11 @@ import { handle } from '../../../../cluster/api/handle.ts';
 import { keyOf, newborn, resources } from '../../../../cluster/objects/objects.ts';
 import { imageKey } from '../../../../cluster/objects/stored-images.ts';
 import { imageApi, repositoryPath } from '../../../../cluster/protocol/image-store.ts';
-import { pushedImage } from '../../../../cluster/state/images.ts';
+import { aliasesIn, pushedImage } from '../../../../cluster/state/images.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
+import { ownSet } from '../../../../cluster/workers/own-set.ts';
 
 const admin = { name: 'admin', groups: ['system:masters'] },
   app = repositoryPath('docker.io/library/app');
@@ -125,6 +127,33 @@ test('an image that is short of copies is a problem, keeps its last node from le
     [ask('DELETE', app, 'tag=latest'), ask('DELETE', app, 'tag=latest&force'), get(state, imageKey(one))],
     [409, 200, null],
   );
+});
+
+test("a pod that pins a registry's digest gets the pushed image, if the manifests prove that it is the same", () => {
+  const { state, add, ask, push, collect } = world();
+  const digestOf = (text) => `sha256:${createHash('sha256').update(text).digest('hex')}`;
+  const [manifest, other] = [one, two].map((digest) => JSON.stringify({ config: { digest } }));
+  const index = JSON.stringify({ manifests: [{ digest: digestOf(manifest) }] }),
+    pinned = `app:1@${digestOf(index)}`;
+  push(one);
+  assert.is(ask('POST', app, `digest=${one}&tag=latest`, { body: { manifests: [index, manifest, other, '{'] } }), 200);
+  for (const image of [pinned, `app@${digestOf(manifest)}`]) assert.is(pushedImage(state, image)?.digest, one, image);
+  for (const image of [`app@${digestOf(other)}`, `db@${digestOf(index)}`])
+    assert.is(pushedImage(state, image), null, image);
+
+  const pod = {
+    metadata: { namespace: 'default', name: 'p' },
+    spec: { nodeName: 'w', containers: [{ image: pinned }] },
+  };
+  add(resources.pods, pod);
+  assert.ok(ownSet(state, 'w', []).get(imageKey(one)), "the pod's worker gets the record");
+  push(two);
+  collect(1e9);
+  assert.is(pushedImage(state, pinned)?.digest, one, 'the pod keeps the image after its tag has moved');
+  place(state, keyOf(resources.pods, pod), null);
+  collect(1e9);
+  push(two);
+  assert.equal(aliasesIn(state), []);
 });
 
 test.run();

@@ -4,20 +4,39 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { buildFor } from '../../../../../cluster/objects/stored-images.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { openArchive } from '../../../../../runtime/admin/images/source.ts';
-import { digestOf } from '../../../../../runtime/engines/images/store/streams.ts';
+import { readConfig } from '../../../../../runtime/engines/images/store/read-archive.ts';
+import { decompressed, digestOf } from '../../../../../runtime/engines/images/store/streams.ts';
 import { writeArchive } from '../../../../../runtime/engines/images/store/write-archive.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-archives-')),
   path = join(dir, 'image.tar');
 const json = (value) => Buffer.from(JSON.stringify(value)),
   hex = (data) => digestOf(data).slice(7);
-const compress = (random, data) => [(same) => same, gzipSync, zstdCompressSync][random.below(3)](data);
+const compress = (random, data) =>
+  [(same) => same, gzipSync, zstdCompressSync, (all) => frames(random, all)][random.below(4)](data);
+
+/** As pzstd and zstd:chunked write them: with skippable frames between. */
+function frames(random, data) {
+  const parts = [];
+  for (let at = 0; at < data.length;) {
+    const skipped = random.below(3),
+      params = {
+        [constants.ZSTD_c_checksumFlag]: random.below(2),
+        [constants.ZSTD_c_contentSizeFlag]: random.below(2),
+      };
+    if (random.chance(1, 2))
+      parts.push(Buffer.from([0x50 + random.below(16), 0x2a, 0x4d, 0x18, skipped, 0, 0, 0]), Buffer.alloc(skipped));
+    parts.push(zstdCompressSync(data.subarray(at, (at += random.between(1, data.length))), { params }));
+  }
+  return Buffer.concat(parts);
+}
 const name = 'example.com/app:1';
 
 function randomImage(random) {
@@ -114,6 +133,34 @@ test('a cut or a changed byte gives an error or the original image', async () =>
     else assert.equal(found.image, image, `seed ${seed}`);
   }
   assert.ok(refused > 40);
+});
+
+test('zstd frames are read whole, wherever the chunks end', async () => {
+  for (let seed = 0; seed < 40; seed++) {
+    const random = createRandom(seed),
+      noise = Buffer.from(Array.from({ length: random.between(1, 500) }, () => random.below(256)));
+    const data = Buffer.concat([noise, Buffer.alloc(random.below(2) * 400_000, 7)]),
+      bytes = frames(random, data);
+    async function* chunks() {
+      for (let at = 0; at < bytes.length;) yield bytes.subarray(at, (at += random.between(1, 40)));
+      yield Buffer.alloc(random.below(2) * 512);
+    }
+    assert.ok(data.equals(await buffer(decompressed(chunks(), 'zstd'))), `seed ${seed}`);
+  }
+});
+
+test('a node takes the builds that its engine runs, and the best of them', () => {
+  const chosen = (node, ...architectures) =>
+    buildFor(
+      architectures.map((architecture) => readConfig({ architecture, rootfs: {} })),
+      node,
+    )?.platform;
+  assert.is(chosen('amd64', '386', 'amd64'), 'linux/amd64');
+  assert.is(chosen('amd64', '386', 'x86_64'), 'linux/x86_64');
+  assert.is(chosen('amd64', '386', 'arm64'), 'linux/386');
+  assert.is(chosen('arm64', 'aarch64', 'arm'), 'linux/aarch64');
+  assert.is(chosen('arm64', ''), 'linux/any');
+  assert.is(chosen('arm64', 'x86_64', '386'), undefined);
 });
 
 test('what is no image archive is named', async () => {
