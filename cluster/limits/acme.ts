@@ -15,6 +15,8 @@ export const acmeLimits = {
   duplicates: { max: 3, windowMs: 7 * dayMs },
   /** Failed orders that name one host. Let's Encrypt allows 5. */
   failuresOfName: { max: 2, windowMs: hourMs },
+  /** An authority gives two requests for the same names one order, and only one of them can have the certificate. */
+  openDuplicates: { max: 1, windowMs: 10 * minuteMs },
   /** The pause after a failed order. Let's Encrypt suspends a name that fails more than once a day for long. */
   backoffMsMin: 15 * minuteMs,
   backoffMsMax: dayMs,
@@ -48,7 +50,7 @@ export const acmeLimits = {
   checkMs: 3_000,
   /** Proxies that are asked for the challenge before an order. */
   checkedProxiesMax: 16,
-  /** The newest of an account's orders that are searched for one whose URL was lost. */
+  /** Pages of an account's list of orders, and orders at its end, that are searched for one whose URL was lost. */
   searchedOrdersMax: 30,
   /** Bytes of an authority's answer, and characters of its error that are kept. */
   answerBytesMax: 64 * 1024,

@@ -126,6 +126,13 @@ function contract(title, start) {
     assert.is((await step({ type: 'inspect', url: `${url}9` })).type, 'refused');
   });
 
+  test('an order is found again among many', async () => {
+    const create = (n) => step({ type: 'create', names: [`site-${n}.example.test`] });
+    for (let n = 0; n < 6; n++) await create(n);
+    const before = rig.orders();
+    assert.equal([(await create(5)).type, rig.orders()], ['order', before]);
+  });
+
   test('the check finds a name without an address, and a proxy without the answer', async () => {
     const proxies = [{ node: 'a', ip: rig.address, port: rig.httpPort }];
     const check = (name) =>

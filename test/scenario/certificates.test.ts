@@ -189,6 +189,16 @@ test("a user's own certificate is a problem only when it is about to expire", ()
   assert.match(problems()[0].message, /default\/old for old.example.com .* expires at 2026-01-30T.* Replace it/);
 });
 
+test('two Secrets for one host take turns, so neither order fails', () => {
+  const { acme, ask, issued } = cluster();
+  for (const name of ['shop', 'twin']) ask(name, { rules: [{ host: 'shop.example.com' }] });
+  for (const name of ['shop', 'twin']) issued(name);
+  assert.equal(
+    acme.orders.map(({ status }) => status),
+    ['valid', 'valid'],
+  );
+});
+
 test('no number of Ingresses and no deleted Secret takes orders past the limits', () => {
   const { scene, acme, call, ask, issued, problem } = cluster();
   acme.lifetimeMs = 90 * 86_400_000;

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { addressesOf, install, obstacleOf, uninstall } from '../../runtime/cli/ingress/installation.ts';
+import { addressesOf, install, installedAcme, obstacleOf, uninstall } from '../../runtime/cli/ingress/installation.ts';
 import { clusterScoped, defaultClassAnnotation, ingressClass } from '../../runtime/cli/ingress/manifest.ts';
 import { withRestored } from '../../sim/rehearse/restore.ts';
 import { fromScenario } from '../../sim/rehearse/sources.ts';
@@ -54,6 +54,16 @@ test("it leaves another controller's class and ports alone", () =>
     assert.is((await client.create(ingress)).spec.ingressClassName, 'other');
     await sleep(1_000);
     assert.match(await obstacleOf(client), 'port 80/TCP on the nodes is used by Service default/other');
+  }));
+
+test('certificates are turned on, changed and turned off', () =>
+  withRestored(snapshot, async ({ client, sleep }) => {
+    const acme = { email: 'you@example.com', directory: 'https://acme.test/dir' };
+    for (const settings of [{ ...acme, resolver: '10.0.0.53' }, acme, null]) {
+      await install(client, { ...options, acme: settings });
+      for (let n = 0; n < 200 && (await obstacleOf(client)) !== null; n++) await sleep(250);
+      assert.equal([await obstacleOf(client), await installedAcme(client)], [null, settings ?? undefined]);
+    }
   }));
 
 test.run();

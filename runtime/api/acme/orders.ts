@@ -70,10 +70,20 @@ const orderAt = (client: Client, url: string): Promise<Order> => client.getOrder
 
 /** Finds an order whose URL was lost with a leader. Let's Encrypt returns that order by itself when asked for another. */
 async function unfinishedOrder({ client, ordersUrl }: Session, names: readonly string[]): Promise<Order | null> {
-  // The library has no call for the list, which is fetched like an order. An authority may refuse it, or page it.
-  const listed = ordersUrl === '' ? null : await orderAt(client, ordersUrl).catch(() => null);
-  for (const url of textsAt(listed, 'orders').slice(-acmeLimits.searchedOrdersMax).reverse()) {
-    const order = await orderAt(client, url).catch(() => null);
+  const read = (url: string): Promise<Order | null> =>
+    orderAt(client, url).catch((error: unknown) => {
+      if (error instanceof AuthorityError && [403, 404, 405, 501].includes(error.status)) return null;
+      throw error;
+    });
+  const urls: string[] = [];
+  // The library has no call for the list, but its pages are fetched like orders.
+  for (let next = ordersUrl, pages = 0; next !== '' && pages < acmeLimits.searchedOrdersMax; pages++) {
+    const page = await read(next);
+    urls.push(...textsAt(page, 'orders'));
+    next = textAt(page, 'nextPage');
+  }
+  for (const url of urls.slice(-acmeLimits.searchedOrdersMax).reverse()) {
+    const order = await read(url);
     const ordered = order?.identifiers.map(({ value }) => value).sort();
     if (ordered?.join() === names.join() && (order?.status === 'pending' || order?.status === 'ready')) return order;
   }

@@ -38,5 +38,8 @@ acme.axios.defaults.adapter = async (config) => {
   if (status >= 400 && !textAt(data, 'type').endsWith(':badNonce')) {
     throw new AuthorityError(status, textAt(data, 'detail'), headers['retry-after']);
   }
+  // The library hands on only the body.
+  const nextPage = /<([^>]+)>;\s*rel="?next\b/.exec(String(headers['link']))?.[1];
+  if (nextPage !== undefined && typeof data === 'object') Object.assign(data ?? {}, { nextPage });
   return { status, statusText: '', headers: headers as Record<string, string>, data, config };
 };

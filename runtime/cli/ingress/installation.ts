@@ -17,6 +17,7 @@ import {
   ingressManifest,
   ingressService,
   managedByLabel,
+  routesConfigMap,
 } from './manifest.ts';
 import type { ManifestOptions } from './manifest.ts';
 
@@ -72,6 +73,12 @@ export async function obstacleOf(client: Client): Promise<string | null> {
   const { status } = (await client.get<Service>(ingressService)) ?? {};
   if ((status?.loadBalancer?.ingress ?? []).length === 0) {
     return conditionOf(status?.conditions, 'shoal.dev/LoadBalancerReady')?.message ?? 'the Service has no address';
+  }
+  if (
+    (await installedAcme(client)) !== undefined &&
+    (await client.get<ConfigMap>(routesConfigMap))?.data === undefined
+  ) {
+    return 'the leader has not taken up the ACME settings, which needs this release on every member';
   }
   const set = await client.get<DaemonSet>(ingressDaemonSet);
   const { items: nodes } = await client.list<Node>({ apiVersion: 'v1', kind: 'Node' });

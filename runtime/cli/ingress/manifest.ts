@@ -36,6 +36,7 @@ export const acmeConfigMap = {
   kind: 'ConfigMap',
   metadata: { ...metadata, name: ingressNames.settings },
 };
+export const routesConfigMap = { ...acmeConfigMap, metadata: { ...metadata, name: ingressNames.routes } };
 const routesPath = '/etc/shoal-routes';
 const role = { apiVersion: `${rbac}/v1`, kind: 'ClusterRole', metadata: clusterWide };
 const binding = { ...role, kind: 'ClusterRoleBinding' };
@@ -80,12 +81,7 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
         ],
       },
     },
-    ...(options.acme
-      ? [
-          { ...acmeConfigMap, data: options.acme },
-          { ...acmeConfigMap, metadata: { ...metadata, name: ingressNames.routes } },
-        ]
-      : []),
+    ...(options.acme ? [{ ...acmeConfigMap, data: options.acme }, routesConfigMap] : []),
     {
       ...ingressDaemonSet,
       spec: {

@@ -26,6 +26,20 @@ export const networkMutants: readonly Mutant[] = [
     draw: { classes: ['crash', 'containers'], chaosOnly: true },
   },
   {
+    name: 'own-certificate-overwritten',
+    area: 'controllers',
+    oracle: 'certificates-as-told',
+    what: "the leader stores a certificate in a user's own Secret",
+    edits: [
+      {
+        file: 'actors/leader/controllers/acme/controller.ts',
+        find: 'if (standing.secret !== null && standing.held === null) return null;',
+        replace: '',
+      },
+    ],
+    draw: { classes: ['crash'], chaosOnly: true, users: ['publisher'] },
+  },
+  {
     name: 'address-never-announced',
     area: 'controllers',
     oracle: 'addresses-float',

@@ -59,6 +59,11 @@ function limitsOn({ names, purpose }: Request): readonly Limit[] {
       counts: (order, ageMs) =>
         order.phase !== 'failed' && ageMs < (order.lifetimeMs ?? Infinity) && order.names.join() === names.join(),
     },
+    {
+      ...acmeLimits.openDuplicates,
+      what: 'order at a time for the same hosts',
+      counts: (order) => order.phase === 'open' && order.names.join() === names.join(),
+    },
     ...names.map((name) => ({
       ...acmeLimits.failuresOfName,
       what: `unsuccessful orders an hour for ${name}`,

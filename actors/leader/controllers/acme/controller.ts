@@ -9,7 +9,7 @@ import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/acme.ts
 import { dueAtMs } from '../../../../cluster/objects/acme-secret.ts';
 import { ingresses, ingressNames } from '../../../../cluster/objects/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import type { Service } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
 import {
   acmeAccountKey,
   acmeSettingsKey,
@@ -54,7 +54,7 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
     const { resource, namespace, name } = splitKey(key);
     switch (resource) {
       case ingresses:
-        return [object, previous].some((each) => each !== null && asksForCertificates(each)) ? changedKeys(state) : [];
+        return requestOf(object) === (type === 'MODIFIED' ? requestOf(previous) : null) ? [] : changedKeys(state);
       case resources.namespaces:
         return object.metadata.deletionTimestamp === undefined ? [] : changedKeys(state);
       case resources.secrets:
@@ -96,6 +96,12 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
 
   return { name: 'acme', component: 'acme-controller', keysOf, allKeys, reconcile, forget: calls.forget };
 }
+
+/** Leaves out the status, which Traefik rewrites on all Ingresses whenever a node comes or goes. */
+const requestOf = (ingress: KubeObject | null): string | null =>
+  ingress !== null && asksForCertificates(ingress)
+    ? `${ingress.metadata.generation} ${ingress.metadata.deletionTimestamp}`
+    : null;
 
 function advance(situation: Situation, conversation: Conversation, context: ReconcileContext): Reconciliation {
   const waitMs = conversation.waitMs();

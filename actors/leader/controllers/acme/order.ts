@@ -6,6 +6,7 @@
 
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import type { AcmeAccount, AcmeOrder, AcmeSettings } from '../../../../cluster/objects/acme.ts';
+import { whenLeft } from '../../../../cluster/objects/acme-secret.ts';
 import type { AcmeCall, AcmeReply, CheckCall, OrderStep } from '../../../../cluster/ports/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
 import { budgetObstacle } from './budget.ts';
@@ -116,9 +117,13 @@ function check({ wanted, settings, account, proxies, addresses }: Situation): De
  * A foreign address is no reason to wait. It may be a router's, and only a client outside can tell whether that
  * forwards to the cluster.
  */
-function failedCheck({ addresses }: Situation, { missing, unanswered }: Reply<'checked'>): Decision | null {
+function failedCheck(
+  { addresses, held, nowWallMs }: Situation,
+  { missing, unanswered }: Reply<'checked'>,
+): Decision | null {
   if (missing !== null) return { do: 'wait', obstacle: `${missing} has no address in DNS. ${dnsFix(addresses)}` };
-  if (unanswered === null) return null;
+  // One broken node must not make a certificate expire.
+  if (unanswered === null || (held !== null && whenLeft(held, acmeLimits.warningShare) <= nowWallMs)) return null;
   const obstacle = `Traefik on ${unanswered.node} doesn't answer the challenge: ${unanswered.detail}. ${seeTraefik}`;
   return { do: 'wait', obstacle, mayPass: true };
 }

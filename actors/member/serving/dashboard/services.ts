@@ -1,6 +1,6 @@
 // Summarizes Services and Ingresses, and says why one leads nowhere.
 
-import { objectKey, resourceName } from '../../../../cluster/ids.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
 import { at, listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
@@ -12,8 +12,6 @@ import type { State } from '../../../../cluster/state/state.ts';
 
 /** Whether the user may list a resource in the object's namespace. */
 type MayList = (resource: ResourceName) => boolean;
-
-export const ingresses = resourceName('networking.k8s.io/ingresses');
 
 export function serviceView(state: State, service: Service, mayList: MayList): ServiceView {
   const {

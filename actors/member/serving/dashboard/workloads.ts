@@ -26,7 +26,8 @@ import { attempt } from '../../../core/supervisor.ts';
 import { jobOutcome, podCause, workloadCause } from './causes.ts';
 import { claimView } from './claims.ts';
 import { rowsOf } from './rows.ts';
-import { ingresses, ingressView, serviceView } from './services.ts';
+import { ingresses } from '../../../../cluster/objects/ingress.ts';
+import { ingressView, serviceView } from './services.ts';
 
 /** An empty namespace stands for all of them. */
 export type MayList = (resource: ResourceName, namespace: string) => boolean;
