@@ -9,12 +9,11 @@ import type { PeerServices } from '../../../core/services.ts';
 export interface Conversation {
   /** It stays until the next call or pause, so that a write that was lost is decided again. */
   readonly reply: AcmeReply | null;
-  readonly pauses: number;
   /** How long until the next step. Infinite while a call is under way. */
   waitMs(): number;
   call(call: AcmeCall, replied: () => void): void;
-  /** Drops the reply. Each pause is longer than the last. */
-  pause(atLeastMs?: number): void;
+  /** Drops the reply. Each pause is longer than the last for the same cause. Returns how many there have been. */
+  pause(cause: string, atLeastMs?: number): number;
 }
 
 export interface Calls {
@@ -45,10 +44,10 @@ export function createCalls(services: PeerServices): Calls {
   }
 
   function begin(key: string): Conversation {
+    const pauses = new Map<string, number>();
     let resumeAtMs = 0;
     const conversation = {
       reply: null as AcmeReply | null,
-      pauses: 0,
       waitMs: () => Math.max(0, resumeAtMs - services.nowMs()),
       call(call: AcmeCall, replied: () => void) {
         resumeAtMs = Infinity;
@@ -60,11 +59,13 @@ export function createCalls(services: PeerServices): Calls {
         queued.set(key, { call, done });
         startQueued();
       },
-      pause(atLeastMs = 0) {
+      pause(cause: string, atLeastMs = 0) {
         const { pollMsMin, pollMsMax } = acmeLimits;
         conversation.reply = null;
-        conversation.pauses += 1;
-        resumeAtMs = services.nowMs() + Math.max(atLeastMs, backoffMs(conversation.pauses, pollMsMin, pollMsMax));
+        const count = (pauses.get(cause) ?? 0) + 1;
+        pauses.set(cause, count);
+        resumeAtMs = services.nowMs() + Math.max(atLeastMs, backoffMs(count, pollMsMin, pollMsMax));
+        return count;
       },
     };
     return conversation;

@@ -112,9 +112,9 @@ function advance(situation: Situation, conversation: Conversation, context: Reco
     return nothing;
   }
   if (decision.do !== 'wait') return { steps: [stepFor(situation, decision, context)] };
-  const { obstacle, mayPass, atLeastMs } = decision;
-  conversation.pause(atLeastMs);
-  const isQuiet = mayPass === true && conversation.pauses <= acmeLimits.quietTriesMax;
+  const { obstacle, passing, atLeastMs } = decision,
+    pauses = conversation.pause(passing ?? 'lasting', atLeastMs);
+  const isQuiet = passing !== undefined && pauses <= acmeLimits.quietTriesMax;
   const ops = isQuiet ? [] : note(situation, { obstacle }, context);
   if (ops.length === 0) return { steps: [], requeueAfterMs: conversation.waitMs() };
   return {

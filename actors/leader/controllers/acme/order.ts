@@ -29,11 +29,11 @@ type Reply<Type> = Extract<AcmeReply, { type: Type }>;
 
 export type Decision =
   | { readonly do: 'call'; readonly call: AcmeCall }
-  /** An obstacle that `mayPass` is reported only if it lasts. */
+  /** An obstacle of a `passing` kind is reported only if it lasts. */
   | {
       readonly do: 'wait';
       readonly obstacle?: string;
-      readonly mayPass?: true;
+      readonly passing?: 'outage' | 'proxy' | 'validating' | 'processing';
       readonly atLeastMs?: number | undefined;
     }
   | ({ readonly do: 'open' } & Pick<AcmeOrder, 'purpose' | 'foreignAddresses'>)
@@ -45,7 +45,7 @@ export function decide(situation: Situation, reply: AcmeReply | null): Decision 
   const { order, settings } = situation;
   if (reply?.type === 'unavailable') {
     const obstacle = `${settings.directory} is unavailable: ${reply.detail}. Check that the members can reach it.`;
-    return { do: 'wait', obstacle, mayPass: true, atLeastMs: reply.retryAfterMs };
+    return { do: 'wait', obstacle, passing: 'outage', atLeastMs: reply.retryAfterMs };
   }
   return order === null ? beforeOrder(situation, reply) : duringOrder(situation, order, reply);
 }
@@ -99,7 +99,7 @@ function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | 
     case 'valid':
       return call({ type: 'download', url, names, key });
     default:
-      return { do: 'wait', obstacle: `The authority has not finished the order ${url} yet.`, mayPass: true };
+      return { do: 'wait', obstacle: `The authority has not finished the order ${url} yet.`, passing: reply.status };
   }
 }
 
@@ -107,7 +107,7 @@ const seeTraefik = 'See `kubectl -n shoal-ingress get all`, and run `shoal ingre
 
 function check({ wanted, settings, account, proxies, addresses }: Situation): Decision {
   if (proxies.length === 0 || addresses.length === 0) {
-    return { do: 'wait', obstacle: `Traefik is not serving port 80. ${seeTraefik}`, mayPass: true };
+    return { do: 'wait', obstacle: `Traefik is not serving port 80. ${seeTraefik}`, passing: 'proxy' };
   }
   const { thumbprint } = account;
   return { do: 'call', call: { type: 'check', names: wanted.names, resolver: settings.resolver, proxies, thumbprint } };
@@ -125,7 +125,7 @@ function failedCheck(
   // One broken node must not make a certificate expire.
   if (unanswered === null || (held !== null && whenLeft(held, acmeLimits.warningShare) <= nowWallMs)) return null;
   const obstacle = `Traefik on ${unanswered.node} doesn't answer the challenge: ${unanswered.detail}. ${seeTraefik}`;
-  return { do: 'wait', obstacle, mayPass: true };
+  return { do: 'wait', obstacle, passing: 'proxy' };
 }
 
 function refusalMessage({ addresses }: Situation, order: AcmeOrder, { of, detail }: Reply<'refused'>): string {
