@@ -11,7 +11,7 @@ import type { Mutant } from './mutant.ts';
 const name = process.env[mutantVariable] ?? '';
 if (name !== '') install(mutantNamed(name));
 
-function install(mutant: Mutant): void {
+export function install(mutant: Mutant): void {
   const sources = patchedSources(mutant);
   registerHooks({
     load(url, context, next) {

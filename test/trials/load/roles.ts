@@ -1,6 +1,7 @@
 // The process that `startRole` runs on a test host.
 
+import { consistencyClients } from '../consistency/clients.ts';
 import { trafficClient } from './traffic-load.ts';
 import { writer } from './write-load.ts';
 
-({ traffic: trafficClient, writer })[process.argv[2]]();
+({ traffic: trafficClient, writer, consistency: consistencyClients })[process.argv[2]]();
