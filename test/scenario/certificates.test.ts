@@ -54,16 +54,16 @@ function cluster(acmeSettings = { email: 'you@example.com', directory: 'https://
  * Runs one order. The leader dies after the `at`th thing that happens, which is the effect of a call or a write to the
  * order's record, and `delayMs` later. Returns how many things happened.
  */
-function orderWithKill({ scene, acme, chain, secret }, at, delayMs) {
+function orderWithKill({ scene, acme, chain, secret }, name, at, delayMs) {
   const { world } = scene,
-    old = chain(),
+    old = chain(name),
     ordersBefore = acme.orders.length;
   const versions = () => list(world.checker.history.state, acmeOrders).map(({ metadata }) => metadata.resourceVersion);
   const progress = () => `${acme.calls.length} ${Math.max(0, ...versions())}`;
   let count = 0;
-  for (; chain() === old; count++) {
+  for (; chain(name) === old; count++) {
     const before = progress();
-    scene.until('the next step', () => progress() !== before, acme.lifetimeMs);
+    scene.until('the next step', () => progress() !== before || chain(name) !== old, 60_000);
     if (count !== at) continue;
     scene.pass(delayMs);
     const { number } = scene.leader();
@@ -73,23 +73,24 @@ function orderWithKill({ scene, acme, chain, secret }, at, delayMs) {
   }
   const what = `with the leader killed ${delayMs} ms after step ${at}`;
   assert.is(acme.orders.length - ordersBefore, 1, `orders ${what}`);
-  assert.is(atob(secret().data['tls.key']), acme.orders.at(-1).key, `the Secret's key ${what}`);
+  assert.is(atob(secret(name).data['tls.key']), acme.orders.at(-1).key, `the Secret's key ${what}`);
   return count;
 }
 
 test('one order issues a certificate and one renews it, at whichever step the leader is killed', () => {
-  let runs = 0;
   // Before the reply to a call arrives, and just as the leader acts on it.
   for (const delayMs of [0, 100]) {
-    for (let at = 0, steps = Infinity; at < steps; at++, runs++) {
-      const rig = cluster();
-      rig.acme.lifetimeMs = 60_000;
-      rig.ask();
-      const counts = [orderWithKill(rig, at, delayMs), orderWithKill(rig, at, delayMs)];
-      if (counts.every((count) => count <= at + 1)) steps = at;
+    const rig = cluster();
+    rig.acme.lifetimeMs = 24_000;
+    let at = 0;
+    for (let steps = Infinity; at < steps; at++) {
+      const name = `site-${at}`;
+      rig.ask(name);
+      steps = Math.max(orderWithKill(rig, name, at, delayMs), orderWithKill(rig, name, at, delayMs));
+      accepted(rig.call('DELETE', `${ingresses}/${name}`), 200);
     }
+    assert.ok(at >= 12, `an order had only ${at} steps`);
   }
-  assert.ok(runs >= 24, `only ${runs} runs`);
 });
 
 test('the redirect follows the certificate, and a new host gets into it', () => {

@@ -14,7 +14,7 @@ import { startPebble } from './acme/pebble.ts';
 import { makeTraefik } from './acme/traefik.ts';
 
 const virtualIP = '10.88.0.100',
-  lifetimeSeconds = 300;
+  lifetimeSeconds = 210;
 /** In the order in which successive leaders reach them. */
 const steps = {
   'create the order': '/order-plz',
@@ -101,7 +101,6 @@ async function tryWrongDomains() {
   await served('blog', ['192.0.2.1']);
   assert.match(await curl('https://blog.example.test/', virtualIP), 'Hello from hello-');
   rows.push(['a wrong record, then a router without hairpin NAT', 0, pebble.orders() - before]);
-  await first.kubectl('delete', 'ingress', 'blog');
 }
 
 async function tryPlainHttp() {
@@ -147,6 +146,7 @@ try {
   await tryPlainHttp();
   await addRange();
   await killAtEachStep('renewal', () => undefined, serial);
+  await first.kubectl('delete', 'ingress', 'shop');
   await tryWrongDomains();
   say(await shoal('status'));
 } catch (error) {
