@@ -10,6 +10,7 @@ import { createLeaseAges } from './node/lease-ages.ts';
 export interface Leadership {
   /** The term in which this peer leads, or null if it doesn't. */
   lead(term: Term | null): void;
+  term(): Term | null;
   applied(applied: readonly Applied[]): void;
   /** Gossip has news of a member: a new status or a heartbeat. */
   liveness(peer: PeerId): void;
@@ -32,6 +33,7 @@ export function createLeadership(services: PeerServices, changed: (term: Term | 
       current = { term, actors: createLeaderActors(services, term, leaseAges) };
       changed(term);
     },
+    term: () => current?.term ?? null,
     applied(applied) {
       for (const { changes } of applied) leaseAges.changes(changes);
       current?.actors.changes(applied.flatMap(({ changes }) => changes));

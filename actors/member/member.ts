@@ -16,6 +16,7 @@ import { createMemberDispatcher, routeStream } from './dispatch.ts';
 import { createFounding } from './membership/founding.ts';
 import { createMembership } from './membership/membership.ts';
 import type { Membership } from './membership/membership.ts';
+import { createNotifier } from './notifier/notifier.ts';
 import { createCatchUp } from './replication/catch-up.ts';
 import { createReplication } from './replication/replication.ts';
 import type { Replication } from './replication/replication.ts';
@@ -43,6 +44,7 @@ export function createPeer(
       agents.applied(applied);
       leadership.applied(applied);
       agents.reviewReadiness();
+      notifier.stateChanged();
     },
     replaced(changes) {
       api.replaced();
@@ -50,6 +52,7 @@ export function createPeer(
       leadership.lead(null);
       workers.replaced(changes);
       agents.replaced(changes);
+      notifier.stateChanged();
     },
     leading: (term) => leadership.lead(term),
     liveness,
@@ -118,6 +121,10 @@ export function createPeer(
     runtimeMetrics: runtime.families, paths: agents.paths, leaderFigures: leadership.figures,
     findings: health.findings, worker: workers.get, liveness: services.liveness,
   });
+  const notifier = createNotifier(services, {
+    status: api.fullStatus, hasLeader: replication.hasLeader, leadingTerm: leadership.term,
+    disk: ports.disk, facts: recovery.facts,
+  });
   const catchUp = createCatchUp(core, replication, {
     isolated() {
       lifecycle({ type: 'isolated' });
@@ -146,6 +153,7 @@ export function createPeer(
     else return stop('this peer is not a member of a cluster; use `shoal join`');
     workers.start();
     replication.start();
+    notifier.stateChanged();
     if (isMember) catchUp.start();
     // A log that is not caught up may list only members that are gone by now. Joining again gets a current list.
     if (!isMember || !replication.log.isCaughtUp()) membership.joining.start();

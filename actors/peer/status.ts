@@ -104,11 +104,17 @@ export interface Problem {
     | 'BadSetting'
     | 'FloatingIP'
     | 'Paused'
+    | 'CrashLoop'
+    | 'NoReadyPod'
+    | 'RolloutStuck'
+    | 'NotificationFailed'
     | 'ClockSkew';
   /** What has the problem: `cluster`, `node/NAME`, `deployment/NAMESPACE/NAME`. */
   readonly subject: string;
   /** The cause, and what to do about it. */
   readonly message: string;
+  /** Set if only those who may list the pods of this namespace should see it. */
+  readonly namespace?: string;
 }
 
 export interface FloatingIpStatus {

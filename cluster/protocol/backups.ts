@@ -22,6 +22,8 @@ export interface BackupPlan {
   readonly nodes: readonly { readonly name: string; readonly isReady: boolean }[];
   /** The pushed images that pods and workloads use. */
   readonly images: readonly PlannedImage[];
+  /** What a backup should hold but can't, and why. */
+  readonly leftOut?: readonly string[];
 }
 
 export interface PlannedImage {

@@ -57,6 +57,7 @@ export async function save(file: string, flags: SaveFlags): Promise<void> {
         `${withoutCredentials(contents.location)}. A restore needs both.`;
   for (const name of imageNames(contents)) console.log(`Saved image ${name}.`);
   console.log(`Saved ${objects} objects at revision ${revision} to ${file}.\n${note}`);
+  for (const why of contents?.missing ?? []) console.error(`Warning: the backup is incomplete: ${why}.`);
 }
 
 async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {

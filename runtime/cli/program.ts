@@ -19,6 +19,7 @@ import { addHostCommands } from './host-commands.ts';
 import { addImageCommands } from './image.ts';
 import { addIngress } from './ingress.ts';
 import type { LeaveFlags } from './leave.ts';
+import { addNotify } from './notify.ts';
 import { addRehearse } from './rehearse.ts';
 import { addNetworkFlags } from './network-flags.ts';
 import type { ResetFlags } from './reset.ts';
@@ -158,6 +159,8 @@ clientFlags(program.command('status').description(
   'show the members, the leader, and how many failures the cluster can survive')
   .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text')))
   .action(lazy(async () => (await import('./status.ts')).status));
+
+clientFlags(addNotify(program));
 
 clientFlags(program.command('dashboard').description('open the dashboard in a browser, signed in with your kubeconfig')
   .option('--port <port>', 'the port to use on 127.0.0.1 (default: 6480, or a free one)', port)

@@ -55,6 +55,10 @@ export const consensusLines: Readonly<Record<string, Wording>> = {
       'Look for other programs that use this disk, or move the data directory to a faster one',
   ],
   'clock/skewed': ({ difference, fix }) => ['warn', `the ${difference}. ${fix}`],
+  'notifier/failed': ({ receiver, failure }) => [
+    'warn',
+    `a call to the ${receiver} failed and will be retried: ${failure}`,
+  ],
   'clock/agrees': ({ name }) => ['info', `the clock of ${name} agrees with this node's again`],
 };
 

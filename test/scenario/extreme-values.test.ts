@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { podCause } from '../../actors/member/serving/dashboard/causes.ts';
+import { podCause } from '../../actors/member/status/causes.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import { collectionOf, pathOf, startCluster, worker } from '../extremes/cluster.ts';
 import { configMap, env, labels, object, pod, podSpec, secret, selector } from '../extremes/pods.ts';

@@ -12,6 +12,9 @@ import type { SubmitOutcome } from '../../core/services.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
+import { notifyTestPath } from '../../../cluster/objects/notifications.ts';
+import type { Caller } from '../notifier/calls.ts';
+import { serveTestCall } from '../notifier/test-call.ts';
 import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
 import { rotateTokenKeys } from './rotation.ts';
 import { lastImageCopyOn } from '../status/image-problems.ts';
@@ -32,6 +35,7 @@ import { workerNamed, workersIn } from '../../../cluster/state/workers.ts';
 
 export interface AdminHooks {
   status(): PeerStatus;
+  readonly callouts?: Caller['callouts'];
   members(): readonly LogMember[];
   remove(peer: PeerId): void;
   /** The log goes on with these members, this peer their only voter. */
@@ -148,6 +152,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       rotateCertificates(core, hooks, objectIn(request.body), respond);
     } else if (request.path === '/shoal/v1/upgrade' && request.method === 'POST') {
       setUpgradeMode(core, hooks, objectIn(request.body)?.['mode'], respond);
+    } else if (request.path === notifyTestPath && request.method === 'POST') {
+      serveTestCall({ callouts: hooks.callouts, newUid: () => uuid(core.random) }, objectIn(request.body), respond);
     } else if (request.path === '/shoal/v1/backup' && request.method === 'GET') {
       hooks.fresh((fresh) => respond(backupResponse(core.state, fresh)));
     } else if (request.path.startsWith('/shoal/v1/backup/')) {

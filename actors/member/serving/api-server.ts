@@ -58,6 +58,8 @@ export interface ApiServer {
   logLost(): void;
   disconnected(peer: PeerId): void;
   status(): PeerStatus;
+  /** With every problem, however many. */
+  fullStatus(): PeerStatus;
 }
 
 export interface ApiServerDependencies {
@@ -131,6 +133,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   });
   const admin = createAdmin(core, {
     status,
+    callouts,
     members: membership.list,
     remove: membership.remove,
     obstacle: membership.obstacle,
@@ -187,6 +190,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     pages,
     proxies,
     status,
+    fullStatus,
     client: serving.event,
     applied(applied) {
       dropStaleAnswers(core);

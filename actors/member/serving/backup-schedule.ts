@@ -20,6 +20,7 @@ import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../../../cluster/protocol/backups.ts';
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
+import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
 import { imageNamed, usesByPods, usesByWorkloads } from '../../../cluster/state/images.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -31,8 +32,10 @@ import { levelProblem, parseRepository } from './task-requests.ts';
 
 export function decideBackupRequest(state: State, { method, path }: ApiRequest, body: unknown, birth: Birth): Decision {
   const tooOld = levelProblem(state);
-  if (tooOld !== null) return { response: problemResponse(tooOld) };
   const route = `${method} ${path.slice(backupPath.length)}`;
+  if (tooOld !== null && route === 'GET /plan') return { response: json(planBeforeUpgrade(state)) };
+  // The results of a peer's own schedule hold no secret, so older members may store them.
+  if (tooOld !== null && !route.includes(' /results')) return { response: problemResponse(tooOld) };
   const record = recordOf(state, null, birth);
   if (route === 'GET /plan') return { response: json(planOf(state)) };
   if (route === 'PATCH /schedule') return changeSchedule(record, body, birth.nowWallMs);
@@ -62,6 +65,17 @@ function planOf(state: State): BackupPlan {
     });
   }
   return { nodes, images: [...images.values()] };
+}
+
+/** Below level 4, nodes can neither check a repository nor send images. */
+function planBeforeUpgrade(state: State): BackupPlan {
+  const why = `that needs feature level ${featureLevels.checkedCopies}; ${finishUpgradeHint}`;
+  const names = planOf(state).images.map(({ name }) => name);
+  return {
+    nodes: [],
+    images: [],
+    leftOut: names.length === 0 ? [] : [`can't back up pushed images (${names.join(', ')}): ${why}`],
+  };
 }
 
 const isScheduleChange = (value: unknown): value is ScheduleChange =>

@@ -20,6 +20,7 @@ function restOf(reason: Problem['reason'], [first]: readonly Problem[]): string 
   if (reason === 'InternalError')
     return 'internal errors have occurred. See `kubectl get events -A --field-selector reason=InternalError`.';
   if (reason.startsWith('Volume')) return 'volumes have this problem. See `shoal volume`.';
+  if (first?.namespace !== undefined) return 'applications have this problem. See `kubectl get pods -A`.';
   if (first?.subject.startsWith('node/')) return 'nodes have this problem. See `kubectl get nodes`.';
   return `problems have the reason ${reason}.`;
 }

@@ -14,6 +14,7 @@ import { imageProblems } from './image-problems.ts';
 import { domainsOf, natSitesOf, nodeOf } from './member-nodes.ts';
 import { memoryProblems } from './memory-problems.ts';
 import { networkProblems } from './network-problems.ts';
+import { notificationProblems } from './notification-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 import { pauseProblems } from './pause-problems.ts';
 import { settingProblems } from './setting-problems.ts';
@@ -52,6 +53,7 @@ export function problemsOf(
     ...from('claims', () => claimProblems(state)),
     ...from('images', () => imageProblems(state)),
     ...from('runtimes', () => ofRuntimes(state, sorted)),
+    ...from('notifications', () => notificationProblems(state)),
   ];
 }
 

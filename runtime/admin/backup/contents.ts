@@ -110,7 +110,10 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
     });
   }
   // Last, and from a new plan, because the state that follows must not name a newer image.
-  await saveImages((await fetchPlan(client)).images);
+  const latest = await fetchPlan(client);
+  await saveImages(latest.images);
+  // Not a failure: a backup must be possible before an upgrade is finished.
+  missing.push(...(latest.leftOut ?? []));
   return {
     location: repository.location,
     repositoryId: repository.id,
@@ -133,7 +136,7 @@ async function claimsToSave(client: Client, named?: readonly string[]): Promise<
   return known.filter((claim) => !restoring.includes(claim) && (named?.includes(claim) ?? true));
 }
 
-/** Empty until the cluster has been upgraded, when its nodes can neither check a repository nor send images. */
+/** Empty if the peer is too old to plan. */
 async function fetchPlan(client: Client): Promise<BackupPlan> {
   const { status, body } = await client.send('GET', `${backupPath}/plan`);
   if (status === 404 || status === 409) return { nodes: [], images: [] };

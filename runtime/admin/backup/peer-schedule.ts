@@ -29,7 +29,7 @@ export function startBackups(
     prefix: `shoal-${peer.name}-${peer.id.slice(-8)}-`,
     hasContents: settings.repository !== undefined,
     save: (path) => save(path, peer.dir, settings),
-    // Without a quorum, or before the cluster is upgraded, only the log and the metrics have the result.
+    // Without a quorum, only the log and the metrics have the result.
     report: (startedAtMs, outcome) => void send({ node: peer.name, startedAtMs, ...outcome }).catch(() => null),
   });
   const check = (): void => void schedule.check(Date.now());

@@ -60,6 +60,7 @@ import { startSingleton } from './singleton.ts';
 import { startTinkerer } from './tinkerer.ts';
 import { startAnnouncer } from './announcer.ts';
 import { startPublisher } from './publisher.ts';
+import { startSubscriber } from './subscriber.ts';
 import { startTuner } from './tuner.ts';
 import type { WatcherOptions } from './watcher.ts';
 import type { World } from '../../world/world.ts';
@@ -186,6 +187,7 @@ export function startUsers(world: World): readonly string[] {
   user('keeper', (client) => startKeeper(client, world, during));
   user('announcer', (client) => startAnnouncer(client, during));
   user('publisher', (client) => startPublisher(client, during));
+  user('subscriber', (client) => startSubscriber(client, world, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

@@ -126,6 +126,7 @@ export const oracles = {
   'stopped-for-cause': 'a node stops a running container only for a reason that the manual gives',
   'evicts-as-told': 'a node reports pressure, enforces storage limits and collects images as the manual says',
   'stats-are-true': 'a node\'s statistics show what its containers use',
+  'told-once': 'a webhook hears the start and then the end of a problem, and a repeat only after an election',
   'identities-as-told': 'definitions, certificates and token Secrets are accepted, signed and filled as requested',
   'level-is-supported': 'a feature level turns on only if every member supports it, and no older peer applies it',
   'no-resurrection': 'gossip about a peer never goes backwards, and only that peer can refute its death',

@@ -12,5 +12,5 @@ export const earlierUserNames: readonly string[] = [
 export const userNames: readonly string[] = [
   ...earlierUserNames,
   'singleton', 'scaler', 'dispatcher', 'mounter', 'claimant', 'networker', 'resizer', 'planner', 'tinkerer',
-  'monitor', 'extender', 'signer', 'tuner', 'elector', 'announcer', 'keeper', 'publisher',
+  'monitor', 'extender', 'signer', 'tuner', 'elector', 'announcer', 'keeper', 'publisher', 'subscriber',
 ];

@@ -23,7 +23,7 @@ export type SimServers = ReadonlyMap<string, SimServerEntry>;
 export interface SimServerEntry {
   readonly serve: SimServer;
   /** The bundle by which its certificate is trusted, and the name in it. */
-  readonly caBundle: string;
+  readonly caBundle: string | null;
   readonly serverName: string;
 }
 

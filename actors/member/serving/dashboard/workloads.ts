@@ -23,7 +23,7 @@ import type { State } from '../../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../../cluster/state/volume-summaries.ts';
 import type { Failures } from '../../../core/failures.ts';
 import { attempt } from '../../../core/supervisor.ts';
-import { jobOutcome, podCause, workloadCause } from './causes.ts';
+import { jobOutcome, podCause, workloadCause } from '../../status/causes.ts';
 import { claimView } from './claims.ts';
 import { rowsOf } from './rows.ts';
 import { ingresses } from '../../../../cluster/objects/ingress.ts';

@@ -1,9 +1,9 @@
 // Why a pod or a workload is not healthy, in one line from its own status.
 
-import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
-import { conditionOf } from '../../../../cluster/objects/conditions.ts';
-import { listAt } from '../../../../cluster/objects/fields.ts';
-import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../../cluster/objects/types.ts';
+import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { listAt } from '../../../cluster/objects/fields.ts';
+import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../cluster/objects/types.ts';
 
 /** Empty if the status gives no cause. */
 export function podCause({ status }: Pod): string {

@@ -1,0 +1,77 @@
+// Calls a webhook or a heartbeat URL. No failure quotes the URL or the answer, which may repeat it.
+
+import { requestId } from '../../../cluster/ids.ts';
+import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import { basicAuthorization, receiverUrl } from '../../../cluster/objects/notifications.ts';
+import type { OutboundFailure, OutboundResult } from '../../../cluster/ports.ts';
+import type { Callout } from '../../../cluster/protocol/call.ts';
+import { newThinking } from '../../core/callouts.ts';
+import type { PeerServices } from '../../core/services.ts';
+
+export interface Caller {
+  readonly callouts?: PeerServices['callouts'];
+  newUid(): string;
+}
+
+/** Posts `body` as JSON; without one, makes a GET. `done` gets why that failed, or null. */
+export function callReceiver(
+  { callouts, newUid }: Caller,
+  target: string,
+  body: object | null,
+  done: (failure: string | null) => void,
+): void {
+  const url = receiverUrl(target);
+  if (url === null || callouts === undefined) return done('its URL must start with https:// or http://');
+  const call = calloutTo(url, body);
+  const thinking = newThinking(requestId(`notify/${newUid()}`), () => ({
+    nowWallMs: 0,
+    uid: newUid,
+    suffix: newUid,
+    peer: { ready: true, notReadyReason: '', serverAddress: '' },
+  }));
+  callouts.ask(thinking, [call], () => {
+    const answer = thinking.answers.get(call.key);
+    done(answer === undefined ? failures.timeout : failureOf(answer.result));
+  });
+}
+
+function calloutTo(url: URL, body: object | null): Callout {
+  const isPlain = url.protocol === 'http:';
+  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  return {
+    key: 'notify',
+    uid: '',
+    addresses: [{ host, port: Number(url.port || (isPlain ? 80 : 443)) }],
+    request: {
+      method: body === null ? 'GET' : 'POST',
+      serverName: host,
+      authority: url.host,
+      path: url.pathname + url.search,
+      headers: {
+        'user-agent': 'shoal',
+        ...basicAuthorization(url),
+        ...(body && { 'content-type': 'application/json' }),
+      },
+      body: body && JSON.stringify(body),
+      caBundle: null,
+      timeoutMs: notificationLimits.timeoutMs,
+      ...(isPlain && { cleartext: true }),
+    },
+  };
+}
+
+const failures: Readonly<Record<OutboundFailure['reason'], string>> = {
+  refused: 'it refuses connections',
+  unreachable: 'there is no route to its host',
+  'unknown-host': "its host's name is not in DNS",
+  untrusted: "its certificate is not valid, or the host doesn't trust its CA",
+  timeout: `it did not answer within ${notificationLimits.timeoutMs / 1000} s`,
+  'too-large': 'its answer is too large',
+  broken: 'the connection broke',
+};
+
+function failureOf(result: OutboundResult): string | null {
+  if (!result.ok) return failures[result.failure.reason];
+  if (result.status < 300) return null;
+  return `it answered with HTTP ${result.status}${result.status < 400 ? ', and redirects are not followed' : ''}`;
+}

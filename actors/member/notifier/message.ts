@@ -1,0 +1,80 @@
+// The JSON that a webhook gets. Slack and Mattermost show `text`, and ignore the fields beside it.
+
+import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import type { Finding, Notice } from './changes.ts';
+
+const { messageCharsMax, problemsPerMessageMax, textCharsMax } = notificationLimits;
+const subjectsNamedMax = 3;
+
+export interface Message {
+  readonly text: string;
+  /** The name from `shoal notify --name`, or empty. */
+  readonly cluster: string;
+  readonly problems: readonly Notice[];
+  /** How many problems of a summary did not fit. */
+  readonly omitted?: number;
+}
+
+/** `current`: the problems that exist now. */
+export function messageOf(cluster: string, notices: readonly Notice[], current: readonly Finding[] = []): Message {
+  const [only] = notices;
+  const problems = notices
+    .slice(0, problemsPerMessageMax)
+    .map(({ state, reason, subject, since, message }) => ({
+      state,
+      reason,
+      subject,
+      since,
+      ...(message !== undefined && { message: shortened(message, messageCharsMax) }),
+    }));
+  const lines = only !== undefined && notices.length === 1 ? [lineOf(only, current)] : summaryOf(notices, current);
+  const omitted = notices.length - problems.length;
+  return { text: textOf(cluster, lines), cluster, problems, ...(omitted > 0 && { omitted }) };
+}
+
+export const testMessage = (cluster: string): Message => ({
+  text: textOf(cluster, ["This is a test. The cluster's problems will be reported here."]),
+  cluster,
+  problems: [],
+});
+
+const textOf = (cluster: string, lines: readonly string[]): string =>
+  shortened(`${inert(`Shoal${cluster && ` (${cluster})`}`)}: ${lines.map(inert).join('\n- ')}`, textCharsMax);
+
+function lineOf({ state, reason, subject, message = '' }: Notice, current: readonly Finding[]): string {
+  if (state === 'firing') return shortened(message, messageCharsMax);
+  // A degraded volume that becomes unavailable has not recovered.
+  const others = current.filter((each) => each.subject === subject && each.reason !== reason && subject !== 'cluster');
+  const rest = others.length === 0 ? '' : ` It still has: ${others.map((each) => each.reason).join(', ')}.`;
+  return `Resolved: ${reason} of ${subject}.${rest}`;
+}
+
+function summaryOf(notices: readonly Notice[], current: readonly Finding[]): string[] {
+  const started = notices.filter(({ state }) => state === 'firing').length;
+  const lines = [...Map.groupBy(notices, ({ state, reason }) => `${state} ${reason}`).values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined || group.length === 1) return group.map((notice) => lineOf(notice, current));
+    const named = group.slice(0, subjectsNamedMax).map(({ subject }) => subject);
+    const more = group.length > named.length ? ` and ${group.length - named.length} more` : '';
+    return `${first.state === 'resolved' ? 'Resolved: ' : ''}${first.reason} of ${named.join(', ')}${more}.`;
+  });
+  return [`Problems: ${started} new, ${notices.length - started} resolved. See \`shoal status\`.`, ...lines];
+}
+
+const shortened = (text: string, charsMax: number): string =>
+  text.length <= charsMax ? text : `${text.slice(0, charsMax - 1).toWellFormed()}…`;
+
+/**
+ * Problems quote names and errors that any user of the cluster can choose. Slack and Mattermost have no escape in
+ * common, and both make links of bare addresses, so whatever starts a mention or a link is visibly broken up.
+ */
+export function inert(text: string): string {
+  return text
+    .replace(/[\p{C}\s]+/gu, ' ')
+    .replace(/[<[]/g, '(')
+    .replace(/[>\]]/g, ')')
+    .replaceAll('@', '(at)')
+    .replace(/[&#~](?=\S)/g, '$& ')
+    .replace(/:(?=[/\\])|(?<=mailto|tel|sms):(?=\S)/gi, '(:)')
+    .replace(/(?<=\S)[.。．｡](?=\p{L})|(?<=www)\./giu, '(.)');
+}

@@ -1,0 +1,71 @@
+// Tells the cluster's owner of its problems. It runs on every member, and has a timer only while `shoal notify` has
+// set something.
+
+import type { Term } from '../../../cluster/ids.ts';
+import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import { notifySecretKey, notifySettingsIn } from '../../../cluster/objects/notifications.ts';
+import type { DiskPort, DiskRecovery } from '../../../cluster/ports.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { PeerServices } from '../../core/services.ts';
+import { supervise } from '../../core/supervisor.ts';
+import type { Supervised } from '../../core/supervisor.ts';
+import type { PeerStatus } from '../../peer/status.ts';
+import { createQuorumAlarm } from './quorum-alarm.ts';
+import type { QuorumSources } from './quorum-alarm.ts';
+import { createReporter } from './reporter.ts';
+import type { Reporter } from './reporter.ts';
+
+export interface NotifierSources extends Pick<QuorumSources, 'hasLeader'> {
+  /** With every problem. */
+  status(): PeerStatus;
+  /** The term in which this member leads, or null. */
+  leadingTerm(): Term | null;
+  readonly disk: Pick<DiskPort, 'saveFact'>;
+  readonly facts: DiskRecovery['facts'];
+}
+
+export interface Notifier {
+  /** Starts or stops it, if the state has gained or lost its settings. */
+  stateChanged(): void;
+}
+
+const outageFact = 'reported-outage';
+
+export function createNotifier(services: PeerServices, sources: NotifierSources): Notifier {
+  let running: Supervised<object> | null = null;
+  let since = sources.facts[outageFact] ?? '';
+  const reported: QuorumSources['reported'] = {
+    get: () => since,
+    set: (value) => sources.disk.saveFact(outageFact, (since = value)),
+  };
+  return {
+    stateChanged() {
+      if (get(services.state(), notifySecretKey) !== null) {
+        running ??= supervise(services, { name: 'notifier' }, { create: (own) => run(own, { ...sources, reported }) });
+      } else {
+        running?.stop();
+        running = null;
+      }
+    },
+  };
+}
+
+function run(services: PeerServices, sources: NotifierSources & QuorumSources): object {
+  const reviewQuorum = createQuorumAlarm(services, sources);
+  let reporter: Reporter | null = null;
+
+  function review(): void {
+    services.clock.setTimeout(review, notificationLimits.reviewMs);
+    const secret = get(services.state(), notifySecretKey);
+    if (secret === null) return;
+    const settings = notifySettingsIn(secret);
+    const term = sources.leadingTerm();
+    reviewQuorum(settings);
+    if (reporter?.term !== term || reporter.audience !== settings.audience)
+      reporter = term === null ? null : createReporter(services, term, settings.audience);
+    reporter?.review(settings, sources.status().problems);
+  }
+
+  services.clock.setTimeout(review, notificationLimits.reviewMs);
+  return {};
+}

@@ -1,0 +1,50 @@
+// Without a leader, the first live member of each partition says that it can't reach a quorum, and later that it
+// can again. It can't write to the log, so it remembers that on its own disk.
+
+import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import type { NotifySettings } from '../../../cluster/objects/notifications.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { PeerServices } from '../../core/services.ts';
+import type { PeerStatus } from '../../peer/status.ts';
+import type { Notice } from './changes.ts';
+import { createChannel } from './channel.ts';
+import { messageOf } from './message.ts';
+
+export interface QuorumSources {
+  hasLeader(): boolean;
+  status(): Pick<PeerStatus, 'members'>;
+  /** The start of the outage that this member has reported, or empty. */
+  readonly reported: { get(): string; set(since: string): void };
+}
+
+/** Returns the function that reviews. */
+export function createQuorumAlarm(services: PeerServices, sources: QuorumSources): (settings: NotifySettings) => void {
+  const { name: self } = services.self;
+  const identity = { reason: 'NoQuorum', subject: `node/${self}` };
+  const channel = createChannel(services, 'webhook');
+  let last = { hasLeader: true, atMs: services.nowMs(), wallMs: services.wallMs() };
+
+  function start(): Notice | null {
+    const members = sources.status().members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    if (members.find(({ liveness }) => liveness !== 'dead')?.name !== self) return null;
+    const lost = members.filter(({ voter, liveness }) => voter && liveness === 'dead').map(({ name }) => name);
+    const message =
+      `${self} can't reach a quorum, so it refuses writes and no failed pod is replaced from its side. ` +
+      (lost.length > 0 ? `Bring back ${lost.join(', ')}, or the network between them. ` : '') +
+      'See `shoal status`.';
+    return { ...identity, state: 'firing', since: rfc3339(last.wallMs), message };
+  }
+
+  return ({ webhook, name }) => {
+    const hasLeader = sources.hasLeader();
+    if (hasLeader !== last.hasLeader) last = { hasLeader, atMs: services.nowMs(), wallMs: services.wallMs() };
+    const since = sources.reported.get();
+    const isNews = hasLeader ? since !== '' : since === '';
+    if (webhook === '' || !isNews || services.nowMs() - last.atMs < notificationLimits.settleMs) return;
+    const notice: Notice | null = hasLeader ? { ...identity, state: 'resolved', since } : start();
+    if (notice === null) return;
+    channel.call(webhook, messageOf(name, [notice]), (failure) => {
+      if (failure === null) sources.reported.set(hasLeader ? '' : notice.since);
+    });
+  };
+}

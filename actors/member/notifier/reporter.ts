@@ -1,0 +1,107 @@
+// The leader's part: sends the start and the end of each problem, and the heartbeat.
+// A message is committed to the log before it is sent, and removed once the webhook has accepted it. There is one at
+// a time. So none is lost, and a new leader repeats at most one.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import type { Term } from '../../../cluster/ids.ts';
+import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import {
+  notificationRecordKey,
+  notificationRecordName,
+  notificationRecords,
+} from '../../../cluster/objects/notifications.ts';
+import type { NotificationRecord, NotifySettings, Receiver, Sent } from '../../../cluster/objects/notifications.ts';
+import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { PeerServices } from '../../core/services.ts';
+import type { Problem } from '../../peer/status.ts';
+import { createChannel } from './channel.ts';
+import { nextMessage, openAfter, pendingChanges } from './changes.ts';
+import type { Change, Sending } from './changes.ts';
+import { messageOf } from './message.ts';
+
+export interface Reporter {
+  readonly term: Term;
+  readonly audience: number;
+  review(settings: NotifySettings, problems: readonly Problem[]): void;
+}
+
+export function createReporter(services: PeerServices, term: Term, audience: number): Reporter {
+  const stored = (): NotificationRecord | null => get(services.state(), notificationRecordKey);
+  const webhook = createChannel(services, 'webhook');
+  const heartbeat = createChannel(services, 'heartbeat');
+  const inherited = stored()?.sent;
+  let sent: Sent =
+    inherited?.audience === audience
+      ? inherited
+      : { audience, open: [], outbox: null, failures: { webhook: null, heartbeat: null } };
+  let changes: readonly Change[] = [];
+  let recent: readonly Sending[] = [];
+  let lastBeat = { url: '', atMs: 0 };
+  let isWriting = false;
+
+  function setFailure(receiver: Receiver, failure: string | null): void {
+    sent = { ...sent, failures: { ...sent.failures, [receiver]: failure } };
+  }
+
+  /** A refused write is tried again at the next review. */
+  function record(url: string): void {
+    const old = stored();
+    if (isWriting || sameContent(old?.sent, sent)) return;
+    const fresh = {
+      apiVersion: 'shoal.dev/v1',
+      kind: 'Notifications',
+      metadata: { name: notificationRecordName },
+      sent,
+    };
+    const op =
+      old === null
+        ? createOp(notificationRecords, newborn(fresh, { uid: services.newUid(), nowWallMs: services.wallMs() }))
+        : updateOp(notificationRecords, old, { ...old, sent });
+    isWriting = true;
+    services.submit([op], term, () => {
+      isWriting = false;
+      deliver(url);
+    });
+  }
+
+  function deliver(url: string): void {
+    if (sent.outbox === null || !sameContent(stored()?.sent.outbox, sent.outbox)) return;
+    webhook.call(url, sent.outbox, (failure) => {
+      setFailure('webhook', failure);
+      if (failure === null) sent = { ...sent, outbox: null };
+      record(url);
+    });
+  }
+
+  function compose(name: string, all: readonly Problem[]): void {
+    const problems = all.filter(({ reason, subject }) => reason !== 'NotificationFailed' || subject !== 'webhook');
+    changes = pendingChanges(changes, sent.open, problems, { ms: services.nowMs(), wallMs: services.wallMs() });
+    const batch = sent.outbox === null ? nextMessage(changes, recent, services.nowMs()) : null;
+    if (batch === null) return;
+    sent = { ...sent, open: openAfter(sent.open, batch.changes), outbox: messageOf(name, batch.changes, problems) };
+    changes = changes.filter((change) => !batch.changes.includes(change));
+    recent = [...recent, { atMs: services.nowMs(), isStorm: batch.isStorm }].slice(-notificationLimits.singlesMax);
+  }
+
+  function beat(url: string): void {
+    const atMs = services.nowMs();
+    if (url === lastBeat.url && atMs - lastBeat.atMs < notificationLimits.heartbeatMs) return;
+    heartbeat.call(url, null, (failure) => {
+      setFailure('heartbeat', failure);
+      if (failure === null) lastBeat = { url, atMs };
+    });
+  }
+
+  return {
+    term,
+    audience,
+    review(settings, problems) {
+      if (settings.webhook !== '') compose(settings.name, problems);
+      if (settings.heartbeat !== '') beat(settings.heartbeat);
+      else setFailure('heartbeat', null);
+      record(settings.webhook);
+      deliver(settings.webhook);
+    },
+  };
+}

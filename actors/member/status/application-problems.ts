@@ -1,0 +1,170 @@
+// Applications that crash in a loop, have no ready pod, or are stuck in a rollout. Each has at most one problem, the
+// first of these.
+
+import { objectKey } from '../../../cluster/ids.ts';
+import type { ResourceName } from '../../../cluster/ids.ts';
+import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
+import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isAhead, parseTime } from '../../../cluster/objects/time.ts';
+import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { workloads } from '../../../cluster/objects/workloads.ts';
+import { dependents, get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Failures } from '../../core/failures.ts';
+import { attempt } from '../../core/supervisor.ts';
+import type { Problem } from '../../peer/status.ts';
+import { podCause, workloadCause } from './causes.ts';
+
+/** How long pods may take to start before their application counts as down. */
+const startMs = 60_000;
+/** A Deployment's default deadline, for the kinds that have none. */
+const progressDeadlineMs = 600_000;
+/** A container that runs again is still in its loop if it has restarted this often, and has run for less than this. */
+const loop = { restartsMin: 3, runMsMin: 30_000 };
+
+const services: readonly ResourceName[] = [resources.deployments, workloads.statefulSets, workloads.daemonSets];
+/** The kinds that stand between an application and its pods. */
+const intermediates: ReadonlyMap<string, ResourceName> = new Map([
+  ['ReplicaSet', resources.replicaSets],
+  ['Job', resources.jobs],
+]);
+
+interface Application {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export function applicationProblems(state: State, nowMs: number, failures?: Failures): Problem[] {
+  const from = <T extends KubeObject>(objects: readonly T[], find: (object: T) => Problem | null): Problem[] =>
+    objects.flatMap((object) => {
+      const key = `${object.kind} ${object.metadata.namespace}/${object.metadata.name}`;
+      return attempt({ failures }, { name: 'status', key, object: () => object }, () => find(object)) ?? [];
+    });
+  const restarted = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && containersOf(pod).some(hasEnded));
+  const all = [
+    ...from(restarted, (pod) => crashLoop(state, pod, nowMs)),
+    ...services.flatMap((resource) =>
+      from(list(state, resource), (workload) => outage(state, workload, nowMs) ?? stuckRollout(state, workload, nowMs)),
+    ),
+  ];
+  return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
+}
+
+const containersOf = ({ status }: Pod): readonly ContainerStatus[] => [
+  ...(status?.initContainerStatuses ?? []),
+  ...(status?.containerStatuses ?? []),
+];
+
+const hasEnded = ({ lastState }: ContainerStatus): boolean => lastState?.terminated !== undefined;
+
+function crashLoop(state: State, pod: Pod, nowMs: number): Problem | null {
+  const container = containersOf(pod).find((each) => isLooping(each, nowMs));
+  if (container === undefined) return null;
+  const { namespace, name } = pod.metadata;
+  const end = container.state?.terminated ?? container.lastState?.terminated;
+  const [how, fix] =
+    end?.reason === 'OOMKilled'
+      ? ['ran out of memory', 'Raise its memory limit, or see']
+      : [`exited with code ${end?.exitCode}`, 'See'];
+  return problem(
+    'CrashLoop',
+    applicationOf(state, pod),
+    `is crashing in a loop: container ${container.name} ${how}. ` +
+      `${fix} \`kubectl logs -n ${namespace} ${name} -c ${container.name} --previous\`.`,
+  );
+}
+
+/** Between two crashes a container runs, and may be ready. Its loop is over once it has run twice as long as before. */
+function isLooping({ state, lastState, restartCount }: ContainerStatus, nowMs: number): boolean {
+  if (state?.waiting !== undefined) return state.waiting.reason === 'CrashLoopBackOff';
+  const { startedAt, finishedAt } = lastState?.terminated ?? {};
+  const lastRunMs = (parseTime(finishedAt) ?? Infinity) - (parseTime(startedAt) ?? 0);
+  const { containerBackoffResetMs: healthyMs } = kubeletLimits;
+  if (restartCount < loop.restartsMin || lastRunMs >= healthyMs) return false;
+  if (state?.terminated !== undefined) return state.terminated.exitCode !== 0;
+  const sinceMs = parseTime(state?.running?.startedAt) ?? 0;
+  return !isAhead(sinceMs, nowMs) && nowMs - sinceMs < Math.min(healthyMs, Math.max(loop.runMsMin, 2 * lastRunMs));
+}
+
+function applicationOf(state: State, pod: Pod): Application {
+  const { namespace = '', name } = pod.metadata;
+  const owner = controllerOf(pod) ?? { kind: 'Pod', name };
+  const resource = intermediates.get(owner.kind);
+  const between = resource && get(state, objectKey(resource, namespace, owner.name));
+  return { ...((between && controllerOf(between)) ?? owner), namespace };
+}
+
+function outage(state: State, workload: KubeObject, nowMs: number): Problem | null {
+  const ready = numberAt(workload, 'status.readyReplicas') ?? numberAt(workload, 'status.numberReady') ?? 0;
+  if (ready > 0 || desiredOf(workload) === 0 || workload.metadata.deletionTimestamp !== undefined) return null;
+  const pods = podsOf(state, workload);
+  if (pods.some(isReady)) return null;
+  // A Deployment's condition outlasts its pods, so replacing them doesn't end the problem.
+  const available = conditionOf(conditionsOf(workload), 'Available');
+  const since = [
+    ...pods.map(unreadySince),
+    ...(available?.status === 'False' ? [available.lastTransitionTime] : []),
+    ...(pods.length === 0 && available === null ? [workload.metadata.creationTimestamp] : []),
+  ];
+  if (!since.some((time) => ageMs(time, nowMs) >= startMs)) return null;
+  return problem('NoReadyPod', named(workload), `has no ready pod${explain(workload, pods)}.`);
+}
+
+function stuckRollout(state: State, workload: KubeObject, nowMs: number): Problem | null {
+  const isDeployment = workload.kind === 'Deployment';
+  const isLate = conditionOf(conditionsOf(workload), 'Progressing')?.reason === 'ProgressDeadlineExceeded';
+  if (isDeployment ? !isLate : !isUpdating(workload)) return null;
+  const unready = podsOf(state, workload).filter((pod) => !isReady(pod));
+  if (!isDeployment && !unready.some((pod) => ageMs(unreadySince(pod), nowMs) >= progressDeadlineMs)) return null;
+  const { kind, namespace, name } = named(workload);
+  const undo = `kubectl rollout undo -n ${namespace} ${kind.toLowerCase()}/${name}`;
+  const text = `is stuck in its rollout${explain(workload, unready)}, or go back with \`${undo}\`.`;
+  return problem('RolloutStuck', named(workload), text);
+}
+
+function isUpdating(workload: KubeObject): boolean {
+  if (textAt(workload, 'spec.updateStrategy.type') === 'OnDelete') return false;
+  return workload.kind === 'StatefulSet'
+    ? textAt(workload, 'status.currentRevision') !== textAt(workload, 'status.updateRevision')
+    : (numberAt(workload, 'status.updatedNumberScheduled') ?? 0) < desiredOf(workload);
+}
+
+/** The cause, if the objects give one, and where to read more. */
+function explain(workload: KubeObject, unready: readonly Pod[]): string {
+  const pod = unready.find((each) => podCause(each) !== '') ?? unready[0];
+  const cause = (pod && podCause(pod)) || workloadCause(workload);
+  const { kind, namespace, name } = named(pod ?? workload);
+  const because = cause && `: ${cause.replace(/\.$/, '')}`;
+  return `${because}. See \`kubectl describe -n ${namespace} ${kind.toLowerCase()}/${name}\``;
+}
+
+function podsOf(state: State, workload: KubeObject): Pod[] {
+  const owned = ({ metadata }: KubeObject): KubeObject[] => dependents(state, metadata.uid).map(({ object }) => object);
+  return owned(workload)
+    .flatMap((object) => (object.kind === 'ReplicaSet' ? owned(object) : [object]))
+    .filter((object): object is Pod => object.kind === 'Pod' && isActive(object as Pod));
+}
+
+const desiredOf = (workload: KubeObject): number =>
+  numberAt(workload, 'spec.replicas') ?? numberAt(workload, 'status.desiredNumberScheduled') ?? 0;
+
+const conditionsOf = (workload: KubeObject): readonly Condition[] =>
+  listAt(workload, 'status.conditions') as readonly Condition[];
+
+const unreadySince = ({ metadata, status }: Pod): string | undefined =>
+  conditionOf(status?.conditions, 'Ready')?.lastTransitionTime ?? metadata.creationTimestamp;
+
+const ageMs = (time: string | undefined, nowMs: number): number => nowMs - (parseTime(time) ?? nowMs);
+
+const named = ({ kind, metadata: { namespace = '', name } }: KubeObject): Application => ({ kind, namespace, name });
+
+const problem = (reason: Problem['reason'], { kind, namespace, name }: Application, text: string): Problem => ({
+  reason,
+  subject: `${kind.toLowerCase()}/${namespace}/${name}`,
+  message: `${kind} ${namespace}/${name} ${text}`,
+  namespace,
+});

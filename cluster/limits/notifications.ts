@@ -1,0 +1,23 @@
+// Bounds of notifications. The sum of the waits keeps a message within two minutes of its cause.
+
+export const notificationLimits = {
+  /** How often a member looks at the problems while a webhook or a heartbeat is set. */
+  reviewMs: 5_000,
+  /** A problem must have lasted, or been gone, this long. Restarts and elections take less. */
+  settleMs: 20_000,
+  /** More changes than this within `stormMs` are sent as one summary, and summaries are this far apart. */
+  singlesMax: 5,
+  stormMs: 60_000,
+  heartbeatMs: 60_000,
+  timeoutMs: 10_000,
+  retryMsMin: 5_000,
+  retryMsMax: 60_000,
+  /** The record of what was sent is one object. Further problems of a reason wait until earlier ones end. */
+  problemsPerReasonMax: 200,
+  /** Problems whose fields one message carries. */
+  problemsPerMessageMax: 100,
+  /** Slack cuts a text at 4,000 characters. */
+  textCharsMax: 3_500,
+  messageCharsMax: 1_000,
+  nameCharsMax: 63,
+} as const;

@@ -1,0 +1,272 @@
+// What a webhook hears of a cluster's problems, and when.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { applicationProblems } from '../../actors/member/status/application-problems.ts';
+import { parseTime } from '../../cluster/objects/time.ts';
+import { notifySecret, notifyTestPath } from '../../cluster/objects/notifications.ts';
+import { database } from './replicated.ts';
+import { accepted, calmPlan, createScene, deployment, deploymentsPath } from './world.ts';
+
+const host = 'hooks.example';
+const secrets = '/api/v1/namespaces/kube-system/secrets';
+const promiseMs = 120_000;
+const mebibyte = 2 ** 20;
+
+function formed(peers = 3) {
+  const scene = createScene(calmPlan(1, peers));
+  scene.form();
+  return scene;
+}
+
+function subscribed(scene = formed(), settings = {}) {
+  const receiver = { messages: [], beats: [], status: 200, accepted: () => {} };
+  scene.world.servers.set(`${host}:443`, {
+    caBundle: null,
+    serverName: host,
+    serve({ path, body }) {
+      if (receiver.status === 200 && body === null) receiver.beats.push(scene.nowMs());
+      else if (receiver.status === 200) receiver.accepted(receiver.messages.push(JSON.parse(body)));
+      return { status: receiver.status, body: `no such hook: ${path}`, afterMs: 50 };
+    },
+  });
+  const stringData = { webhook: `https://${host}/hunter2\n`, ...settings };
+  accepted(scene.call(1, 'POST', secrets, { metadata: notifySecret, stringData }), 201);
+  const heard = () =>
+    receiver.messages.flatMap(({ problems }) => problems.map((each) => `${each.state} ${each.reason} ${each.subject}`));
+  const hears = (line) => scene.until(line, () => heard().includes(line) || void scene.pass(500), promiseMs);
+  const problems = (peer = 1) => scene.call(peer, 'GET', '/shoal/v1/status').object.problems;
+  return { ...scene, receiver, heard, hears, problems };
+}
+
+function withEnvironment(name, variables) {
+  const object = deployment(name, 1, 1);
+  object.spec.template.spec.containers[0].env = Object.entries(variables).map(([key, value]) => ({ name: key, value }));
+  return object;
+}
+const crashing = (name, afterMs = 100) =>
+  withEnvironment(name, { SIM_EXIT_AFTER_MS: `${afterMs}`, SIM_EXIT_CODE: '3' });
+const deploy = (scene, object) => accepted(scene.call(1, 'POST', deploymentsPath, object), 201);
+const change = (scene, { metadata, spec }) =>
+  accepted(scene.call(1, 'PATCH', `${deploymentsPath}/${metadata.name}`, { spec }), 200);
+
+test('a dead leader is reported once, and so is its return; a restart is not', () => {
+  const scene = subscribed(formed(), { name: 'shop' });
+  scene.strike({ kind: 'crash', peers: [3], forMs: 10_000 });
+  scene.pass(60_000);
+  assert.equal(scene.heard(), []);
+  const { number, name } = scene.leader();
+  scene.strike({ kind: 'power', peers: [number], forMs: 130_000 });
+  scene.hears(`firing Unreachable node/${name}`);
+  assert.match(scene.receiver.messages[0].text, `Shoal (shop): ${name} is unreachable. Start its peer`);
+  scene.until('its return', () => scene.world.machine(number).life !== null, 130_000);
+  scene.hears(`resolved Unreachable node/${name}`);
+  scene.pass(60_000);
+  assert.is(scene.heard().length, 2, scene.heard().join());
+});
+
+test('the survivor reports a lost quorum, and its end even after a restart of its own', () => {
+  const scene = subscribed();
+  scene.pass(5_000);
+  scene.strike({ kind: 'power', peers: [1, 2], forMs: 130_000 });
+  scene.hears('firing NoQuorum node/peer-3');
+  assert.match(scene.receiver.messages[0].text, 'Bring back peer-1, peer-2');
+  scene.strike({ kind: 'crash', peers: [3], forMs: 1_000 });
+  scene.until('the quorum', () => scene.leader() !== null, 150_000);
+  scene.hears('resolved NoQuorum node/peer-3');
+  assert.equal(scene.heard(), ['firing NoQuorum node/peer-3', 'resolved NoQuorum node/peer-3']);
+});
+
+test('the only member that boots after a power cut reports the lost quorum', () => {
+  const scene = subscribed();
+  scene.pass(5_000);
+  scene.strike({ kind: 'power', peers: [1, 3], forMs: 200_000 });
+  scene.strike({ kind: 'power', peers: [2], forMs: 5_000 });
+  scene.hears('firing NoQuorum node/peer-2');
+});
+
+test("a minority's first member says only that it has no quorum", () => {
+  const scene = subscribed(formed(5));
+  scene.pass(5_000);
+  scene.strike({ kind: 'partition', a: [2, 4], b: [1, 3, 5], direction: 'both', forMs: 200_000 });
+  scene.pass(promiseMs);
+  assert.equal(scene.heard().sort(), [
+    'firing NoQuorum node/peer-2',
+    'firing Unreachable node/peer-2',
+    'firing Unreachable node/peer-4',
+  ]);
+});
+
+for (const afterMs of [100, 25_000]) {
+  test(`a container that crashes after ${afterMs} ms is one problem until it is fixed`, () => {
+    const scene = subscribed();
+    deploy(scene, crashing('web', afterMs));
+    scene.hears('firing CrashLoop deployment/default/web');
+    assert.match(
+      scene.receiver.messages[0].text,
+      /container app exited with code 3\. See `kubectl logs -n default web-/,
+    );
+    scene.pass(300_000);
+    change(scene, withEnvironment('web', {}));
+    scene.hears('resolved CrashLoop deployment/default/web');
+    assert.is(scene.heard().length, 2, scene.heard().join());
+  });
+}
+
+test('an application with no ready pod and a stuck rollout are problems, with their causes', () => {
+  const scene = subscribed();
+  deploy(scene, deployment('huge', 1, 1_000_000));
+  deploy(scene, deployment('web', 1));
+  scene.pass(10_000);
+  assert.equal(scene.problems(), [], 'pods have a minute to start');
+  const { metadata, spec } = deployment('web', 1, 1_000_000);
+  change(scene, { metadata, spec: { ...spec, progressDeadlineSeconds: 30 } });
+  scene.hears('firing NoReadyPod deployment/default/huge');
+  scene.hears('firing RolloutStuck deployment/default/web');
+  const [down, stuck] = scene.problems().map(({ message }) => message);
+  assert.match(down, /^Deployment default\/huge has no ready pod: 0\/3 nodes are available: 3 Insufficient cpu/);
+  assert.match(stuck, /Insufficient cpu.*`kubectl rollout undo -n default deployment\/web`/);
+  change(scene, deployment('web', 1));
+  change(scene, deployment('huge', 0));
+  scene.hears('resolved RolloutStuck deployment/default/web');
+  scene.hears('resolved NoReadyPod deployment/default/huge');
+});
+
+test('a StatefulSet or DaemonSet is stuck after ten minutes', () => {
+  const scene = formed();
+  const { state } = scene.world.checker.history;
+  const reasonsIn = (ms) =>
+    applicationProblems(state, parseTime(scene.pods()[0].metadata.creationTimestamp) + ms).map(
+      ({ reason, subject }) => `${reason} ${subject}`,
+    );
+  const kinds = { statefulsets: { replicas: 2 }, daemonsets: {} };
+  const pathOf = (kind) => deploymentsPath.replace('deployments', kind);
+  for (const [kind, more] of Object.entries(kinds)) {
+    const { selector, template } = deployment(kind, 1).spec;
+    accepted(
+      scene.call(1, 'POST', pathOf(kind), { metadata: { name: 'a' }, spec: { selector, template, ...more } }),
+      201,
+    );
+  }
+  scene.settle();
+  for (const kind of Object.keys(kinds)) {
+    const { template } = deployment(kind, 1, 1_000_000).spec;
+    accepted(scene.call(1, 'PATCH', `${pathOf(kind)}/a`, { spec: { template } }), 200);
+  }
+  scene.pass(10_000);
+  assert.equal(reasonsIn(540_000), []);
+  assert.equal(reasonsIn(660_000), ['RolloutStuck statefulset/default/a', 'RolloutStuck daemonset/default/a']);
+});
+
+test('a full claim is reported, and so is the room made in it', () => {
+  const scene = subscribed(database());
+  const { engine } = scene.world.machine(2);
+  scene.world.replication.writeUntil(0);
+  engine.use = { usedBytes: 1000 * mebibyte, availableBytes: 0, inodesUsed: 10, inodesFree: 90 };
+  scene.hears('firing VolumeNearlyFull claim/default/data-db-0');
+  engine.use = { ...engine.use, usedBytes: mebibyte, availableBytes: 999 * mebibyte };
+  scene.hears('resolved VolumeNearlyFull claim/default/data-db-0');
+});
+
+function backUp(scene, outcome, peer = 1) {
+  const report = { node: 'peer-2', startedAtMs: 0, outcome, message: outcome === 'failed' ? 'no space left' : '' };
+  accepted(scene.call(peer, 'POST', '/shoal/v1/backup/results', report), 200);
+}
+
+test('a failed backup is reported, and so is the next good one', () => {
+  const scene = subscribed();
+  backUp(scene, 'failed');
+  scene.hears('firing BackupFailed backup/peer-2');
+  backUp(scene, 'complete');
+  scene.hears('resolved BackupFailed backup/peer-2');
+});
+
+test('a leader that dies while it sends costs one repeat, and the end still follows', () => {
+  const scene = subscribed();
+  deploy(scene, crashing('web'));
+  scene.hears('firing CrashLoop deployment/default/web');
+  scene.pass(1_000);
+  const { number } = scene.leader();
+  scene.receiver.accepted = (count) => count === 2 && scene.strike({ kind: 'crash', peers: [number], forMs: 5_000 });
+  backUp(scene, 'failed');
+  scene.hears('firing BackupFailed backup/peer-2');
+  scene.until('a new leader', () => (scene.leader()?.number ?? number) !== number, 30_000);
+  backUp(scene, 'complete', scene.leader().number);
+  scene.pass(promiseMs);
+  assert.equal(scene.heard(), [
+    'firing CrashLoop deployment/default/web',
+    'firing BackupFailed backup/peer-2',
+    'firing BackupFailed backup/peer-2',
+    'resolved BackupFailed backup/peer-2',
+  ]);
+});
+
+test('a storm is one summary, and its end another', () => {
+  const scene = subscribed();
+  const names = Array.from({ length: 14 }, (_, at) => `app-${at}`);
+  for (const name of names) {
+    deploy(scene, crashing(name));
+    scene.pass(1_000);
+  }
+  scene.pass(promiseMs);
+  const { messages } = scene.receiver;
+  assert.equal(
+    messages.map(({ problems }) => problems.length),
+    [14],
+  );
+  assert.match(messages[0].text, /14 new, 0 resolved.*\n- CrashLoop of deployment\/default\/app-0, .* and 11 more\.$/);
+  assert.is(scene.problems().at(-1).message, '4 more applications have this problem. See `kubectl get pods -A`.');
+  for (const name of names) accepted(scene.call(1, 'DELETE', `${deploymentsPath}/${name}`), 200);
+  scene.pass(promiseMs);
+  assert.equal(
+    messages.map(({ problems }) => problems.length),
+    [14, 14],
+  );
+});
+
+test('a failing webhook is a problem that names no URL, and it later hears what it missed', () => {
+  const scene = subscribed();
+  scene.receiver.status = 404;
+  for (const name of ['first', 'second']) deploy(scene, crashing(name));
+  scene.pass(60_000);
+  for (const name of ['first', 'second']) accepted(scene.call(1, 'DELETE', `${deploymentsPath}/${name}`), 200);
+  scene.pass(60_000);
+  assert.match(scene.problems(3)[0].message, "The leader's calls to the webhook fail: it answered with HTTP 404.");
+  const test = scene.call(2, 'POST', notifyTestPath, { receiver: 'webhook', url: `https://${host}/hunter2` }).object;
+  assert.equal(test, { failure: 'it answered with HTTP 404' });
+  for (const path of ['status', 'dashboard/overview'])
+    assert.not.match(JSON.stringify(scene.call(1, 'GET', `/shoal/v1/${path}`).object), /hunter2|hooks\.example/);
+  scene.receiver.status = 200;
+  scene.hears('resolved CrashLoop deployment/default/second');
+  scene.hears('resolved CrashLoop deployment/default/first');
+  assert.is(scene.heard().length, 4, scene.heard().join());
+  assert.equal(scene.problems(), []);
+});
+
+test('a new webhook hears of the problems that stand, and none hears anything once it is off', () => {
+  const scene = subscribed();
+  backUp(scene, 'failed');
+  scene.hears('firing BackupFailed backup/peer-2');
+  const path = `${secrets}/${notifySecret.name}`;
+  accepted(scene.call(1, 'PATCH', path, { stringData: { webhook: `https://${host}/other` } }), 200);
+  scene.pass(40_000);
+  accepted(scene.call(1, 'DELETE', path), 200);
+  backUp(scene, 'complete');
+  scene.pass(60_000);
+  assert.equal(scene.heard(), ['firing BackupFailed backup/peer-2', 'firing BackupFailed backup/peer-2']);
+});
+
+test('the heartbeat comes every minute, outlives a leader, and stops with the quorum', () => {
+  const scene = subscribed(formed(), { webhook: '', heartbeat: `https://${host}/alive` });
+  const { beats } = scene.receiver;
+  scene.pass(150_000);
+  assert.is(beats.length, 3);
+  for (const expected of [1, 0]) {
+    scene.strike({ kind: 'power', peers: [scene.leader().number], forMs: 300_000 });
+    beats.length = 0;
+    scene.pass(expected === 0 ? 130_000 : 50_000);
+    assert.is(beats.length, expected);
+  }
+});
+
+test.run();
