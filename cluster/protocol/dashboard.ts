@@ -24,10 +24,31 @@ export interface ClusterView {
   readonly survives: number;
   readonly nodes: readonly NodeView[];
   readonly problems: readonly string[];
-  /** Absent before release 0.4.0. */
+  /** The identity of each of `problems`. Absent before release 0.4.0, like the next three. */
+  readonly problemIds?: readonly { readonly reason: string; readonly subject: string }[];
   readonly backups?: readonly BackupStatus[];
+  readonly addresses?: readonly AddressView[];
+  readonly certificates?: readonly CertificateView[];
   /** Oldest first. */
   readonly timeline: readonly TimelineEntry[];
+}
+
+/** A floating address. */
+export interface AddressView {
+  readonly ip: string;
+  /** A Service as `namespace/name`, or null for the virtual IP. */
+  readonly service: string | null;
+  readonly phase: 'checking' | 'refused' | 'active';
+  readonly holder: string | null;
+}
+
+export interface CertificateView {
+  /** As `namespace/name`. */
+  readonly secret: string;
+  readonly names: readonly string[];
+  readonly expiresAt: string | null;
+  readonly state: 'Ready' | 'Ordering' | 'Renewing' | 'Failing' | 'Expired';
+  readonly message: string;
 }
 
 export interface NodeView {
@@ -124,6 +145,8 @@ export interface ApplicationView {
   readonly outcome?: 'Completed' | 'Failed' | null;
   /** Why it can't create pods, or has failed; otherwise empty. */
   readonly cause?: string;
+  /** Those of its pods that haven't ended. During a rollout, both versions. */
+  readonly images?: readonly string[];
 }
 
 export interface PodView {

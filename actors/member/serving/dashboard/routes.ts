@@ -4,6 +4,7 @@
 import { authorize } from '../../../../cluster/api/access/authorize.ts';
 import { forbid } from '../../../../cluster/api/access/forbid.ts';
 import { parseQuery } from '../../../../cluster/api/model/query.ts';
+import { imageList } from '../../../../cluster/api/verbs/image-summaries.ts';
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
@@ -81,6 +82,10 @@ export function createDashboardRoutes(
         return unless(refused(user, 'list', resources.events, namespace), () =>
           respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))),
         );
+      case 'images':
+        return unless(refused(user, 'list', resourceName('images.shoal.dev/images'), ''), () =>
+          respond(json(JSON.stringify(imageList(core.state)))),
+        );
       case 'usage':
         return respond(json(JSON.stringify(usage(user, namespace, name))));
       case 'pod-actors':
@@ -107,13 +112,17 @@ export function createDashboardRoutes(
 
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
     const { state } = core;
-    const { name: peer, quorum, term, survives, members, workers, problems, backups = [] } = sources.status();
+    const status = sources.status();
+    const { name: peer, quorum, term, survives, members, workers, backups = [], floatingIPs = [] } = status;
     const decisions = new Map<string, boolean>();
     const mayList: MayList = (resource, within) => {
       const key = `${resource} ${within}`;
       if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
       return decisions.get(key) === true;
     };
+    const mayListAt = (resource: ResourceName, qualified: string | null | undefined): boolean =>
+      !qualified || mayList(resource, qualified.split('/')[0] ?? '');
+    const problems = status.problems.filter((problem) => mayListAt(resources.pods, problem.namespace));
     const cluster = !mayList(resources.nodes, '')
       ? null
       : {
@@ -121,7 +130,10 @@ export function createDashboardRoutes(
           survives,
           nodes: nodesOf(state, members, workers, core.failures),
           problems: problems.map(({ message }) => message),
+          problemIds: problems.map(({ reason, subject }) => ({ reason, subject })),
           backups,
+          addresses: floatingIPs.filter(({ service }) => mayListAt(resources.services, service)),
+          //CERTS
           timeline: sources.timeline(),
         };
     return {

@@ -10,7 +10,7 @@ import { allowsManyNodes, csiVolumeOf } from '../../../../cluster/objects/csi.ts
 import { failsOver } from '../../../../cluster/objects/fencing.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { isReplaceable } from '../../../../cluster/objects/outages.ts';
-import { isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isActive, isTerminating } from '../../../../cluster/objects/pod-state.ts';
 import { claimNamesOf, storage } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import type { KubeObject, Pod, Service } from '../../../../cluster/objects/types.ts';
@@ -85,9 +85,12 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     omitted += Math.max(0, all.length - dashboardLimits.objectsMax);
     return rowsOf(failures, all.slice(0, dashboardLimits.objectsMax), rowOf);
   }
+  const images = new Map<string, Set<string>>();
   const pods = shown(resources.pods, (pod: Pod) => {
     const { kind, name } = declaredOwner(pod);
-    return podView(state, pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
+    const id = inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null);
+    for (const { image } of isActive(pod) ? pod.spec.containers : []) images.set(id, (images.get(id) ?? new Set()).add(image));
+    return podView(state, pod, id);
   });
   const beside =
     ({ metadata }: KubeObject) =>
@@ -101,7 +104,7 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     namespace,
     pods,
     namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
-    applications: [...applications.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
+    applications: [...applications.values()].map((each) => ({ ...each, images: [...(images.get(each.id) ?? [])] })).sort((a, b) => (a.id < b.id ? -1 : 1)),
     services: shown(resources.services, (service: Service) => serviceView(state, service, beside(service))),
     ingresses: shown(ingresses, (ingress) => ingressView(state, ingress, beside(ingress))),
     claims: shown(storage.claims, (claim: PersistentVolumeClaim) =>

@@ -12,6 +12,9 @@ export const plural = (count: number, noun: string): string => `${count} ${noun}
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
+/** Cuts a digest to the 12 digits that Docker shows. */
+export const shortImage = (image: string): string => image.replace(/(sha256:[\da-f]{12})[\da-f]+$/, '$1');
+
 export function duration(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 120) return `${seconds} s`;

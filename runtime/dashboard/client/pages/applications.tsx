@@ -3,7 +3,7 @@
 import type { VNode } from 'preact';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { getJson, podPath } from '../data/api.ts';
-import { capitalize } from '../data/format.ts';
+import { capitalize, shortImage } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { href, setQuery } from '../data/route.ts';
 import type { Route } from '../data/route.ts';
@@ -11,13 +11,17 @@ import { causeOf } from '../data/view.ts';
 import type { PageProps, ShownApplication, ShownPod } from '../data/view.ts';
 import { Events } from '../parts/events.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
-import { Facts, Heading, Status, Table, Tabs } from '../parts/layout.tsx';
+import { Facts, Heading, Lines, Status, Table, Tabs } from '../parts/layout.tsx';
 import { Logs } from '../parts/logs.tsx';
 import { Banner, Empty, Loaded } from '../parts/notices.tsx';
 import { PodMarks, PodTable } from '../parts/pods.tsx';
 
 const nodeCount = ({ pods }: ShownApplication): number =>
   new Set(pods.filter(({ node, health }) => node !== '' && health !== 'ended').map(({ node }) => node)).size;
+
+const Images = ({ application: { images = [] } }: { application: ShownApplication }): VNode => (
+  <Lines lines={images.map((image) => <span key={image} class="image" title={image}>{shortImage(image)}</span>)} />
+);
 
 export function ApplicationsPage({ view, route }: PageProps): VNode {
   if (route.path.length > 1) return <Application view={view} route={route} />;
@@ -48,7 +52,7 @@ export function ApplicationsPage({ view, route }: PageProps): VNode {
 
 function ApplicationTable({ applications }: { applications: readonly ShownApplication[] }): VNode {
   return (
-    <Table columns={['Name', 'Status', 'Ready', 'Namespace', 'Kind', 'Nodes', 'Pods']}>
+    <Table columns={['Name', 'Status', 'Ready', 'Image', 'Namespace', 'Kind', 'Nodes', 'Pods']}>
       {applications.map((application) => (
         <tr key={application.id}>
           <td>
@@ -60,6 +64,9 @@ function ApplicationTable({ applications }: { applications: readonly ShownApplic
             <Status {...application} />
           </td>
           <td>{application.ready}</td>
+          <td>
+<Images application={application} />
+</td>
           <td>{application.namespace}</td>
           <td>{application.kind}</td>
           <td>{nodeCount(application)}</td>
@@ -84,6 +91,7 @@ function Application({ view, route }: PageProps): VNode {
     Ready: application.ready,
     Nodes: nodeCount(application),
     Restarts: pods.reduce((sum, { restarts }) => sum + restarts, 0),
+    Image: application.images?.length ? <Images application={application} /> : '',
   };
   const tabs = {
     Pods: <PodTable pods={pods} nowMs={view.nowMs} />,

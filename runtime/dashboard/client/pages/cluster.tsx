@@ -1,8 +1,9 @@
-// The front page: what one failure would stop, what needs attention, and the map.
+// The front page: what is broken now, what one failure would stop, and the map.
 
 import type { VNode } from 'preact';
 import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashboard.ts';
-import { byName, plural } from '../data/format.ts';
+import { byName, duration, plural } from '../data/format.ts';
+import { brokenNow } from '../data/problems.ts';
 import { risksOf } from '../data/risks.ts';
 import type { Risk } from '../data/risks.ts';
 import type { Marked, PageProps, ShownApplication, Tone, View } from '../data/view.ts';
@@ -52,15 +53,19 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   // Below a large map, the problems would be out of sight.
   const isSmall = nodes.length <= roomyNodesMax;
   const risks = risksOf(view.applications, view.claims);
+  const broken = brokenNow(view);
+  const attention = <NeedsAttention view={view} />;
   const problems = (
     <>
-      <NeedsAttention view={view} />
+      {broken.length === 0 && attention}
       <SinglePoints risks={risks} />
     </>
   );
   return (
     <>
-      <Summary view={view} cluster={cluster} risks={risks} usage={usage} />
+      <Headline view={view} broken={broken} outlook={outlookOf(view, cluster.survives, risks)} />
+      {broken.length > 0 && attention}
+      <Summary view={view} cluster={cluster} usage={usage} />
       <div class="columns">
         <div class="stack">
           {map}
@@ -77,18 +82,26 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   );
 }
 
-function Summary({
-  view,
-  cluster,
-  risks,
-  usage,
-}: {
-  view: View;
-  cluster: ClusterView;
-  risks: readonly Risk[];
-  usage: UsageView | null;
-}): VNode {
-  const [tone, title, explanation] = verdictOn(view, cluster.survives, risks);
+type Verdict = readonly [tone: Tone, title: string, explanation: string];
+
+function Headline({ view, broken, outlook }: { view: View; broken: readonly string[]; outlook: Verdict }): VNode {
+  const [first, ...others] = broken;
+  const more = others.length === 0 ? '' : `, and ${plural(others.length, 'more problem')}`;
+  const [tone, title, explanation]: Verdict = !view.quorum
+    ? ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.']
+    : first === undefined
+      ? outlook
+      : ['bad', first + more, `${outlook[1]}. ${outlook[2]}`];
+  return (
+    <div role="status">
+      <Heading tone={tone} title={title}>
+        {explanation}
+      </Heading>
+    </div>
+  );
+}
+
+function Summary({ view, cluster, usage }: { view: View; cluster: ClusterView; usage: UsageView | null }): VNode {
   const leader = view.nodes.find(({ role }) => role === 'leader');
   const healthy = (all: readonly Marked[]): VNode => (
     <>
@@ -111,43 +124,57 @@ function Summary({
   };
   return (
     <>
-      <div role="status">
-        <Heading tone={tone} title={title}>
-          {explanation}
-        </Heading>
-      </div>
       <Facts facts={facts} />
-      <Facts facts={nodeUsageFacts(view.nodes, usage)} />
+      <Facts facts={{ ...nodeUsageFacts(view.nodes, usage), ...upkeepFacts(cluster, view.nowMs) }} />
     </>
   );
 }
 
-function verdictOn(view: View, survives: number, risks: readonly Risk[]): [Tone, string, string] {
-  if (!view.quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
-  const [worst] = risks,
-    down = view.applications.filter(({ status }) => status === 'Down');
-  const downNow = down.length === 0 ? '' : ` Down now: ${namesOf(down)}.`;
+/** Each links to the page that has the details. */
+function upkeepFacts({ backups, addresses = [], certificates = [] }: ClusterView, nowMs: number): Record<string, VNode | undefined> {
+  const savedAtMs = Math.max(...(backups ?? []).map(({ completeAtMs }) => completeAtMs ?? -Infinity));
+  const saved = savedAtMs > -Infinity ? `${duration(nowMs - savedAtMs)} ago` : backups?.length ? 'None yet' : 'Not scheduled';
+  const virtual = addresses.find(({ service }) => service === null);
+  const valid = certificates.filter(({ expiresAt }) => expiresAt !== null && Date.parse(expiresAt) > nowMs);
+  return {
+    'Last complete backup': backups && <a href="#/storage">{saved}</a>,
+    'Virtual IP': virtual && (
+      <>
+        <a href="#/network">{virtual.ip}</a> <small>on {virtual.holder ?? 'no node'}</small>
+      </>
+    ),
+    'Certificates valid': certificates.length === 0 ? undefined : (
+      <>
+        <a href="#/network">{valid.length}</a> <small>of {certificates.length}</small>
+      </>
+    ),
+  };
+}
+
+/** What further failures would do. */
+function outlookOf(view: View, survives: number, risks: readonly Risk[]): Verdict {
+  const [worst] = risks;
   const stopped = risks.filter(({ node }) => node === worst?.node).map(({ application }) => application);
   const loss = worst && `Losing ${worst.node} would stop ${namesOf(stopped)}`;
   if (survives === 0) {
     return [
       'warn',
       'One more failure can stop writes',
-      `The cluster has a quorum, but no voter to spare.${loss ? ` ${loss}.` : ''}${downNow}`,
+      `The cluster has a quorum, but no voter to spare.${loss ? ` ${loss}.` : ''}`,
     ];
   }
   const failures = plural(survives, 'more failure');
   if (loss !== undefined) {
     const others = [...new Set(risks.map(({ application }) => application))].filter((each) => !stopped.includes(each));
     const also = others.length === 0 ? '' : `One failure could also stop ${namesOf(others)}. `;
-    return ['warn', loss, `${also}The cluster itself survives ${failures}.${downNow}`];
+    return ['warn', loss, `${also}The cluster itself survives ${failures}.`];
   }
   const which = survives === 1 ? 'Any node can fail' : `Any ${survives} nodes can fail at once`;
   const scope = view.workloads.namespace === '' ? '' : ` in ${view.workloads.namespace}`;
   return [
-    down.length === 0 ? 'good' : 'warn',
+    'good',
     `Survives ${failures}`,
-    `${which}, even the leader, and the cluster carries on. No application${scope} depends on a single node.${downNow}`,
+    `${which}, even the leader, and the cluster carries on. No application${scope} depends on a single node.`,
   ];
 }
 

@@ -1,9 +1,11 @@
-// The Services and Ingresses.
+// The floating addresses, certificates, Services and Ingresses.
 
 import type { VNode } from 'preact';
 import type { IngressView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
 import { qualifiedName } from '../data/format.ts';
 import type { Marked, PageProps } from '../data/view.ts';
+import { Addresses } from '../parts/addresses.tsx';
+import { Certificates } from '../parts/certificates.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
@@ -17,6 +19,8 @@ export function NetworkPage({ view, route }: PageProps): VNode {
       <Heading title="Network" tools={<Filters view={view} route={route} />}>
         How clients reach the pods.
       </Heading>
+      <Addresses addresses={view.cluster?.addresses ?? []} />
+      <Certificates certificates={view.cluster?.certificates ?? []} nowMs={view.nowMs} />
       <Card title="Services">
         {shownServices.length === 0 ? (
           <NoneListed title="No Services" isFiltered={services.length > 0} />

@@ -1,4 +1,4 @@
-// The claims, with the copies of their volumes and the pods that use them.
+// The claims, with the copies of their volumes and the pods that use them; backups; pushed images.
 
 import type { VNode } from 'preact';
 import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
@@ -6,7 +6,8 @@ import { bytes, qualifiedName } from '../data/format.ts';
 import type { PageProps, ShownPod, Tone } from '../data/view.ts';
 import { Backups } from '../parts/backups.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
-import { Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
+import { PushedImages } from '../parts/images.tsx';
+import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
 import { NodeLink, PodLink } from '../parts/pods.tsx';
 
@@ -48,10 +49,11 @@ export function StoragePage({ view, route }: PageProps): VNode {
         )}
       </div>
       {view.cluster?.backups && (
-        <div class="card">
+        <Card title="Backups">
           <Backups backups={view.cluster.backups} nowMs={view.nowMs} />
-        </div>
+        </Card>
       )}
+      <PushedImages nowMs={view.nowMs} />
     </>
   );
 }

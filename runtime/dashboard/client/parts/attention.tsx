@@ -4,23 +4,29 @@ import type { VNode } from 'preact';
 import type { Listed } from '../../../../cluster/protocol/dashboard.ts';
 import { capitalize } from '../data/format.ts';
 import type { Risk } from '../data/risks.ts';
+import { problemsOf } from '../data/problems.ts';
 import { href } from '../data/route.ts';
 import { causeOf } from '../data/view.ts';
 import type { ShownApplication, View } from '../data/view.ts';
 import { Card } from './layout.tsx';
 import { Prose } from './notices.tsx';
 
-const openItems = 3;
+const openItems = 4;
 
 export function NeedsAttention({ view }: { view: View }): VNode {
   const { services = [], ingresses = [] } = view.workloads;
-  const unhealthy = view.applications.filter(({ status }) => ['Down', 'Degraded', 'Failed'].includes(status));
-  const items = [
-    ...(view.cluster?.problems ?? []).map((problem) => (
-      <li key={problem}>
-        <Prose text={problem} />
+  const problems = problemsOf(view);
+  const unhealthy = view.applications.filter(
+    (application) => ['Down', 'Degraded', 'Failed'].includes(application.status) && !problems.some((each) => each.application === application),
+  );
+  const listed = (isBroken: boolean): VNode[] =>
+    problems.filter(({ headline }) => (headline !== null) === isBroken).map(({ message, application }) => (
+      <li key={message}>
+        <Prose text={message} /> {application && <>Go to {linkTo(application)}.</>}
       </li>
-    )),
+    ));
+  const items = [
+    ...listed(true),
     ...unhealthy.map((application) => (
       <li key={application.id}>
         {linkTo(application)} {application.status === 'Failed' ? 'has failed' : `has ${application.ready} pods ready`}.{' '}
@@ -30,6 +36,7 @@ export function NeedsAttention({ view }: { view: View }): VNode {
     ...itemsOf('Claim', 'storage', view.claims),
     ...itemsOf('Ingress', 'network', ingresses),
     ...itemsOf('Service', 'network', services),
+    ...listed(false),
   ];
   return <Notes title="Needs attention" items={items} />;
 }
