@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { clusterTests, shoalCommand, until } from './cluster.ts';
 import { closeAll, executablePath, go, incidents, openPage, sees, startDashboard, wide } from './dashboard/browser.ts';
-import { application, hundredNodes, markup, podSpec } from './dashboard/fixtures.ts';
+import { answerWithUpkeep, application, hundredNodes, markup, podSpec } from './dashboard/fixtures.ts';
 import { assertMetricsAreServed, scrape } from './dashboard/monitoring.ts';
 
 const isSkipped = executablePath === undefined && process.env['SHOAL_BROWSER'] !== 'required';
@@ -61,6 +61,7 @@ step('the keyboard leads from the map to the statechart and the log of a pod', a
     await page.keyboard.press('Enter');
   }
   await follow('Applications');
+  await sees(page, 'shoal.dev/host');
   await sees(page, '3/3', 'applications');
   await follow('web');
   await sees(page, 'Deployment in shop', 'application');
@@ -125,7 +126,8 @@ step('what needs attention comes with its cause, and a finished Job reads as com
   await sees(page, 'Completed', 'completed-job');
   await go(page, '/');
   await sees(page, /node affinity\/selector/);
-  await sees(page, 'Container app exited with code 3', 'causes');
+  await page.getByRole('heading', { name: 'crashing is crashing in a loop, and 1 more problem' }).waitFor();
+  await sees(page, 'container app exited with code 3', 'causes');
   await link(/default\/crashing-/).click();
   await sees(page, /exit code 3|CrashLoopBackOff/, 'failing-pod');
   for (const path of [`${apps}/crashing`, `${apps}/homeless`, `${jobs}/migrate?propagationPolicy=Background`]) {
@@ -163,6 +165,20 @@ step('Services, Ingresses and claims have their pages', async () => {
   await link('Cluster').click();
   await sees(page, 'The storage class fast does not exist', 'attention');
   for (const [path, name] of objects.toReversed()) await leader.api.json('DELETE', `${path}/${name}`);
+});
+
+step('it shows addresses, certificates, backups and pushed images, healthy and broken', async () => {
+  for (const [state, texts] of [
+    ['healthy', ['3 h ago', 'in 61 d', '3 of 3']],
+    ['broken', ['on no node', 'leads to 192.0.2.9', 'no space left']],
+  ]) {
+    await answerWithUpkeep(page, state === 'broken');
+    for (const [at, route] of ['/', '/network', '/storage'].entries()) {
+      await go(page, route);
+      await sees(page, texts[at], `${state}-${route.slice(1) || 'cluster'}`);
+    }
+    await page.unrouteAll({ behavior: 'wait' });
+  }
 });
 
 step('markup in names, annotations, events, logs and files stays text', async () => {
@@ -285,6 +301,7 @@ step('when the leader that serves it is killed, it shows the election through an
   await page.getByRole('listitem', { name: `${leader.name}, voter, Unreachable` }).waitFor();
   await page.getByRole('listitem', { name: 'leader, Ready' }).waitFor();
   await sees(page, '6 of 6');
+  await page.getByRole('heading', { name: `${leader.name} is unreachable` }).waitFor();
   await sees(page, 'One more failure can stop writes', 'leader-killed');
   await go(page, `/nodes/${leader.name}?tab=statechart`);
   await activeState(/unreachable|lost/);

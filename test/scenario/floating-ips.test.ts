@@ -49,7 +49,7 @@ function cluster(data, seed = 1) {
 }
 
 test('each Service gets a free address of the range, until the range is changed or removed', () => {
-  const { scene, expose, address, configure, problems, holders } = cluster({
+  const { scene, expose, address, configure, problems, holder, holders } = cluster({
     loadBalancerRange: '10.0.200.1-10.0.200.4',
   });
   expose('wish', { loadBalancerIP: '10.0.200.4' });
@@ -66,6 +66,8 @@ test('each Service gets a free address of the range, until the range is changed 
     undefined,
   ]);
   assert.match(problems(), 'default/third has no address');
+  const { addresses } = scene.call(1, 'GET', '/shoal/v1/dashboard/overview').object.cluster;
+  assert.is(addresses.find(({ service }) => service === 'default/wish').holder, `peer-${holder('10.0.200.4')}`);
   assert.equal(
     [1, 2, 3, 4].map((n) => holders(`10.0.200.${n}`)),
     [1, 0, 1, 1],

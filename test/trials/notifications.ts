@@ -25,8 +25,13 @@ const receiverLog = join(router.dir, 'received');
 const receiver = router.spawn([process.execPath, '--eval', receiverScript], receiverLog);
 const base = `http://${router.ip}:8080`;
 const shoal = (args, input) => first.run([...shoalCommand, ...args, '--kubeconfig', first.kubeconfig], input);
-const received = () => readFileSync(receiverLog, 'utf8').split('\n').slice(0, -1).map((line) => JSON.parse(line));
-const heard = () => received().flatMap(({ problems = [] }) => problems.map((each) => `${each.state} ${each.reason} ${each.subject}`));
+const received = () =>
+  readFileSync(receiverLog, 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+const heard = () =>
+  received().flatMap(({ problems = [] }) => problems.map((each) => `${each.state} ${each.reason} ${each.subject}`));
 
 try {
   await subscribe();
@@ -40,7 +45,11 @@ try {
   console.log(`${texts.length} messages, ${repeats} repeated; ${beats} heartbeats`);
   assert(repeats <= 1, `${repeats} messages were repeated`);
   assert(beats > 2, 'the heartbeat stopped');
-  const shown = [...peers.map((peer) => peer.log()), (await shoal(['status', '-o', 'json'])).stdout, (await shoal(['notify'])).stdout];
+  const shown = [
+    ...peers.map((peer) => peer.log()),
+    (await shoal(['status', '-o', 'json'])).stdout,
+    (await shoal(['notify'])).stdout,
+  ];
   assert(!shown.join().includes(secret), 'a log, the status or `shoal notify` shows a URL');
 } catch (error) {
   printLogs(peers);
@@ -65,7 +74,14 @@ async function expect(lines, cause) {
   await Promise.all(
     lines.map(async (line) => {
       const leftMs = promiseMs - (performance.now() - startMs);
-      await until(line, async () => heard().slice(before).some((each) => each.startsWith(line)) || sleep(500, false), leftMs);
+      await until(
+        line,
+        async () =>
+          heard()
+            .slice(before)
+            .some((each) => each.startsWith(line)) || sleep(500, false),
+        leftMs,
+      );
       console.log(`${((performance.now() - startMs) / 1000).toFixed(0).padStart(4)} s  ${line}`);
     }),
   );
@@ -74,8 +90,14 @@ async function expect(lines, cause) {
 async function subscribe() {
   await until('the receiver', async () => received().length > 0, patienceMs);
   const { code, stderr } = await shoal(['notify', `${base}/wrong-${secret}`]);
-  assert(code === 1 && /HTTP 404\. Nothing was changed/.test(stderr) && !stderr.includes(secret), `a wrong URL: ${stderr}`);
-  await ok(['notify', '-', '--heartbeat', `${base}/${secret}/alive`, '--name', 'trial'], `\ufeff${base}/${secret}/hook\r\n`);
+  assert(
+    code === 1 && /HTTP 404\. Nothing was changed/.test(stderr) && !stderr.includes(secret),
+    `a wrong URL: ${stderr}`,
+  );
+  await ok(
+    ['notify', '-', '--heartbeat', `${base}/${secret}/alive`, '--name', 'trial'],
+    `\ufeff${base}/${secret}/hook\r\n`,
+  );
 }
 
 async function troubleApplications() {
@@ -89,7 +111,10 @@ async function troubleApplications() {
   );
   await cluster.readyPods('app=files', 1);
   const inFiles = (script) => first.kubectl('exec', 'deployment/files', '--', 'sh', '-c', script);
-  const all = (state) => ['CrashLoop deployment/default/web', 'VolumeNearlyFull claim/default/data', 'BackupFailed backup'].map((id) => `${state} ${id}`);
+  const all = (state) =>
+    ['CrashLoop deployment/default/web', 'VolumeNearlyFull claim/default/data', 'BackupFailed backup'].map(
+      (id) => `${state} ${id}`,
+    );
 
   await expect(all('firing'), async () => {
     await first.apply(deployment('web', 'test -f /mnt/fixed', { hostPath: { path: flags } }));

@@ -18,6 +18,54 @@ export function application(name, replicas) {
   return object;
 }
 
+/** Adds to the peer's answers what a cluster on loopback can't have. */
+export async function answerWithUpkeep(page, isBroken) {
+  const hourMs = 3_600_000;
+  const nowMs = Date.now();
+  const startedAtMs = nowMs - 3.5 * hourMs;
+  const upkeep = {
+    addresses: [{ ip: '192.0.2.10', service: null, phase: 'active', holder: isBroken ? null : 'peer-2' }],
+    certificates: [
+      {
+        secret: 'shop/web-tls',
+        names: ['shop.test', 'www.shop.test'],
+        expiresAt: new Date(nowMs + (isBroken ? -5 : 1_470) * hourMs).toISOString(),
+        state: isBroken ? 'Expired' : 'Ready',
+        message: isBroken ? 'shop.test leads to 192.0.2.9, not to this cluster' : '',
+      },
+    ],
+    backups: [
+      {
+        owner: null,
+        schedule: { repository: 'sftp:backup.test:/shoal', directory: null },
+        running: null,
+        nextAtMs: nowMs + hourMs,
+        completeAtMs: isBroken ? null : startedAtMs,
+        last: {
+          node: 'peer-1',
+          startedAtMs,
+          outcome: isBroken ? 'failed' : 'complete',
+          message: isBroken ? 'no space left' : '',
+        },
+      },
+    ],
+  };
+  const image = {
+    digest: `sha256:${'5e'.repeat(32)}`,
+    tags: [{ name: 'docker.io/library/web:2' }],
+    createdAt: new Date(startedAtMs).toISOString(),
+    sizeBytes: 48e6,
+    copies: ['peer-1', 'peer-2', 'peer-3'].slice(isBroken ? 1 : 0),
+    copiesWanted: 3,
+    failures: [],
+  };
+  await page.route(/dashboard\/images/, (route) => route.fulfill({ json: { items: [image] } }));
+  await page.route(/dashboard\/overview/, async (route) => {
+    const overview = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...overview, cluster: { ...overview.cluster, ...upkeep } } });
+  });
+}
+
 /** Simulated time passes only while a request is answered, or when the test says so. */
 export async function hundredNodes() {
   const nodes = Array.from({ length: 100 }, (_, index) => ({

@@ -89,7 +89,8 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
   const pods = shown(resources.pods, (pod: Pod) => {
     const { kind, name } = declaredOwner(pod);
     const id = inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null);
-    for (const { image } of isActive(pod) ? pod.spec.containers : []) images.set(id, (images.get(id) ?? new Set()).add(image));
+    for (const { image } of isActive(pod) ? pod.spec.containers : [])
+      images.set(id, (images.get(id) ?? new Set()).add(image));
     return podView(state, pod, id);
   });
   const beside =
@@ -104,7 +105,9 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     namespace,
     pods,
     namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
-    applications: [...applications.values()].map((each) => ({ ...each, images: [...(images.get(each.id) ?? [])] })).sort((a, b) => (a.id < b.id ? -1 : 1)),
+    applications: [...applications.values()]
+      .map((each) => ({ ...each, images: [...(images.get(each.id) ?? [])] }))
+      .sort((a, b) => (a.id < b.id ? -1 : 1)),
     services: shown(resources.services, (service: Service) => serviceView(state, service, beside(service))),
     ingresses: shown(ingresses, (ingress) => ingressView(state, ingress, beside(ingress))),
     claims: shown(storage.claims, (claim: PersistentVolumeClaim) =>

@@ -29,12 +29,15 @@ const ranks = [...headlines.keys()];
 const headlineCharsMax = 70;
 
 export function problemsOf({ cluster, applications }: View): ShownProblem[] {
-  const bySubject = new Map(applications.map((each) => [`${each.kind.toLowerCase()}/${each.namespace}/${each.name}`, each]));
+  const bySubject = new Map(
+    applications.map((each) => [`${each.kind.toLowerCase()}/${each.namespace}/${each.name}`, each]),
+  );
   return (cluster?.problems ?? [])
     .map((message, at) => {
       // An older peer sends only messages.
       const id = cluster?.problemIds?.[at];
-      const headline = id === undefined || id.subject === 'more' || advice.includes(id.reason) ? null : headlineOf(id, message);
+      const headline =
+        id === undefined || id.subject === 'more' || advice.includes(id.reason) ? null : headlineOf(id, message);
       const rank = ranks.indexOf(id?.reason ?? '');
       return { message, headline, application: bySubject.get(id?.subject ?? ''), rank: rank < 0 ? ranks.length : rank };
     })

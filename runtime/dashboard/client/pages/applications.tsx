@@ -20,7 +20,13 @@ const nodeCount = ({ pods }: ShownApplication): number =>
   new Set(pods.filter(({ node, health }) => node !== '' && health !== 'ended').map(({ node }) => node)).size;
 
 const Images = ({ application: { images = [] } }: { application: ShownApplication }): VNode => (
-  <Lines lines={images.map((image) => <span key={image} class="image" title={image}>{shortImage(image)}</span>)} />
+  <Lines
+    lines={images.map((image) => (
+      <span key={image} class="image" title={image}>
+        {shortImage(image)}
+      </span>
+    ))}
+  />
 );
 
 export function ApplicationsPage({ view, route }: PageProps): VNode {
@@ -65,8 +71,8 @@ function ApplicationTable({ applications }: { applications: readonly ShownApplic
           </td>
           <td>{application.ready}</td>
           <td>
-<Images application={application} />
-</td>
+            <Images application={application} />
+          </td>
           <td>{application.namespace}</td>
           <td>{application.kind}</td>
           <td>{nodeCount(application)}</td>

@@ -131,9 +131,13 @@ function Summary({ view, cluster, usage }: { view: View; cluster: ClusterView; u
 }
 
 /** Each links to the page that has the details. */
-function upkeepFacts({ backups, addresses = [], certificates = [] }: ClusterView, nowMs: number): Record<string, VNode | undefined> {
+function upkeepFacts(
+  { backups, addresses = [], certificates = [] }: ClusterView,
+  nowMs: number,
+): Record<string, VNode | undefined> {
   const savedAtMs = Math.max(...(backups ?? []).map(({ completeAtMs }) => completeAtMs ?? -Infinity));
-  const saved = savedAtMs > -Infinity ? `${duration(nowMs - savedAtMs)} ago` : backups?.length ? 'None yet' : 'Not scheduled';
+  const saved =
+    savedAtMs > -Infinity ? `${duration(nowMs - savedAtMs)} ago` : backups?.length ? 'None yet' : 'Not scheduled';
   const virtual = addresses.find(({ service }) => service === null);
   const valid = certificates.filter(({ expiresAt }) => expiresAt !== null && Date.parse(expiresAt) > nowMs);
   return {
@@ -143,11 +147,12 @@ function upkeepFacts({ backups, addresses = [], certificates = [] }: ClusterView
         <a href="#/network">{virtual.ip}</a> <small>on {virtual.holder ?? 'no node'}</small>
       </>
     ),
-    'Certificates valid': certificates.length === 0 ? undefined : (
-      <>
-        <a href="#/network">{valid.length}</a> <small>of {certificates.length}</small>
-      </>
-    ),
+    'Certificates valid':
+      certificates.length === 0 ? undefined : (
+        <>
+          <a href="#/network">{valid.length}</a> <small>of {certificates.length}</small>
+        </>
+      ),
   };
 }
 

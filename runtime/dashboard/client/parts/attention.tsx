@@ -17,14 +17,18 @@ export function NeedsAttention({ view }: { view: View }): VNode {
   const { services = [], ingresses = [] } = view.workloads;
   const problems = problemsOf(view);
   const unhealthy = view.applications.filter(
-    (application) => ['Down', 'Degraded', 'Failed'].includes(application.status) && !problems.some((each) => each.application === application),
+    (application) =>
+      ['Down', 'Degraded', 'Failed'].includes(application.status) &&
+      !problems.some((each) => each.application === application),
   );
   const listed = (isBroken: boolean): VNode[] =>
-    problems.filter(({ headline }) => (headline !== null) === isBroken).map(({ message, application }) => (
-      <li key={message}>
-        <Prose text={message} /> {application && <>Go to {linkTo(application)}.</>}
-      </li>
-    ));
+    problems
+      .filter(({ headline }) => (headline !== null) === isBroken)
+      .map(({ message, application }) => (
+        <li key={message}>
+          <Prose text={message} /> {application && <>Go to {linkTo(application)}.</>}
+        </li>
+      ));
   const items = [
     ...listed(true),
     ...unhealthy.map((application) => (

@@ -14,7 +14,13 @@ const tones: Record<CertificateView['state'], Tone> = {
   Expired: 'bad',
 };
 
-export function Certificates({ certificates, nowMs }: { certificates: readonly CertificateView[]; nowMs: number }): VNode | null {
+export function Certificates({
+  certificates,
+  nowMs,
+}: {
+  certificates: readonly CertificateView[];
+  nowMs: number;
+}): VNode | null {
   if (certificates.length === 0) return null;
   const expiry = (leftMs: number): string => (leftMs > 0 ? `in ${duration(leftMs)}` : `${duration(-leftMs)} ago`);
   return (

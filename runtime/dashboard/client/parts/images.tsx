@@ -15,24 +15,30 @@ export function PushedImages({ nowMs }: { nowMs: number }): VNode | null {
   return (
     <Card title="Pushed images">
       <Table columns={['Image', 'Copies', 'Digest', 'Size', 'Pushed', 'On']}>
-        {items.toSorted((a, b) => b.createdAt.localeCompare(a.createdAt)).map(({ digest, repository, tags, copies, copiesWanted, failures, sizeBytes, createdAt }) => (
-          <tr key={digest}>
-            <td>
-              <Lines lines={tags.length > 0 ? tags.map(({ name }) => shortName(name)) : [`${shortName(repository)} (no tag)`]} />
-            </td>
-            <td>
-              <StatusWithCause
-                status={`${copies.length} of ${copiesWanted}`}
-                tone={copies.length >= copiesWanted ? 'good' : copies.length > 0 ? 'warn' : 'bad'}
-                cause={failures[0]?.message ?? ''}
-              />
-            </td>
-            <td title={digest}>{shortImage(digest)}</td>
-            <td>{bytes(sizeBytes)}</td>
-            <td>{clockTime(Date.parse(createdAt), nowMs)}</td>
-            <td>{copies.join(', ') || '–'}</td>
-          </tr>
-        ))}
+        {items
+          .toSorted((a, b) => b.createdAt.localeCompare(a.createdAt))
+          .map(({ digest, repository, tags, copies, copiesWanted, failures, sizeBytes, createdAt }) => (
+            <tr key={digest}>
+              <td>
+                <Lines
+                  lines={
+                    tags.length > 0 ? tags.map(({ name }) => shortName(name)) : [`${shortName(repository)} (no tag)`]
+                  }
+                />
+              </td>
+              <td>
+                <StatusWithCause
+                  status={`${copies.length} of ${copiesWanted}`}
+                  tone={copies.length >= copiesWanted ? 'good' : copies.length > 0 ? 'warn' : 'bad'}
+                  cause={failures[0]?.message ?? ''}
+                />
+              </td>
+              <td title={digest}>{shortImage(digest)}</td>
+              <td>{bytes(sizeBytes)}</td>
+              <td>{clockTime(Date.parse(createdAt), nowMs)}</td>
+              <td>{copies.join(', ') || '–'}</td>
+            </tr>
+          ))}
       </Table>
     </Card>
   );

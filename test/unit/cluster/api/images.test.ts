@@ -4,6 +4,8 @@ import { createHash } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { imageController } from '../../../../actors/leader/controllers/images/controller.ts';
+import { decideBackupRequest } from '../../../../actors/member/serving/backup-schedule.ts';
+import { backupProblems, backupStatuses } from '../../../../actors/member/status/backup-status.ts';
 import { imageProblems, lastImageCopyOn } from '../../../../actors/member/status/image-problems.ts';
 import { handle } from '../../../../cluster/api/handle.ts';
 import { keyOf, newborn, resources } from '../../../../cluster/objects/objects.ts';
@@ -113,6 +115,21 @@ test('a tag moves only to an image with a copy, and the replaced image stays whi
   runPod('app');
   collect(3_600_000);
   assert.equal([pushedImage(state, `app@${one}`), pushedImage(state, 'app').digest], [null, two]);
+});
+
+test("below feature level 4, a backup's plan names the images that it leaves out, and its result is recorded", () => {
+  const { state, push, runPod } = world();
+  const decide = (method, path, body) =>
+    decideBackupRequest(state, { method, path: `/shoal/v1/backup/${path}` }, body, { uid: 'uid', nowWallMs: 0 });
+  const leftOut = () => JSON.parse(decide('GET', 'plan').response.body).leftOut;
+  push(one);
+  assert.equal(leftOut(), [], 'no pod uses the image');
+  runPod('app');
+  assert.match(leftOut()[0], "can't back up pushed images (app:latest): that needs feature level 4; upgrade");
+  const report = { node: 'a', startedAtMs: 0, outcome: 'incomplete', message: leftOut()[0] };
+  for (const { key, object } of decide('POST', 'results', report).ops) place(state, key, object);
+  assert.match(backupProblems(backupStatuses(state, 0), 0)[0].message, "is incomplete: can't back up pushed images");
+  assert.is(decide('PATCH', 'schedule', {}).response.status, 409);
 });
 
 test('an image that is short of copies is a problem, keeps its last node from leaving, and goes only by force while in use', () => {

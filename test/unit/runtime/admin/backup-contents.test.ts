@@ -9,12 +9,13 @@ const repository = { location: '/backups', password: 'secret', environment: {}, 
 const saved = { repositoryId: 'f00', snapshot: { id: 'abc', bytes: 1 } };
 
 /** Two nodes, two claims and an image. `failureOf` gives a task's failure, if any. */
-function save(failureOf) {
+function save(failureOf, planned = {}) {
   const volumes = ['default/a', 'default/b'].map((claim) => ({ claim }));
   const nodes = ['one', 'two'];
   const plan = {
     nodes: nodes.map((name) => ({ name, isReady: true })),
     images: [{ digest: 'sha256:1', name: 'app:1', blobs: ['1'], nodes }],
+    ...planned,
   };
   let task;
   const client = {
@@ -38,6 +39,11 @@ function save(failureOf) {
 test('a path that a second node does not find makes the backup incomplete', async () => {
   const { missing } = await save(({ action, node }) => action === 'check' && node === 'two' && "can't find it");
   assert.equal(missing, ["can't use the repository: can't find it"]);
+});
+
+test('what the plan must leave out makes the backup incomplete, and the claims are still saved', async () => {
+  const { missing, claims } = await save(() => '', { nodes: [], images: [], leftOut: ["can't back up pushed images"] });
+  assert.equal([missing, claims.length], [["can't back up pushed images"], 2]);
 });
 
 test('a node that has no claim needs no restic', async () => {
