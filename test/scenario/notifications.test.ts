@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { statusFor } from '../../actors/member/serving/observers.ts';
 import { applicationProblems } from '../../actors/member/status/application-problems.ts';
 import { parseTime } from '../../cluster/objects/time.ts';
 import { notifySecret, notifyTestPath } from '../../cluster/objects/notifications.ts';
@@ -126,6 +127,9 @@ test('an application with no ready pod and a stuck rollout are problems, with th
   const [down, stuck] = scene.problems().map(({ message }) => message);
   assert.match(down, /^Deployment default\/huge has no ready pod: 0\/3 nodes are available: 3 Insufficient cpu/);
   assert.match(stuck, /Insufficient cpu.*`kubectl rollout undo -n default deployment\/web`/);
+  const stranger = { name: 'stranger', groups: ['system:authenticated'] };
+  const seen = statusFor(scene.world.checker.history.state, stranger, { problems: scene.problems() });
+  assert.equal(seen.problems, [], 'they are hidden from whoever may not list the pods');
   change(scene, deployment('web', 1));
   change(scene, deployment('huge', 0));
   scene.hears('resolved RolloutStuck deployment/default/web');

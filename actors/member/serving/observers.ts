@@ -3,9 +3,10 @@
 
 import { authorize } from '../../../cluster/api/access/authorize.ts';
 import { workerOf } from '../../../cluster/api/access/workers.ts';
-import type { ApiRequest } from '../../../cluster/protocol/request.ts';
+import type { ApiRequest, UserInfo } from '../../../cluster/protocol/request.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import type { PeerStatus, Problem } from '../../peer/status.ts';
 
 /** Any one of a path's resources is enough. */
 const described: ReadonlyMap<string, readonly string[]> = new Map([
@@ -16,6 +17,17 @@ const described: ReadonlyMap<string, readonly string[]> = new Map([
 export function mayObserve(state: State, { method, path, user }: ApiRequest): boolean {
   // A worker is to know only what its pods need.
   if (method !== 'GET' || workerOf(user) !== null) return false;
-  const attributes = { verb: 'list', group: '', version: 'v1', subresource: '', namespace: '', name: '' };
-  return described.get(path)?.some((resource) => authorize({ ...attributes, resource }, user, state).allowed) === true;
+  return described.get(path)?.some((resource) => mayList(state, user, resource)) === true;
+}
+
+/** Without the problems of applications whose pods the user may not list. */
+export function statusFor(state: State, user: UserInfo, status: PeerStatus): PeerStatus {
+  const isVisible = ({ namespace }: Problem): boolean =>
+    namespace === undefined || mayList(state, user, 'pods', namespace);
+  return { ...status, problems: status.problems.filter(isVisible) };
+}
+
+function mayList(state: State, user: UserInfo, resource: string, namespace = ''): boolean {
+  const attributes = { verb: 'list', group: '', version: 'v1', resource, subresource: '', namespace, name: '' };
+  return authorize(attributes, user, state).allowed;
 }

@@ -7,6 +7,7 @@ import { parseQuery } from '../../../../cluster/api/model/query.ts';
 import { imageList } from '../../../../cluster/api/verbs/image-summaries.ts';
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
+import { ingresses } from '../../../../cluster/objects/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { Overview, TimelineEntry, UsageView } from '../../../../cluster/protocol/dashboard.ts';
@@ -25,6 +26,7 @@ import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/member-nodes.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus } from '../../status/status.ts';
 import type { ActorQueries } from '../../../node-api/actor-queries.ts';
+import { statusFor } from '../observers.ts';
 import { eventsOf } from './events.ts';
 import { nodesOf, serversOf } from './nodes.ts';
 import type { UsageCache } from './usage.ts';
@@ -112,17 +114,27 @@ export function createDashboardRoutes(
 
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
     const { state } = core;
-    const status = sources.status();
-    const { name: peer, quorum, term, survives, members, workers, backups = [], floatingIPs = [] } = status;
+    const status = statusFor(state, user, sources.status());
+    const {
+      name: peer,
+      quorum,
+      term,
+      survives,
+      members,
+      workers,
+      problems,
+      backups = [],
+      floatingIPs = [],
+      certificates = [],
+    } = status;
     const decisions = new Map<string, boolean>();
     const mayList: MayList = (resource, within) => {
       const key = `${resource} ${within}`;
       if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
       return decisions.get(key) === true;
     };
-    const mayListAt = (resource: ResourceName, qualified: string | null | undefined): boolean =>
+    const mayListAt = (resource: ResourceName, qualified: string | null): boolean =>
       !qualified || mayList(resource, qualified.split('/')[0] ?? '');
-    const problems = status.problems.filter((problem) => mayListAt(resources.pods, problem.namespace));
     const cluster = !mayList(resources.nodes, '')
       ? null
       : {
@@ -133,7 +145,7 @@ export function createDashboardRoutes(
           problemIds: problems.map(({ reason, subject }) => ({ reason, subject })),
           backups,
           addresses: floatingIPs.filter(({ service }) => mayListAt(resources.services, service)),
-          //CERTS
+          certificates: certificates.filter(({ secret }) => mayListAt(ingresses, secret)),
           timeline: sources.timeline(),
         };
     return {

@@ -4,6 +4,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { capitalize } from '../data/format.ts';
 import { hrefWith } from '../data/route.ts';
 import type { Marked, Tone } from '../data/view.ts';
+import { Prose } from './notices.tsx';
 
 const linesMax = 10;
 
@@ -50,7 +51,11 @@ export const Status = ({ tone, status }: Marked): VNode => (
 export const StatusWithCause = ({ cause, ...mark }: Marked & { cause: string }): VNode => (
   <>
     <Status {...mark} />
-    {cause !== '' && <small class="cause">{capitalize(cause)}</small>}
+    {cause !== '' && (
+      <small class="cause">
+        <Prose text={capitalize(cause)} />
+      </small>
+    )}
   </>
 );
 
