@@ -19,6 +19,26 @@ for (let seed = 1; seed <= seeds; seed += 1) {
     () => run(seed));
 }
 
+test('of three pods that move into a scope through three peers at once, one gets its last place', () => {
+  const scene = createScene(calmPlan(1, 3)), podsPath = '/api/v1/namespaces/default/pods', answers: number[] = [];
+  scene.form();
+  const spec = { hard: { pods: '1' }, scopes: ['Terminating'] };
+  accepted(scene.call(1, 'POST', quotasPath, { metadata: { name: 'q' }, spec }), 201);
+  for (const peer of [1, 2, 3]) {
+    const pod = { metadata: { name: `p${peer}` }, spec: { containers: [{ name: 'app', image: 'shoal/app:1' }] } };
+    accepted(scene.call(peer, 'POST', podsPath, pod), 201);
+  }
+  scene.settle();
+  const body = new TextEncoder().encode('{"spec":{"activeDeadlineSeconds":600}}');
+  const headers = { 'content-type': 'application/merge-patch+json' };
+  for (const peer of [1, 2, 3]) {
+    scene.world.request(peer, { method: 'PATCH', path: `${podsPath}/p${peer}`, query: '', headers, body },
+      { answer: ({ status }) => answers.push(status), broken: () => answers.push(0) });
+  }
+  scene.until('the answers', () => answers.length === 3, 10_000);
+  assert.equal(answers.sort(), [200, 403, 403]);
+});
+
 function run(seed: number): void {
   const scene = createScene(calmPlan(seed, 3));
   scene.form();

@@ -5,6 +5,7 @@ import { objectKey } from '../../ids.ts';
 import { quotaRefusal } from '../../state/quota.ts';
 import { escalation } from '../access/escalate.ts';
 import { opsWithCordon } from '../admission/drain-guard.ts';
+import { enteredQuotaOps } from '../admission/quota-scopes.ts';
 import { signerProblem } from '../admission/signers.ts';
 import { admission, mutate, validate } from '../admission/chain.ts';
 import { keepingTimes, ownedBy, ownersAfter, sentOwners } from '../apply/owners.ts';
@@ -249,12 +250,14 @@ export function replaceObject(
   }
   const refused = validate(admitted.write);
   if (refused !== null) return refused;
+  const quotaOps = enteredQuotaOps(writing, old, object);
+  if (isProblem(quotaOps)) return quotaOps;
   const told = [...warnings, ...subresource === '' ? objectWarnings(object, old) : [], ...admitted.write.warnings];
   if (dryRun) {
     return quotaProblem(writing, old, object) ?? answered(objectResponse(writing, object, 200, told));
   }
   return updateCommand(writing, old, object, stated, (stored) => objectResponse(writing, stored, 200, told),
-    opsWithCordon(writing, old, object));
+    [...opsWithCordon(writing, old, object), ...quotaOps]);
 }
 
 /** For dry runs: else `apply` decides. */

@@ -107,7 +107,7 @@ function add(ledger: Ledger, name: string, amount: Quantity): void {
 function isJudged({ resource, before, now }: Moved, counted: boolean, level: number): boolean {
   if (before === null || before.metadata.uid !== now?.metadata.uid) return true;
   switch (resource) {
-    // What a pod asks for grows by a resize; under other scopes it may come by itself.
+    // What a pod asks for grows by a resize; the API judges a move into another scope.
     // From level 2 its status counts too, but what a node reports is never refused.
     case resources.pods:
       return counted && (level < featureLevels.podResize || !sameContent(at(before, 'spec'), at(now, 'spec')));
