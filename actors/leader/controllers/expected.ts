@@ -50,7 +50,7 @@ export function replicasOf(state: State, object: KubeObject): number | null {
 function controllerAt(
   state: State, namespace: string, owner: OwnerReference,
 ): KubeObject | null | string {
-  const { apiVersion, kind, name, uid } = owner, resource = registryOf(state).byKind(apiVersion, kind);
+  const { apiVersion, kind, name, uid } = owner, resource = registryOf(state).byGroupKind(apiVersion, kind);
   if (resource === null) return `no matches for kind "${kind}" in version "${apiVersion}"`;
   if (resource.scale === undefined) {
     const { group, resource: plural } = resource;

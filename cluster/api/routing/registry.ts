@@ -18,6 +18,8 @@ export interface Registry {
   readonly find: (group: string, version: string, plural: string) => Resource | null;
   /** The kind of an object, by its `apiVersion` (`v1`, `apps/v1`) and `kind`. */
   readonly byKind: (apiVersion: string, kind: string) => Resource | null;
+  /** For references whose version doesn't count: falls back to any served version, and to the kind in lower case. */
+  readonly byGroupKind: (apiVersion: string, kind: string) => Resource | null;
   /** All kinds in all the versions that they are served in, the built-in ones first. */
   readonly all: () => readonly Resource[];
   /** The core group first, then by name, and of a group the newest version first: the order of discovery. */
@@ -63,6 +65,11 @@ export function createRegistry(resources: readonly Resource[]): Registry {
     find: (group, version, plural) =>
       byPlural.get(plural)?.find((each) => each.group === group && each.version === version) ?? null,
     byKind: (apiVersion, kind) => byKind.get(`${apiVersion}/${kind}`) ?? null,
+    byGroupKind(apiVersion, kind) {
+      const group = apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
+      return byKind.get(`${apiVersion}/${kind}`)
+        ?? resources.find((each) => each.group === group && [each.kind, each.kind.toLowerCase()].includes(kind)) ?? null;
+    },
     all: () => resources,
     groupVersions: () => grouped ??= groupVersionsOf(resources),
   };

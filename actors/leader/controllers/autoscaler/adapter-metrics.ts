@@ -63,7 +63,7 @@ function metricPath(state: State, workload: Workload, type: MetricType, source: 
   const tail = `${name}?metricLabelSelector=${selector}`;
   if (describedObject === undefined) return `pods/*/${tail}&labelSelector=${encode(workload.selector)}`;
   if (describedObject.kind === 'Namespace') return `metrics/${tail}`;
-  const kind = registryOf(state).byKind(describedObject.apiVersion ?? 'v1', describedObject.kind);
+  const kind = registryOf(state).byGroupKind(describedObject.apiVersion ?? 'v1', describedObject.kind);
   if (kind === null) return null;
   return `${kind.group === '' ? kind.resource : `${kind.resource}.${kind.group}`}/${encode(describedObject.name)}/${tail}`;
 }

@@ -25,12 +25,12 @@ export function targetOf(state: State, autoscaler: Autoscaler): Target | Conditi
   const { apiVersion = 'v1', kind, name } = autoscaler.spec.scaleTargetRef;
   const { namespace = '' } = autoscaler.metadata;
   const registry = registryOf(state),
-    named = registry.byKind(apiVersion, kind);
+    named = registry.byGroupKind(apiVersion, kind);
   if (named === null) return unreadable(`no matches for kind "${kind}" in version "${apiVersion}"`);
   const object = get(state, objectKey(nameOfResource(named), namespace, name));
   if (object === null) return unreadable(`${named.resource} "${name}" not found`);
   // A custom object may be stored in another version, with other paths.
-  const resource = registry.byKind(object.apiVersion, kind) ?? named,
+  const resource = registry.byKind(object.apiVersion, object.kind) ?? named,
     { scale } = resource;
   if (scale === undefined) return unreadable(`${named.resource} has no scale subresource`);
 
@@ -38,8 +38,11 @@ export function targetOf(state: State, autoscaler: Autoscaler): Target | Conditi
     parsed = parseLabelSelector(selector);
   if (selector === '' || !parsed.ok) return inactive('InvalidSelector', "the HPA target's scale is missing a selector");
   const rival = list<Autoscaler>(state, autoscalers, namespace).find(
-    ({ metadata, spec: { scaleTargetRef } }) =>
-      metadata.uid !== autoscaler.metadata.uid && scaleTargetRef.kind === kind && scaleTargetRef.name === name,
+    ({ metadata, spec: { scaleTargetRef: other } }) => {
+      if (metadata.uid === autoscaler.metadata.uid || other.name !== name) return false;
+      const found = registry.byGroupKind(other.apiVersion ?? 'v1', other.kind);
+      return found?.group === named.group && found.kind === named.kind;
+    },
   );
   if (rival !== undefined) {
     return inactive('AmbiguousSelector', `the HPA ${rival.metadata.name} has the same target; delete one of the two`);

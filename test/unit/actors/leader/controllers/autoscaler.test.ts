@@ -83,6 +83,27 @@ test('scales up in steps to the maximum, and down only after five quiet minutes,
   assert.equal([290, 15].map(replicasAfter), [20, 3]);
 });
 
+test('finds its target by group and kind, in any version and in lower case', () => {
+  for (const [apiVersion, kind, replicas] of [
+    ['apps/v1beta2', 'Deployment', 5],
+    ['apps/v1', 'deployment', 5],
+    ['extensions/v1beta1', 'Deployment', 2],
+    ['v1', 'Deployment', 2],
+  ]) {
+    const { replicasAfter } = autoscaled({ scaleTargetRef: { apiVersion, kind, name: 'web' } }, values('50'));
+    assert.is(replicasAfter(0), replicas, `${apiVersion} ${kind}`);
+  }
+});
+
+test('two autoscalers that spell one target differently both leave it alone', () => {
+  const { cluster, adapter, replicasAfter } = autoscaled({}, values('20'));
+  const scaleTargetRef = { apiVersion: 'apps/v1beta2', kind: 'deployment', name: 'web' };
+  const spec = { scaleTargetRef, maxReplicas: 20, metrics: [queue] };
+  cluster.create({ apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', metadata: { name: 'other' }, spec });
+  adapter.body = values('50');
+  assert.is(replicasAfter(60), 2);
+});
+
 test('follows the policies in spec.behavior', () => {
   const policies = [
     { type: 'Pods', value: 2, periodSeconds: 60 },
@@ -100,7 +121,7 @@ test('follows the policies in spec.behavior', () => {
 
 test('reads Pods and Object metrics and follows the highest', () => {
   const metric = { name: 'hits?', selector: { matchLabels: { verb: 'GET' } } };
-  const describedObject = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', name: 'main' };
+  const describedObject = { apiVersion: 'networking.k8s.io/v1beta1', kind: 'Ingress', name: 'main' };
   const { adapter, replicasAfter } = autoscaled(
     {
       metrics: [
