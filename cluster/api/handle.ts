@@ -29,6 +29,7 @@ import { inForm, negotiate, plainJson, respond, warnedResponse } from './output/
 import { flag, parseQuery } from './model/query.ts';
 import type { Query } from './model/query.ts';
 import { proxy } from './verbs/proxy.ts';
+import { pastExpiredRevision } from './verbs/expired-list.ts';
 import { getObject, listObjects, pinnedRevision } from './verbs/read.ts';
 import { deleteCollection, deleteObject } from './verbs/remove.ts';
 import { registryOf } from './routing/registry.ts';
@@ -258,7 +259,8 @@ function toResource(writing: Writing): Answer {
 
 function toCollection(writing: Writing, { resource }: ResourceRoute): Answer {
   switch (writing.request.method) {
-    case 'GET': case 'HEAD': return isWatch(writing.query) ? watchObjects(writing) : listObjects(writing);
+    case 'GET': case 'HEAD':
+      return isWatch(writing.query) ? watchObjects(writing) : pastExpiredRevision(writing, listObjects(writing));
     case 'POST': return resource.kind === 'Binding' ? bind(writing) : createObject(writing);
     case 'DELETE':
       // There is no such thing over all namespaces: who forgot to name one would lose them all.

@@ -119,6 +119,8 @@ export const apiLimits = {
   listLimitMax: 10_000,
   /** A continue token holds a revision, a namespace and a name. */
   continueCharsMax: 1_024,
+  /** From the first page of a list, as in Kubernetes. */
+  continueLifetimeMs: 300_000,
   /** Values of one ConfigMap or Secret together, in bytes, as in Kubernetes. */
   configDataBytesMax: 1024 * 1024,
   /** Characters of a quantity (`250m`): whatever means something is far shorter, and parsing is not free. */

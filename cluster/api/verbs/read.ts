@@ -10,6 +10,7 @@ import { findPagedList, keepPagedList } from '../../state/paged-lists.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { changesSince } from '../../state/watch.ts';
+import { decodeBase64url, encodeBase64url } from '../access/base64url.ts';
 import { listResponse, placeOf } from '../output/listing.ts';
 import { nodeLease, withNodeLeases } from './nodelease.ts';
 import { apiVersionOf } from '../output/output.ts';
@@ -94,7 +95,11 @@ export const prefixOf = ({ resourceName, namespace }: ResourceRoute): string =>
 // ── lists ────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** `at` null: the newest revision. `after`: where the page before ended, empty for the first page. */
-interface Page { readonly at: Revision | null; readonly after: string; readonly continued: boolean }
+interface Page {
+  readonly at: Revision | null; readonly after: string; readonly continued: boolean;
+  /** When the first page was served, if its token says. */
+  readonly sinceWallMs?: number;
+}
 
 export function listObjects(writing: Writing): ApiResponse | Problem {
   const { route, state, query, form, context } = writing;
@@ -104,6 +109,8 @@ export function listObjects(writing: Writing): ApiResponse | Problem {
   if (isProblem(limit)) return limit;
   const page = pageOf(query, state, limit ?? 0);
   if (isProblem(page)) return page;
+  const { sinceWallMs = context.nowWallMs } = page;
+  if (context.nowWallMs - sinceWallMs > limits.continueLifetimeMs) return expiredAt(page);
   const prefix = prefixOf(route), kept = page.at === null ? undefined : findPagedList(state, prefix, page.at, page.after);
   const then = page.at === null || kept !== undefined ? nothing : differenceSince(writing, page.at, page);
   if (isProblem(then)) return then;
@@ -119,7 +126,7 @@ export function listObjects(writing: Writing): ApiResponse | Problem {
     size: limit === null || limit === 0 ? Infinity : Math.min(limit, limits.listLimitMax),
     meta: (last, left) => ({
       resourceVersion: String(at),
-      ...left !== 0 && last !== null ? { continue: tokenOf(String(at), placeOf(last)) } : {},
+      ...left !== 0 && last !== null ? { continue: tokenOf(String(at), `${placeOf(last)}\0${sinceWallMs}`) } : {},
       // As in Kubernetes, the count is only given where no selector makes it a guess.
       ...left !== null && left > 0 ? { remainingItemCount: left } : {},
     }),
@@ -191,8 +198,7 @@ function differenceSince(
 ): ReadonlyMap<string, KubeObject | null> | Problem {
   const since = changesSince(state, at, prefixOf(route));
   if (since === 'expired') {
-    return page.continued ? expired(expiredPage, tokenOf('newest', page.after))
-      : expired('The resourceVersion for the provided list is too old.');
+    return page.continued ? expiredAt(page) : expired('The resourceVersion for the provided list is too old.');
   }
   const then = new Map<string, KubeObject | null>();
   for (const { object, previous } of since) {
@@ -202,6 +208,8 @@ function differenceSince(
   return then;
 }
 
+const expiredAt = ({ after }: Page): Problem => expired(expiredPage, tokenOf('newest', after));
+
 const expiredPage = 'The provided continue parameter is too old to display a consistent list result. You can '
   + 'start a new list without the continue parameter, or use the continue token in this response to retrieve '
   + 'the remainder of the results. Continuing with the provided token results in an inconsistent list - '
@@ -210,19 +218,22 @@ const expiredPage = 'The provided continue parameter is too old to display a con
 
 // ── continue tokens: opaque to clients ───────────────────────────────────────────────────────────────────
 
-/** `at`: a revision, or `newest` for the rest of a list whose revision is forgotten. */
+/**
+ * `at`: a revision, or `newest` for the rest of a list whose revision is forgotten. The time follows the place after a
+ * NUL, so that peers of earlier releases, which take it for a part of the name, continue with the same object.
+ */
 function tokenOf(at: string, after: string): string {
-  return btoa(`${at}/${after}`).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  return encodeBase64url(new TextEncoder().encode(`${at}/${after}`));
 }
 
 function readToken(token: string): Page | null {
-  if (token.length > limits.continueCharsMax || token.length % 4 === 1) return null;
-  if (!/^[A-Za-z0-9_-]+$/.test(token)) return null;
-  const text = atob(token.replaceAll('-', '+').replaceAll('_', '/'));
-  const parts = /^(newest|\d{1,15})\/([^/]*\/[^/]+)$/.exec(text);
+  const bytes = token.length > limits.continueCharsMax ? null : decodeBase64url(token);
+  if (bytes === null) return null;
+  const parts = /^(newest|\d{1,15})\/([^/]*\/[^/]+?)(?:\0(\d{1,15}))?$/.exec(new TextDecoder().decode(bytes));
   if (parts === null) return null;
-  const [, at = '', after = ''] = parts;
-  return { at: at === 'newest' ? null : asRevision(Number(at)), after, continued: true };
+  const [, at = '', after = '', since] = parts;
+  const page = { at: at === 'newest' ? null : asRevision(Number(at)), after, continued: true };
+  return since === undefined ? page : { ...page, sinceWallMs: Number(since) };
 }
 
 /** The revision that the state must have for this continue token; null for none. */
