@@ -1,4 +1,4 @@
-// What every Kubernetes cluster has before anyone has made anything: its namespaces, and the Service
+// What every Kubernetes cluster has before anyone has made anything: its namespaces, its ServiceCIDR, and the Service
 // `kubernetes`, behind which stand the API servers of a bounded number of ready nodes.
 // Source: Kubernetes, "Initial namespaces", and apiserver's kubernetesservice controller.
 // What always holds: what somebody deletes of it comes back.
@@ -9,9 +9,11 @@ import { isBehindNat, zoneLabel } from '../../../cluster/objects/node-network.ts
 import {
   createOp, deleteOp, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../cluster/objects/objects.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Endpoint, EndpointSlice, KubeObject, Node } from '../../../cluster/objects/types.ts';
-import { objectKey, splitKey } from '../../../cluster/ids.ts';
+import { objectKey, resourceName, splitKey } from '../../../cluster/ids.ts';
 import { get, list } from '../../../cluster/state/query.ts';
+import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
 import { namespace as namespaceResource } from '../../../cluster/api/resources/namespace.ts';
@@ -27,6 +29,7 @@ export const apiPortAnnotation = 'shoal.dev/api-port';
 const initialNamespaces = ['default', 'kube-node-lease', 'kube-public', 'kube-system'] as const;
 const theKey = 'bootstrap/cluster';
 const serviceName = 'kubernetes';
+const serviceCidrs = resourceName('networking.k8s.io/servicecidrs');
 
 export const bootstrapController: ControllerDefinition = {
   name: 'bootstrap',
@@ -38,7 +41,7 @@ export const bootstrapController: ControllerDefinition = {
 
 function concerned(_: State, { type, key, object, previous }: Change): readonly string[] {
   const { resource, namespace, name } = splitKey(key);
-  if (resource === resources.namespaces || resource === resources.services) {
+  if (resource === resources.namespaces || resource === resources.services || resource === serviceCidrs) {
     return type === 'DELETED' ? [theKey] : [];
   }
   if (resource === resources.endpointSlices) return namespace === 'default' && isOurs(object) ? [theKey] : [];
@@ -64,7 +67,10 @@ export function bootstrap(state: State, _: string, context: ReconcileContext): R
   if (get(state, objectKey(resources.services, 'default', serviceName)) === null) {
     return { steps: [{ ops: [createOp(resources.services, newService(birth()))] }] };
   }
-  const ops = sliceOps(state, birth);
+  const ops = [...sliceOps(state, birth)];
+  if (get(state, objectKey(serviceCidrs, '', serviceName)) === null) {
+    ops.push(createOp(serviceCidrs, newServiceCidr(contentsOf(state).serviceCidr, birth())));
+  }
   return ops.length === 0 ? nothing : { steps: [{ ops }] };
 }
 
@@ -91,6 +97,16 @@ function newService(birth: ReturnType<Birth>): KubeObject {
     birth,
   );
   return serviceResource.prepareCreate(serviceResource.defaults(one));
+}
+
+/** Network plugins and operators read the range of cluster IPs from it. */
+function newServiceCidr(cidr: string, birth: ReturnType<Birth>): KubeObject {
+  const ready = {
+    type: 'Ready', status: 'True', reason: '', message: 'Kubernetes Service CIDR is ready',
+    lastTransitionTime: rfc3339(birth.nowWallMs),
+  };
+  const given = { apiVersion: 'networking.k8s.io/v1', kind: 'ServiceCIDR', metadata: { name: serviceName } };
+  return newborn({ ...given, spec: { cidrs: [cidr] }, status: { conditions: [ready] } }, birth);
 }
 
 // ── the peers behind it ──────────────────────────────────────────────────────────────────────────────────
