@@ -31,12 +31,12 @@ const applets = [
 ];
 
 /** A tar stream of the test image's file system. */
-export function busyboxFiles(): ReturnType<typeof pack> {
+export function busyboxFiles(commands: readonly string[] = applets): ReturnType<typeof pack> {
   const path = ['/bin/busybox', '/usr/bin/busybox'].find((each) => existsSync(each));
   if (path === undefined) throw new Error('/bin/busybox, which test images are made of, is missing');
   const out = pack();
   out.entry({ name: 'bin/busybox', mode: 0o755, mtime: new Date(0) }, readFileSync(path));
-  for (const applet of applets) out.entry({ name: `bin/${applet}`, type: 'symlink', linkname: 'busybox' });
+  for (const applet of commands) out.entry({ name: `bin/${applet}`, type: 'symlink', linkname: 'busybox' });
   out.entry({ name: 'tmp', type: 'directory', mode: 0o1777 });
   out.finalize();
   return out;

@@ -16,9 +16,9 @@ export interface Citations {
 
 /** `keys`: of all tests that there are. */
 export function citations(keys: readonly string[]): Citations {
-  const folders = ['unit', 'e2e', 'scenario', 'contract', 'sim', 'data'];
+  const folders = ['unit', 'e2e', 'scenario', 'contract', 'sim', 'data', 'conformance/stand-ins'];
   const paths = folders.flatMap((folder) => globSync(`test/${folder}/**/*.{ts,txt,yaml}`))
-    .filter((path) => !/^test\/(data\/conformance\/|unit\/tools\/conformance\.)/.test(path)).sort();
+    .filter((path) => !/^test\/(data\/conformance\/tests|unit\/tools\/conformance\.)/.test(path)).sort();
   const files = new Map<string, string[]>(), unknown: string[] = [];
   for (const path of paths) {
     const found = citedIn(readFileSync(path, 'utf8'), keys);

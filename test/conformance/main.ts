@@ -20,6 +20,8 @@ import { exceptions } from './exceptions.ts';
 import { conformanceTests, keyOf } from './names.ts';
 import { readResults, saveResult } from './record.ts';
 import { runCommands } from './session.ts';
+import { standIns } from './stand-ins/all.ts';
+import { runStandIns } from './stand-ins/run.ts';
 import { endSuites, runSuite, suiteTests } from './suite.ts';
 import { conformancePage } from './table.ts';
 import type { Results } from './table.ts';
@@ -31,6 +33,8 @@ const perTestMs = 8 * 60_000, killAfterMs = 1_500;
 
 const usage = `
 npm run conformance -- --suite PATH      runs the suite, an e2e.test, and saves the results
+npm run conformance -- --stand-ins       runs our own versions of the newer tests, on local peers with Docker
+                                         or with --kubeconfig on any cluster of this machine; takes --focus, --parallel
 npm run conformance -- --table           prints the report of the saved results
 npm run conformance -- --commands        runs every command of kubectl in commands.ts and prints the output
   --images FILE       run on three test hosts with Docker, and load this archive of the suite's images (needs root)
@@ -46,7 +50,7 @@ npm run conformance -- --commands        runs every command of kubectl in comman
   --logs DIR          where the suite's output goes (default: a new temporary directory)`;
 
 const parseFlags = () => parseArgs({ options: {
-  suite: { type: 'string' }, table: { type: 'boolean' }, commands: { type: 'boolean' },
+  suite: { type: 'string' }, table: { type: 'boolean' }, commands: { type: 'boolean' }, 'stand-ins': { type: 'boolean' },
   images: { type: 'string' }, kubeconfig: { type: 'string' },
   peers: { type: 'string', default: '3' }, runtime: { type: 'string', default: 'process' },
   tier: { type: 'string' }, focus: { type: 'string', default: '' }, remaining: { type: 'boolean' },
@@ -64,13 +68,32 @@ async function main(): Promise<void> {
   if (flags.help === true) return console.log(usage.trim());
   if (flags.table === true) return drawPage(readResults());
   if (flags.commands === true) return drawCommands(flags.kubectl);
-  if (flags.suite === undefined) throw new Error(`--suite or --table is needed\n${usage}`);
+  if (flags['stand-ins'] === true) return runOwn(flags);
+  if (flags.suite === undefined) throw new Error(`--suite, --stand-ins or --table is needed\n${usage}`);
   await runAll(flags.suite, flags);
 }
 
-async function runAll(program: string, flags: Flags): Promise<void> {
-  const parallel = Number(flags.parallel), mode = flags['kill-leader'] ? 'leaderKilled' : 'follower';
+function parallelOf(flags: Flags): number {
+  const parallel = Number(flags.parallel);
   if (!Number.isInteger(parallel) || parallel < 1) throw new Error('--parallel: 1 or more');
+  return parallel;
+}
+
+async function runOwn(flags: Flags): Promise<void> {
+  const parallel = parallelOf(flags), picked = standIns.filter(({ name }) => new RegExp(flags.focus).test(name));
+  const target = flags.kubeconfig === undefined
+    ? await localPeers(Number(flags.peers), 'docker') : existingCluster(flags.kubeconfig);
+  try {
+    const failures = await runStandIns((await target.follower()).kubeconfig, picked, parallel);
+    console.log(`${picked.length - failures.length} of ${picked.length} passed`);
+    process.exitCode = failures.length === 0 ? 0 : 1;
+  } finally {
+    await target.close();
+  }
+}
+
+async function runAll(program: string, flags: Flags): Promise<void> {
+  const parallel = parallelOf(flags), mode = flags['kill-leader'] ? 'leaderKilled' : 'follower';
   const saved = readResults()[mode];
   const names = (await selectTests(program, flags))
     .filter((name) => !flags.remaining || saved[keyOf(name)]?.verdict !== 'passed');

@@ -15,12 +15,13 @@ export async function connect(kubeconfig) {
   await config.applyToHTTPSOptions(credentials);
   credentials.agent.keepAlive = true;
 
-  async function open(method, path, body, headers) {
-    const payload = body === undefined ? '' : JSON.stringify(body);
+  /** A body that is a string is sent as it is. */
+  async function open(method, path, body = '', headers, signal = AbortSignal.timeout(timeoutMs)) {
+    const payload = typeof body === 'string' ? body : JSON.stringify(body);
     const outgoing = request(config.getCurrentCluster().server + path, {
       ...credentials,
       method,
-      signal: AbortSignal.timeout(timeoutMs),
+      signal,
       headers: {
         ...credentials.headers,
         'content-type': 'application/json',
@@ -34,6 +35,7 @@ export async function connect(kubeconfig) {
   }
 
   return {
+    open,
     async send(method, path, body, headers) {
       const response = await open(method, path, body, headers);
       const warnings = [...(response.headers.warning ?? '').matchAll(/299 - ("(?:[^"\\]|\\.)*")/g)]

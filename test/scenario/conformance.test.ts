@@ -1,5 +1,5 @@
-// Conformance tests that are newer than the official suite we can build, or that it can't run, rewritten for
-// one simulated cluster. Each has a namespace of its own, and all requests go to a follower.
+// Conformance tests that the official suite can't run here, and related cases, on one simulated cluster. Each has a
+// namespace of its own, and all requests go to a follower.
 
 import { isDeepStrictEqual } from 'node:util';
 import { test } from 'uvu';
@@ -25,8 +25,7 @@ test.before.each(() => {
 
 function call(method, target, body) {
   const [path, query] = target.split('?');
-  let root = /^(deployments|\w+sets)/.test(path) ? '/apis/apps/v1' : '/api/v1';
-  if (path.startsWith('endpointslices')) root = '/apis/discovery.k8s.io/v1';
+  const root = /^(deployments|\w+sets)/.test(path) ? '/apis/apps/v1' : '/api/v1';
   return scene.call(
     follower.number,
     method,
@@ -65,22 +64,12 @@ function runPod(container, spec, metadata) {
 
 function runWorkload(resource) {
   const { replicas, selector, template } = deployment('web', 3, 1).spec;
-  const spec = { template, selector: resource === 'replicationcontrollers' ? selector.matchLabels : selector };
-  create(resource, 'web', {
-    metadata: { labels: { run: namespace } },
-    spec: resource === 'daemonsets' ? spec : { ...spec, replicas },
-  });
+  const spec = { template, selector };
+  create(resource, 'web', { spec: resource === 'daemonsets' ? spec : { ...spec, replicas } });
   expectReady(3);
   scene.pass(1_000);
   return `${resource}/web`;
 }
-
-test('[sig-architecture] Conformance Tests should have at least two untainted nodes', () => {
-  assert.equal(
-    get('/api/v1/nodes').items.map(({ spec }) => spec.taints ?? []),
-    [[], [], []],
-  );
-});
 
 test('[sig-node] Pods should run through the lifecycle of Pods and PodStatus', () => {
   const readiness = ({ conditions }) => conditions.filter(({ type }) => type === 'Ready' || type === 'ContainersReady');
@@ -106,73 +95,6 @@ test('[sig-node] Pods should run through the lifecycle of Pods and PodStatus', (
 
   ok('DELETE', 'pods?labelSelector=kept%3Dyes');
   expectReady(0);
-});
-
-test('[sig-api-machinery] OrderedNamespaceDeletion namespace deletion should delete pod first', () => {
-  const path = `/api/v1/namespaces/${namespace}`;
-  runPod({}, {}, { finalizers: ['example.com/hold'] });
-  create('configmaps', 'c', {});
-  ok('DELETE', path);
-  eventually(() => get(path).status.conditions?.some(({ type }) => type === 'NamespaceDeletionContentFailure'), true);
-  scene.pass(2_000);
-  assert.ok(get('pods/p').metadata.deletionTimestamp);
-  assert.not.ok(get('configmaps/c').metadata.deletionTimestamp);
-  ok('PATCH', 'pods/p', { metadata: { finalizers: null } });
-  eventually(() => [call('GET', path).status, call('GET', 'configmaps/c').status], [404, 404]);
-});
-
-for (const [resource, name] of Object.entries({
-  deployments: '[sig-apps] Deployment Deployment should have a working scale subresource',
-  replicasets: '[sig-apps] ReplicaSet Replicaset should have a working scale subresource',
-  replicationcontrollers: '[sig-apps] ReplicationController should get and update a ReplicationController scale',
-})) {
-  test(name, () => {
-    const path = runWorkload(resource),
-      scale = get(`${path}/scale`);
-    assert.equal([scale.spec.replicas, scale.status.replicas], [3, 3]);
-    ok('PUT', `${path}/scale`, { ...scale, spec: { replicas: 4 } });
-    expectReady(4);
-    ok('PATCH', `${path}/scale`, { spec: { replicas: 1 } });
-    assert.is(get(path).spec.replicas, 1);
-    expectReady(1);
-  });
-}
-
-for (const [resource, name] of Object.entries({
-  daemonsets: '[sig-apps] Daemon set should list and delete a collection of DaemonSets',
-  replicasets: '[sig-apps] ReplicaSet should list and delete a collection of ReplicaSets',
-  statefulsets:
-    '[sig-apps] StatefulSet Basic StatefulSet functionality should list, patch and delete a collection of StatefulSets',
-})) {
-  test(name, () => {
-    const path = runWorkload(resource),
-      selected = `${resource}?labelSelector=run%3D${namespace}`;
-    if (resource === 'statefulsets') {
-      ok('PATCH', path, { spec: { replicas: 2, template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
-      eventually(() => pods().map(({ spec }) => spec.containers[0].image), ['shoal/app:2', 'shoal/app:2']);
-    }
-    ok('DELETE', `${selected}-other`);
-    assert.is(get(`/apis/apps/v1/${selected}`).items.length, 1);
-    ok('DELETE', selected);
-    assert.equal(get(resource).items, []);
-    expectReady(0);
-  });
-}
-
-test('[sig-apps] ReplicaSet Replace and Patch tests', () => {
-  const path = runWorkload('replicasets'),
-    set = get(path);
-  ok('PUT', path, { ...set, spec: { ...set.spec, replicas: 1 } });
-  expectReady(1);
-  ok('PATCH', path, { spec: { replicas: 2, template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
-  expectReady(2);
-  eventually(() => get(path).status.availableReplicas, 2);
-  assert.equal(
-    pods()
-      .map(({ spec }) => spec.containers[0].image)
-      .sort(),
-    ['shoal/app:1', 'shoal/app:2'],
-  );
 });
 
 const brokenTemplate = { spec: podSpec({ image: 'shoal/absent:1', imagePullPolicy: 'Never' }) };
@@ -234,81 +156,10 @@ test('[sig-apps] Daemon set should rollback without unnecessary restarts', () =>
   assert.is(pods().filter(({ metadata }) => before.includes(metadata.uid)).length, 2);
 });
 
-// [sig-network] EndpointSlice should create and delete EndpointSlices for a Service with a selector that matches no pods
-// [sig-network] EndpointsController should create and delete Endpoints for a Service with a selector that matches no pods
-test('a Service without pods has empty endpoints until it is deleted', () => {
-  const contents = () => [
-    get('endpoints').items.map(({ subsets }) => subsets ?? []),
-    get('endpointslices').items.map(({ endpoints }) => endpoints ?? []),
-  ];
-  create('services', 's', { spec: { selector: { app: 'none' }, ports: [{ port: 80 }] } });
-  eventually(contents, [[[]], [[]]]);
-  assert.is(
-    get('endpointslices').items[0].metadata.labels['endpointslice.kubernetes.io/managed-by'],
-    'endpointslice-controller.k8s.io',
-  );
-  ok('DELETE', 'services/s');
-  eventually(contents, [[], []]);
-});
-
-test('[sig-network] EndpointsController should create Endpoints for Pods matching a Service', () => {
-  for (const containerPort of [3000, 3001]) {
-    create('pods', `p${containerPort}`, {
-      metadata: { labels: { app: 'a' } },
-      spec: podSpec({ ports: [{ name: 'http', containerPort }] }),
-    });
-  }
-  create('services', 's', { spec: { selector: { app: 'a' }, ports: [{ port: 80, targetPort: 'http' }] } });
-  expectReady(2);
-  const endpoints = () =>
-    get('endpoints')
-      .items[0]?.subsets?.map(({ addresses, ports }) => `${ports[0].port} ${addresses?.[0].ip}`)
-      .sort();
-  eventually(
-    endpoints,
-    pods().map(({ status }, i) => `${3000 + i} ${status.podIP}`),
-  );
-});
-
-const generations = () => [pods()[0].metadata.generation, pods()[0].status.observedGeneration];
-
-test('[sig-node] Pods Extended (pod generation) Pod Generation pod generation should start at 1 and increment per update', () => {
-  runPod();
-  const {
-    tolerations = [],
-    containers: [container],
-  } = get('pods/p').spec;
-  for (const [patch, generation] of [
-    [{}, 1],
-    [{ metadata: { annotations: { a: 'b' } } }, 1],
-    [{ metadata: { generation: 100 } }, 1],
-    [{ spec: { tolerations: [...tolerations, { key: 'k', operator: 'Exists' }] } }, 2],
-    [{ spec: { activeDeadlineSeconds: 5_000 } }, 3],
-    [{ spec: { containers: [{ ...container, image: 'shoal/app:2' }] } }, 4],
-  ]) {
-    assert.is(ok('PATCH', 'pods/p', patch).metadata.generation, generation);
-    eventually(generations, [generation, generation]);
-  }
-});
-
-test('[sig-node] Pods Extended (pod generation) Pod Generation custom-set generation on new pods and graceful delete', () => {
-  runPod({}, {}, { generation: 100 });
-  assert.is(get('pods/p').metadata.generation, 1);
-  assert.is(ok('DELETE', 'pods/p?gracePeriodSeconds=60').metadata.generation, 2);
-});
-
-// [sig-node] Pods Extended (pod generation) Pod Generation issue 500 podspec updates and verify generation and
-// observedGeneration eventually converge
-test('observedGeneration catches up with 500 generations', () => {
-  runPod();
-  for (let i = 1; i < 500; i++) ok('PATCH', 'pods/p', { spec: { activeDeadlineSeconds: 5_000 - i } });
-  eventually(generations, [500, 500]);
-});
-
 // The gRPC exchange itself is tested in test/contract/probes.test.ts.
 for (const [name, servesAfterMs, restarts] of [
-  ['[sig-node] Probing container should *not* be restarted with a GRPC liveness probe', '0', false],
-  ['[sig-node] Probing container should be restarted with a GRPC liveness probe', '60000', true],
+  ['a container that passes its gRPC probe keeps running', '0', false],
+  ['a container that fails its gRPC probe is restarted', '60000', true],
 ]) {
   test(name, () => {
     const livenessProbe = { grpc: { port: 5000 }, initialDelaySeconds: 2, periodSeconds: 1, failureThreshold: 1 };
@@ -319,18 +170,6 @@ for (const [name, servesAfterMs, restarts] of [
   });
 }
 
-test('[sig-node] Sysctls should reject invalid sysctls', () => {
-  const sysctls = ['foo-', 'kernel.shmmax', 'safe-and-unsafe', 'bar..'].map((name) => ({ name, value: '1' }));
-  const { object } = call('POST', 'pods', {
-    metadata: { name: 'p' },
-    spec: podSpec({}, { securityContext: { sysctls } }),
-  });
-  assert.equal(
-    object.details.causes.map(({ field }) => field),
-    [0, 3].map((i) => `spec.securityContext.sysctls[${i}].name`),
-  );
-});
-
 const volumeMounts = [{ name: 'v', mountPath: '/v' }];
 const expectFailedMount = (text) =>
   eventually(
@@ -338,7 +177,7 @@ const expectFailedMount = (text) =>
     true,
   );
 
-test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API', () => {
+test('a pod with an inline volume of an unknown driver says why it waits', () => {
   const volume = { name: 'v', csi: { driver: 'example.com' } };
   const { warning } = call('POST', 'pods', {
     metadata: { name: 'p' },

@@ -11,6 +11,7 @@ import { citations, citedIn } from '../../conformance/cited.ts';
 import { exceptions, racyTest } from '../../conformance/exceptions.ts';
 import { conformanceTests, keyOf, sigOf } from '../../conformance/names.ts';
 import { readResults, saveResult } from '../../conformance/record.ts';
+import { standIns } from '../../conformance/stand-ins/all.ts';
 import { focusOf, reportsIn } from '../../conformance/suite.ts';
 import { conformancePage } from '../../conformance/table.ts';
 import type { Results } from '../../conformance/table.ts';
@@ -99,7 +100,8 @@ test('every test has an official pass or an own test, and the docs count them se
     const { passed = [], excepted = [], newer = [], ...failures } = Object.groupBy(ofTier.map(({ name }) => keyOf(name)),
       (key) => (exceptions.has(key) || key === racyTest ? 'excepted' : follower[key]?.verdict ?? 'newer'));
     assert.equal(Object.values(failures), []);
-    assert.equal([...excepted, ...newer].filter((key) => !files.has(key)), []);
+    assert.equal(excepted.filter((key) => !files.has(key)), [], 'exceptions without an own test');
+    if (tier === 'All') assert.equal(standIns.map(({ name }) => keyOf(name)).sort(), newer.sort(), 'the stand-ins');
     assert.match(docs, `| ${[tier, ofTier.length, passed.length, excepted.length, newer.length].join(' | ')} |`);
   }
   for (const key of [...exceptions.keys(), racyTest]) assert.match(docs, `| ${key} |`);
