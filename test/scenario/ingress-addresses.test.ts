@@ -36,11 +36,16 @@ function cluster() {
 }
 
 test('the virtual IP serves Ingresses, and a range that is added takes no address away', () => {
-  const { enable, configure, served } = cluster();
+  const { call, enable, configure, served } = cluster();
   enable();
   assert.equal([configure({ virtualIP }), served()], [nodes, [virtualIP, ...nodes]]);
   assert.equal(configure({ loadBalancerRange }), [virtualIP, ...nodes]);
   assert.equal(served(), [virtualIP, '10.0.200.1', ...nodes]);
+  const { items } = call('GET', '/api/v1/namespaces/shoal-ingress/events').object;
+  assert.equal(
+    items.filter(({ type }) => type === 'Warning').map(({ message }) => message),
+    [],
+  );
   configure({ loadBalancerRange: null, virtualIP: '10.0.200.2' });
   assert.equal(served(), nodes, "the printer's address is not served");
 });

@@ -174,7 +174,9 @@ function assignFloating(
   const record = ip === null ? null : floatingIpAt(state, ip);
   if (ip === null || record?.phase !== 'active' || record.ownerUid !== ownerUid) {
     const isGivenAway = (old: string): boolean =>
-      old !== ip && (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
+      old !== ip &&
+      old !== floatingIpSettingsOf(state).virtualIP &&
+      (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
     return ingressOf(service).some(isGivenAway) ? pending('AddressInUse', 'its former address has a new owner') : null;
   }
   const taken = holders.take(
