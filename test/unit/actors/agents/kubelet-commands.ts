@@ -56,7 +56,7 @@ function newWorld({ options }: TranscriptCommand, reading): KubeletWorld {
 }
 
 /** What the command itself prints; what it causes is told by the world. */
-function perform(world: KubeletWorld, command: TranscriptCommand): readonly string[] {
+export function perform(world: KubeletWorld, command: TranscriptCommand): readonly string[] {
   const { name, words, options, input } = command;
   const word = words[0] ?? '';
   switch (name) {
