@@ -62,6 +62,14 @@ export const isBehindNat = (node: Node): boolean => natAddress(node) !== null;
 export const withNatAddress = (node: Node, address: string | null): Node =>
   withAnnotation(node, natAnnotation, address);
 
+const noHairpinAnnotation = 'shoal.dev/no-hairpin';
+
+/** Its address is that of a router which doesn't forward to it from its own LAN. */
+export const hasNoHairpin = (node: Node): boolean => node.metadata.annotations?.[noHairpinAnnotation] === 'true';
+
+export const withNoHairpin = (node: Node, isSo: boolean): Node =>
+  withAnnotation(node, noHairpinAnnotation, isSo ? 'true' : null);
+
 /** Null removes it. Returns the same object if nothing changes. */
 export function withAnnotation(node: Node, name: string, value: string | null): Node {
   const { [name]: before = null, ...others } = node.metadata.annotations ?? {};

@@ -13,6 +13,8 @@ export interface PodNetworkPort {
   usesBridge?(): boolean;
   /** The LANs that this host is attached to. Null until they are known, and where the node routes no pod traffic. */
   lans?(): readonly Lan[] | null;
+  /** The node's address is its router's, and this host can't reach itself there. */
+  readonly lacksHairpin?: boolean;
   /** Null until a plan with `routing` is in force, and where the node routes no pod traffic. */
   wireguard?(): WireguardHost | null;
   /** The uid of the pod that has this address on the bridge. It is known before the pod reports its address. */
@@ -37,8 +39,16 @@ export interface NetworkPlan {
   readonly internalRanges?: readonly Subnet[];
   /** The floating addresses of load balancers. Absent unless the cluster has a range for them. */
   readonly balancerIPs?: readonly string[];
+  /** To other nodes. Absent if there are none. */
+  readonly shortcuts?: readonly Shortcut[];
   /** By a node's address and then by port, such as `22/TCP`: who uses it, so that no Service may. */
   readonly portsInUse?: Pick<ReadonlyMap<string, ReadonlyMap<string, string>>, 'get'>;
+}
+
+/** Connections to a node's address, which is its router's, go to its address on the LAN instead. */
+export interface Shortcut {
+  readonly from: string;
+  readonly to: string;
 }
 
 export interface NetworkNode {

@@ -16,6 +16,7 @@ import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
 import { isLinuxRoot, succeeds } from '../host/command.ts';
 import { hostAddresses, readRoutes } from './podnetwork/host.ts';
+import { hostAddresses as reachableAddresses } from '../host/interfaces.ts';
 import { replacingInBackground } from '../host/replace-file.ts';
 import { openLeases } from './podnetwork/leases.ts';
 import type { Leases } from './podnetwork/leases.ts';
@@ -37,6 +38,7 @@ export interface TrafficOptions {
   /** Names this peer's own table, so that peers on one machine don't get into each other's. */
   readonly owner: string;
   readonly hostIP: string;
+  readonly lacksHairpin?: boolean;
   readonly log: (line: string) => void;
   /** The TCP ports that the peer listens on, which are never redirected. */
   readonly reservedPorts?: readonly number[];
@@ -72,7 +74,7 @@ export interface Traffic extends TrafficPort, PodNetworkPort {
 }
 
 export function createTraffic(options: TrafficOptions): Traffic {
-  const { owner, hostIP, log, reservedPorts = [], engine = null, requested = {} } = options;
+  const { owner, hostIP, log, reservedPorts = [], engine = null, requested = {}, lacksHairpin = false } = options;
   const warn = warnOnce(log), onLoopback = isLoopback(hostIP), limitation = relayNotice(engine);
   if (limitation !== null) log(limitation);
   const gatewayListeners: ((ip: string, dnsPort: number) => void)[] = [];
@@ -97,7 +99,9 @@ export function createTraffic(options: TrafficOptions): Traffic {
   function update(): void {
     if (given === null) return;
     const dockerSubnet = engine?.subnet ?? (kernel?.hostRoutes ?? readRoutes()).find(({ device }) => device === 'docker0')?.to;
-    const around = { hostIP: plan.self?.address ?? hostIP, subnet: plan.self?.subnet, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
+    const localIP = lacksHairpin ? reachableAddresses()[0]?.ip : undefined;
+    const shortcuts = { own: localIP === undefined ? null : { from: hostIP, to: localIP }, others: plan.shortcuts ?? [], peerPort: options.peerPort };
+    const around = { shortcuts, hostIP: plan.self?.address ?? hostIP, subnet: plan.self?.subnet, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
     const claims = { plan, listeners: listening?.current() ?? [], hostAddresses, warn };
     const routes = withoutConflicts(usableRoutes(given, around), claims);
     const pods = usablePods(plan.pods, (uid) => leases?.addressOf(uid), around);
@@ -109,7 +113,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
       || pods.some(({ hostPorts }) => hostPorts.length > 0));
     const listeners = contestedListeners(routes, pods, claims);
     const guarded = withDeparted(pods, probeAddress(plan.self?.subnet ?? null));
-    kernel?.apply({ plan, routes, pods: guarded, bridged: leases !== null, listeners });
+    kernel?.apply({ plan, routes, pods: guarded, bridged: leases !== null, listeners, shortcuts });
     const relayed = relayedRoutes(relayAddress, routes, pods);
     proxy.apply(isLoopback(relayAddress) ? relayed : forAllowedClients(relayed, plan));
     serveHealthChecks(routes);
@@ -118,6 +122,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
   return {
     reachesPods: dial === undefined,
     isLimited: kernel === null,
+    lacksHairpin,
     apply(routes) {
       given = routes;
       update();

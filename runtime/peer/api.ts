@@ -139,8 +139,10 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
   };
 }
 
-function ownServer({ apiHosts, hostIP, apiPort }: Settings): string {
-  return `https://${apiHosts.includes('127.0.0.1') ? '127.0.0.1' : hostIP}:${apiPort}`;
+function ownServer({ apiHosts, hostIP, apiPort, lacksHairpin }: Settings): string {
+  const [listening = ''] = apiHosts,
+    local = ['0.0.0.0', '::'].includes(listening) ? '127.0.0.1' : listening;
+  return `https://${apiHosts.includes('127.0.0.1') ? '127.0.0.1' : lacksHairpin === true ? local : hostIP}:${apiPort}`;
 }
 
 /** Returns a function that tells whether its arguments differ from those of its previous call. */

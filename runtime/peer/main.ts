@@ -13,6 +13,7 @@ import { createNetwork } from '../replication/libp2p.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { eraseFile, refuseForeignFiles, writeOwnFile } from '../host/ownership.ts';
 import { protectFromOomKiller } from '../host/oom-score.ts';
+import { lacksHairpin } from './hairpin.ts';
 import { createImageStore } from './image-store.ts';
 import { createInbox } from './inbox.ts';
 import { followLifecycle, notAMember } from './lifecycle.ts';
@@ -33,12 +34,13 @@ export interface RunningPeer {
 }
 
 /** Starts the peer that lives in `dir`. Rejects with a clear error where it can't. */
-export async function startPeer(dir: string, given: Settings,
+export async function startPeer(dir: string, chosen: Settings,
   log: (line: string) => void, hostProblem = (): string | null => null,
   metrics = (): readonly Family[] => []): Promise<RunningPeer> {
   countBuffersWithHeap();
   exposeCollector();
   protectFromOomKiller();
+  const given: Settings = { ...chosen, lacksHairpin: await lacksHairpin(chosen) || undefined };
   const events = createInbox(), { deliver } = events;
   const peer = (): Peer => running.peer, state = () => peer().state();
   const role = await prepareRole({ dir, given, peer, deliver, log, metrics });

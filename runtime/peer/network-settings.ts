@@ -19,10 +19,20 @@ export async function openTraffic(
   log: (line: string) => void,
   dir?: string,
 ): Promise<Traffic> {
-  const { hostIP, apiPort, listen, network: requested = {} } = settings;
+  const { hostIP, apiPort, listen, lacksHairpin = false, network: requested = {} } = settings;
   const engine = await probeEngineReach(settings);
   const peerPort = Number(listen.split(':').at(-1));
-  return createTraffic({ owner, hostIP, log, engine, reservedPorts: [apiPort, peerPort], peerPort, requested, dir });
+  return createTraffic({
+    owner,
+    hostIP,
+    lacksHairpin,
+    log,
+    engine,
+    reservedPorts: [apiPort, peerPort],
+    peerPort,
+    requested,
+    dir,
+  });
 }
 
 /** Whether the API and the peers' port are also reached at an address that the host gets later. */

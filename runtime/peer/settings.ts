@@ -24,6 +24,8 @@ export interface Settings extends LogSettings {
   readonly hostDevice?: string | undefined;
   /** That address is a /32, as on some clouds. */
   readonly hostIPIsSingle?: true | undefined;
+  /** An `external` address doesn't lead here from this host. Tested at each start. */
+  readonly lacksHairpin?: boolean | undefined;
   /** Where to look for members that have moved, as `host:port`. Names are resolved at each attempt. */
   readonly peers?: readonly string[];
   readonly nodeLabels?: Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@
 import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
 import { usesWireguard } from '../../../cluster/objects/network-config.ts';
 import { withLans } from '../../../cluster/objects/node-lans.ts';
-import { withNatAddress } from '../../../cluster/objects/node-network.ts';
+import { withNatAddress, withNoHairpin } from '../../../cluster/objects/node-network.ts';
 import { withWireguard } from '../../../cluster/objects/node-wireguard.ts';
 import type { Detour } from '../../../cluster/objects/node-wireguard.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -20,7 +20,7 @@ export function withPlace(node: Node, services: PeerServices, detours: readonly 
   const backend = backendOf(state),
     offered = podNetwork?.wireguard?.() ?? null,
     contacts = network?.contacts?.();
-  let next = withLans(node, podNetwork?.lans?.() ?? null);
+  let next = withLans(withNoHairpin(node, podNetwork?.lacksHairpin === true), podNetwork?.lans?.() ?? null);
   if (contacts !== undefined) {
     const hasSettled = rounds >= wireguardLimits.natWarmUpRounds;
     next = withNatAddress(next, natAddressFrom(node, list<Node>(state, resources.nodes), contacts, hasSettled));

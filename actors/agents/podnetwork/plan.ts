@@ -7,7 +7,7 @@ import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
 import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
 import { lansOf } from '../../../cluster/objects/node-lans.ts';
-import { internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
+import { hasNoHairpin, internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
 import { portsOfNode } from '../../../cluster/objects/node-ports.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
@@ -18,6 +18,7 @@ import { floatingIpSettingsOf, floatingIpsOf } from '../../../cluster/state/floa
 import { internalRanges, networkAccessOf } from '../../../cluster/state/network-settings.ts';
 import { pathInputs } from '../../../cluster/state/pod-paths.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
+import { shortcutsFrom } from '../../../cluster/state/shortcuts.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { createPolicyCompiler } from './policy.ts';
@@ -28,13 +29,16 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
   const self = get<Node>(state, objectKey(resources.nodes, '', nodeName));
   const pods = podsOnNode(state, nodeName).filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
   const allowed = createPolicyCompiler(state, tests);
+  const nodes = list<Node>(state, resources.nodes),
+    shortcuts = self === null ? [] : shortcutsFrom(self, nodes);
   return {
+    ...(shortcuts.length > 0 && { shortcuts }),
     ...accessRules(state),
     ...(floatingIpSettingsOf(state).ranges.length > 0 && { balancerIPs: balancerIPs(state) }),
     config: parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)),
     ...(routing && { routing }),
     self: self === null ? null : networkNode(self),
-    nodes: networkNodes(list<Node>(state, resources.nodes)),
+    nodes: networkNodes(nodes),
     pods: pods.map((pod) => ({
       uid: pod.metadata.uid,
       hostPorts: hostPortsOf(pod),
@@ -59,6 +63,7 @@ function changesNode({ type, object, previous }: Change): boolean {
     node.spec?.podCIDR,
     [...portsOfNode(node, defaultNetworkAccess)],
     pathInputs(node),
+    hasNoHairpin(node),
   ];
   return !sameContent(part(previous as Node), part(object as Node));
 }

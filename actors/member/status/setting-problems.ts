@@ -1,10 +1,12 @@
-// Network settings and requests for addresses that have no effect, as `shoal status` lists them.
+// Network settings and addresses that don't have the effect that was asked for, as `shoal status` lists them.
 
 import { inRanges } from '../../../cluster/objects/floating-ip-settings.ts';
 import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import { networkConfigKey } from '../../../cluster/objects/network-config.ts';
+import { lansOf } from '../../../cluster/objects/node-lans.ts';
+import { hasNoHairpin, internalAddress } from '../../../cluster/objects/node-network.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
-import { floatingIpSettingsOf } from '../../../cluster/state/floating-ips.ts';
+import { floatingIpSettingsOf, peerNodes } from '../../../cluster/state/floating-ips.ts';
 import { networkSettingsName, settingErrorsIn } from '../../../cluster/state/network-settings.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -12,7 +14,11 @@ import { requestOf } from '../../leader/controllers/network/address-requests.ts'
 import { balancedServices, ingressOf } from '../../leader/controllers/network/balanced-services.ts';
 import type { Problem } from '../../peer/status.ts';
 
-export const settingProblems = (state: State): Problem[] => [...ofSettings(state), ...ofAddressRequests(state)];
+export const settingProblems = (state: State): Problem[] => [
+  ...ofSettings(state),
+  ...ofAddressRequests(state),
+  ...ofRouterAddresses(state),
+];
 
 function ofSettings(state: State): Problem[] {
   const settings = get<ConfigMap>(state, networkConfigKey);
@@ -37,4 +43,17 @@ function ofAddressRequests(state: State): Problem[] {
     const message = `Service ${name} has ${addresses[0]}, but its annotation ${request.field} asks for ${asked}. ${fix}, or remove the annotation.`;
     return { reason: 'BadSetting', subject: `service/${name}`, message };
   });
+}
+
+/** A node that publishes no LANs doesn't use the kernel, and so can't make up for its router. */
+function ofRouterAddresses(state: State): Problem[] {
+  return peerNodes(state)
+    .filter((node) => hasNoHairpin(node) && lansOf(node) === null)
+    .map((node) => ({
+      reason: 'BadAddress',
+      subject: `node/${node.metadata.name}`,
+      message:
+        `${node.metadata.name} can't reach itself at its address, ${internalAddress(node)}, so probes of its pods may fail. ` +
+        'Run its peer as root with nftables, or restart it with `--node-ip auto`.',
+    }));
 }

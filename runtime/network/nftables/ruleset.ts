@@ -18,6 +18,8 @@ import { externalClientRules, outsideObjects } from './outside.ts';
 import { podObjects } from './pods.ts';
 import type { AddressedPod } from './pods.ts';
 import { serviceObjects } from './services.ts';
+import { shortcutRules } from './shortcuts.ts';
+import type { Shortcuts } from './shortcuts.ts';
 import { chain, set } from './table.ts';
 import type { TableObject } from './table.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
@@ -39,6 +41,7 @@ export interface RulesetInput {
   readonly listeners?: readonly Listener[];
   /** Load balancers' floating addresses. They lead to their Service, and to nothing else on the host that holds them. */
   readonly balancerIPs?: readonly string[] | undefined;
+  readonly shortcuts?: Shortcuts | undefined;
 }
 
 const frontend = 'ip daddr . meta l4proto . th dport';
@@ -122,6 +125,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
       ),
       ...(onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`]),
       `${toThisHost} jump host-ports`,
+      ...(input.shortcuts === undefined ? [] : shortcutRules(input.shortcuts)),
     ]),
     chain(
       'prerouting',

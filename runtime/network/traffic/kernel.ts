@@ -11,6 +11,7 @@ import type { Route } from '../../../cluster/ports/traffic.ts';
 import { isCanaryDropped } from '../nftables/canary.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import { bridgeRuleset, ruleset } from '../nftables/ruleset.ts';
+import type { Shortcuts } from '../nftables/shortcuts.ts';
 import { openTable } from '../nftables/table.ts';
 import type { Table } from '../nftables/table.ts';
 import { ensureBridge } from '../podnetwork/bridge.ts';
@@ -40,6 +41,7 @@ export interface Wanted {
   readonly bridged: boolean;
   /** Programs on the host whose port is also a node port or host port. */
   readonly listeners?: readonly Listener[];
+  readonly shortcuts?: Shortcuts;
 }
 
 export interface KernelOptions {
@@ -293,6 +295,7 @@ export class Kernel {
       listeners,
       senders: this.#senders,
       balancerIPs,
+      shortcuts: wanted.shortcuts,
     };
     await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)', () =>
       this.#bridgeTable.load(bridgeRuleset(input)),

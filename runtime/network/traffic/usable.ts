@@ -8,6 +8,7 @@ import type { HostPort, NetworkNode, NetworkPod } from '../../../cluster/ports/p
 import type { Backend, ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { isEndpoint, isPort, isProtocol } from '../nftables/literals.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
+import type { Shortcuts } from '../nftables/shortcuts.ts';
 import { dnsServerPort, shortHash } from '../podnetwork/names.ts';
 
 export interface Surroundings {
@@ -19,6 +20,7 @@ export interface Surroundings {
   readonly dockerSubnet: Subnet | undefined;
   /** The TCP ports that the peer itself listens on. */
   readonly reservedPorts: readonly number[];
+  readonly shortcuts?: Shortcuts;
   warn(message: string): void;
 }
 
@@ -54,6 +56,13 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
   const redirected = (backend: Backend): Backend =>
     backend.port === 53 && backend.ip === gateway ? { ...backend, port: dnsServerPort } : backend;
 
+  // Likewise, one that leads to a router's address must take the shortcut itself.
+  const shortcuts = [around.shortcuts?.own ?? [], around.shortcuts?.others ?? []].flat();
+  function shortened(backend: Backend): Backend {
+    const ip = shortcuts.find(({ from }) => from === backend.ip)?.to;
+    return ip === undefined ? backend : { ...backend, ip };
+  }
+
   function mayRedirect(route: Route, { ip }: ExternalAddress): boolean {
     // A pod on the host's network answers there itself. A redirect would bounce connections between nodes.
     if (!isIpv4(ip) || route.backends.some((backend) => backend.ip === ip && backend.port === route.port)) return false;
@@ -67,13 +76,18 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     return {
       ...route,
       nodePort: isReserved(around, protocol, nodePort, `Service ${name}`) ? 0 : nodePort,
-      backends: route.backends.filter((backend) => isReachable(route, backend)).map(redirected),
+      backends: route.backends
+        .filter((backend) => isReachable(route, backend))
+        .map(redirected)
+        .map(shortened),
       externalAddresses: externalAddresses.filter((address) => mayRedirect(route, address)),
-      ...(local === undefined ? {} : { local: { ...local, backends: local.backends.filter(isEndpoint) } }),
+      ...(local === undefined
+        ? {}
+        : { local: { ...local, backends: local.backends.filter(isEndpoint).map(shortened) } }),
     };
   }
 
-  const context = shortHash(JSON.stringify([hostIP, gateway, dockerSubnet, around.reservedPorts]));
+  const context = shortHash(JSON.stringify([hostIP, gateway, dockerSubnet, around.reservedPorts, shortcuts]));
   return routes
     .map((route) => {
       const known = checked.get(route);
