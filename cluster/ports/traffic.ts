@@ -24,6 +24,8 @@ export interface Route {
   readonly externalAddresses?: readonly ExternalAddress[];
   /** A client keeps its backend until it has opened no connection for this long. */
   readonly affinitySeconds?: number;
+  /** The cluster IP's ports that have no route go to these backends too, and keep their number. */
+  readonly allPorts?: true;
   readonly healthCheck?: { readonly port: number; readonly localEndpoints: number };
 }
 

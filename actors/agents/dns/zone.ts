@@ -7,6 +7,7 @@ import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import { nameError } from '../../../cluster/objects/names.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
+import { dnsAliasAnnotation } from '../../../cluster/objects/service-annotations.ts';
 import type { Service } from '../../../cluster/objects/types.ts';
 import type { DnsAnswer, DnsQuestion, DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -78,8 +79,11 @@ function clusterRecords(zone: Zone, name: string, [kind, namespace, label, ...re
     const data = label.replaceAll('-', '.');
     return rest.length === 0 && isIpv4(data) ? exists([{ name, type: 'A', data }]) : noSuchName;
   }
-  const service = isLabel(label) ? get<Service>(zone.state, objectKey(resources.services, namespace, label)) : null;
-  return service === null ? noSuchName : serviceRecords(zone, name, service, rest);
+  const own = label.replaceAll('_', '-');
+  const service = isLabel(own) ? get<Service>(zone.state, objectKey(resources.services, namespace, own)) : null;
+  if (service === null || (label !== own && service.metadata.annotations?.[dnsAliasAnnotation] !== label))
+    return noSuchName;
+  return serviceRecords(zone, name, service, rest);
 }
 
 const isLabel = (text: string): boolean => nameError(text, 'label') === null;

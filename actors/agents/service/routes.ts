@@ -7,6 +7,7 @@
 import { isIngressService } from '../../../cluster/objects/ingress.ts';
 import { isIpv4, parseSubnet } from '../../../cluster/objects/ipv4.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { allPortsAnnotation } from '../../../cluster/objects/service-annotations.ts';
 import { grantedClaims, nameOfPort } from '../../../cluster/objects/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
@@ -82,6 +83,7 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
     ...internal || external ? { local: { internal, external, backends: choose(own, [isReady]) } } : {},
     ...addresses.length > 0 ? { externalAddresses: addresses } : {},
     ...affinitySeconds === undefined ? {} : { affinitySeconds },
+    ...service.metadata.annotations?.[allPortsAnnotation] === 'true' && port === spec.ports?.[0] ? { allPorts: true } : {},
     ...healthCheckNodePort > 0
       ? { healthCheck: { port: healthCheckNodePort, localEndpoints: own.filter(isReady).length } } : {},
   };

@@ -117,6 +117,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
   return [
     chain('dispatch', [
       `${frontend} vmap @services`,
+      'ip daddr vmap @all-ports',
       ...(balancerIPs === undefined ? [] : ['ip daddr @balancer-ips return']),
       'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 return',
       ...listeners.map(

@@ -47,6 +47,11 @@ function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
   }
   return [
     elementMap('services', frontendType, [...frontends.values()]),
+    elementMap(
+      'all-ports',
+      'ipv4_addr',
+      all.flatMap(({ isServed, allPorts }) => (isServed ? (allPorts ?? []) : [])),
+    ),
     elementMap('node-ports', 'inet_proto . inet_service', [...nodePorts.values()]),
     set('cluster-ips', 'ipv4_addr', clusterIPs),
     set('no-endpoints', frontendType, unserved),
@@ -69,6 +74,7 @@ interface Frontends {
   readonly clusterIP: string;
   readonly isServed: boolean;
   readonly internal: Entry;
+  readonly allPorts: string | null;
   readonly nodePort: Entry | null;
   readonly external: readonly (Entry & { readonly ip: string })[];
 }
@@ -95,6 +101,7 @@ const rulesOf = memoize((route: Route): RouteRules => {
     clusterIP: route.clusterIP,
     isServed: route.backends.length > 0,
     internal: entry(frontend(route.clusterIP), internal),
+    allPorts: route.allPorts ? `${route.clusterIP} : goto ${add(chain(`any-${id}`, anyPortRules(route)))}` : null,
     nodePort: route.nodePort > 0 ? entry(`${protocol} . ${route.nodePort}`, external) : null,
     external: addresses,
   };
@@ -116,6 +123,14 @@ function verdicts(id: string, route: Route, add: Add): { readonly internal: stri
     internal: local.internal ? here : anywhere,
     external: local.external ? `goto ${add(chain(`external-${id}`, byOrigin))}` : anywhere,
   };
+}
+
+function anyPortRules({ backends, local }: Route): readonly string[] {
+  const targets = local?.internal ? local.backends : backends;
+  return [
+    markForeign,
+    ...targets.map(({ ip }, index) => `numgen random mod ${targets.length - index} 0 dnat ip to ${ip}`),
+  ];
 }
 
 /** Rules that send a connection to one of the backends, each with equal probability. */

@@ -14,7 +14,7 @@ import { hostAddresses } from '../podnetwork/host.ts';
 import { dnsServerPort } from '../podnetwork/names.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
 
-/** From `udp 10.96.0.10:53`, or `udp :30053` for any address of the host, to its endpoints as `ip:port`. */
+/** From `udp 10.96.0.10:53`, or `udp :30053` for any address of the host, to its endpoints as `ip:port`. `*` is any other port. */
 export type Frontends = ReadonlyMap<string, ReadonlySet<string>>;
 
 export interface HostFrontends {
@@ -43,13 +43,18 @@ export function frontendsOf(
   return frontends;
 }
 
-const routeFrontends = memoize(({ protocol, clusterIP, port, nodePort, backends, local, externalAddresses }: Route) => {
+const routeFrontends = memoize((route: Route): readonly (readonly [string, ReadonlySet<string>])[] => {
+  const { protocol, clusterIP, port, nodePort, backends, local, externalAddresses } = route;
   const addresses = [clusterIP, ...(externalAddresses ?? []).map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
   if (nodePort > 0) addresses.push(`:${nodePort}`);
   const endpoints = new Set(
     [...backends, ...(local?.backends ?? [])].map((backend) => `${backend.ip}:${backend.port}`),
   );
-  return addresses.map((address) => [`${protocol.toLowerCase()} ${address}`, endpoints] as const);
+  const hosts = new Set([...endpoints].map((endpoint) => endpoint.replace(/\d+$/, '*')));
+  return [
+    ...addresses.map((address) => [`${protocol.toLowerCase()} ${address}`, endpoints] as const),
+    ...(route.allPorts ? ['tcp', 'udp'].map((each) => [`${each} ${clusterIP}:*`, hosts] as const) : []),
+  ];
 });
 
 /** The frontends that are new, gone, have lost an endpoint or have gained their first. */
@@ -77,8 +82,10 @@ export async function sweepConntrack(frontends: Frontends): Promise<void> {
     const stale = new Set<string>();
     for (const [, , ip = '', port, endpoint, endpointPort] of listing.matchAll(entryPattern)) {
       const current =
-        frontends.get(`${protocol} ${ip}:${port}`) ?? (own.has(ip) ? frontends.get(`${protocol} :${port}`) : undefined);
-      if (isLoopback(ip) || current === undefined || current.has(`${endpoint}:${endpointPort}`)) continue;
+        frontends.get(`${protocol} ${ip}:${port}`) ??
+        frontends.get(own.has(ip) ? `${protocol} :${port}` : `${protocol} ${ip}:*`);
+      if (isLoopback(ip) || current === undefined) continue;
+      if (current.has(`${endpoint}:${endpointPort}`) || current.has(`${endpoint}:*`)) continue;
       stale.add(`--orig-dst ${ip} --orig-port-dst ${port} --reply-src ${endpoint} --reply-port-src ${endpointPort}`);
     }
     // Deleting fails if the entries have expired in the meantime.

@@ -10,8 +10,8 @@ const world = createWorld();
 world.lead();
 world.run(500);
 
-function addService(name, spec) {
-  create(world, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name }, spec }));
+function addService(name, spec, annotations) {
+  create(world, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name, annotations }, spec }));
 }
 
 function addSlice(name, service, endpoints, addressType = 'IPv4') {
@@ -31,6 +31,8 @@ function addSlice(name, service, endpoints, addressType = 'IPv4') {
 const svc = 'default.svc.cluster.local';
 const primary = { addresses: ['10.244.0.5'], hostname: 'db-0', nodeName: 'a' };
 addService('web', { clusterIP: '10.96.0.20', ports: [{ name: 'http', port: 80 }] });
+addService('my-db', { clusterIP: '10.96.0.21', ports: [{ port: 80 }] }, { 'shoal.dev/dns-alias': 'my_db' });
+addService('no-alias', { clusterIP: '10.96.0.22', ports: [{ port: 80 }] });
 addService('db', { clusterIP: 'None' });
 addService('empty', { clusterIP: 'None' });
 addService('outside', { type: 'ExternalName', externalName: 'db.example.' });
@@ -54,6 +56,8 @@ function ask(type, name, dead = []) {
 const cases = [
   ['TXT', 'dns-version.cluster.local', '1.1.0'],
   ['A', `web.${svc}`, '10.96.0.20'],
+  ['A', `my_db.${svc}`, '10.96.0.21'],
+  ['A', `no_alias.${svc}`, 'NXDOMAIN'],
   ['AAAA', `web.${svc}`, 'NOERROR'],
   ['SRV', `_http._tcp.web.${svc}`, `web.${svc}:80`],
   ['SRV', `_http._udp.web.${svc}`, 'NXDOMAIN'],

@@ -38,6 +38,16 @@ test('an endpoint change rewrites one chain, with a rule for each endpoint or a 
   assert.match(commandsFor(three.with(1, route(2, ...many))).at(-1), 'mod 17 map { 0 : 10.244.0.2 . 1, ');
 });
 
+test('a cluster IP for all ports changes only the address', () => {
+  const commands = commandsFor(three.with(1, { ...route(2, 1), allPorts: true })).map((each) =>
+    each.replace(/any-\w+/, 'any'),
+  );
+  assert.equal(
+    commands.filter((each) => !each.includes(' chain ')),
+    ['add rule t any numgen random mod 1 0 dnat ip to 10.244.0.2', 'add element t all-ports { 10.96.0.2 : goto any }'],
+  );
+});
+
 test('Services come and go element by element', () => {
   assert.equal(commandsFor([...three.slice(1), route(4, 1)]), [
     'add chain t svc {  }',

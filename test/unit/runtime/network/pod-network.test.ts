@@ -188,6 +188,8 @@ test('conntrack is swept at the start and when an endpoint leaves, but not when 
     assert.equal(affected(before, after), ['udp 10.96.0.9:80', 'udp :30053']);
   }
   assert.equal(affected(one, two), []);
+  const [before, after] = [two, one].map(([each]) => [{ ...each, allPorts: true }]);
+  assert.equal(affected(before, after).slice(2), ['tcp 10.96.0.9:*', 'udp 10.96.0.9:*']);
 });
 
 test('the relay honours session affinity and source ranges', () => {
