@@ -13,6 +13,8 @@ export const imageStoreLimits = {
   /** The indexes and manifests that a push sends to prove those digests. Real ones have a few kilobytes. */
   manifestsMax: 24,
   manifestLengthMax: 64 * 1024,
+  /** Earlier images that a tag remembers for `kubectl rollout undo`. A workload keeps ten revisions by default. */
+  formerImagesMax: 32,
   /** Docker's own limit is lower. With these two, a record stays under 250 kB. */
   layersMax: 128,
   platformsMax: 16,

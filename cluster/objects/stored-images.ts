@@ -49,6 +49,13 @@ export interface ImageTag extends KubeObject {
   readonly digest: string;
   readonly pushedAt: string;
   readonly pushedBy: string;
+  /** The images that it stood for when a workload's revision was made, oldest first. */
+  readonly former?: readonly FormerImage[];
+}
+
+export interface FormerImage {
+  readonly digest: string;
+  readonly replacedAt: string;
 }
 
 /** Leads from a registry's digest to the image. Unlike a tag, it doesn't keep the image, and may outlast it. */

@@ -43,12 +43,9 @@ export function addImageCommands(program: Command, clientFlags: (command: Comman
       .alias('rm')
       .description('remove pushed images and free their space')
       .argument('<name...>', 'NAME:TAG, or NAME@DIGEST to remove an image with all its tags')
-      .option('-f, --force', 'remove it even if pods use it'),
+      .option('-f, --force', 'remove it even if pods or revisions use it'),
   ).action(remove);
 }
-
-/** As many hex digits as `docker images` shows. */
-const shortDigest = (digest: string): string => digest.slice(0, 'sha256:'.length + 12);
 
 async function list(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const found = await openClient(flags).json<ImageList>('GET', `${imageApi}images`);
@@ -58,7 +55,7 @@ async function list(flags: ClientFlags & { readonly output: 'text' | 'json' }): 
     ({ tags, repository, digest, createdAt, platforms, sizeBytes, copies, copiesWanted }) =>
       (tags.length > 0 ? tags : [{ name: `${repository}:<none>`, pushedAt: createdAt }]).map(({ name, pushedAt }) => [
         shortName(name),
-        shortDigest(digest),
+        digest,
         platforms.join(','),
         megabytes(sizeBytes),
         humanDuration(Date.now() - Date.parse(pushedAt)),
@@ -76,7 +73,7 @@ async function list(flags: ClientFlags & { readonly output: 'text' | 'json' }): 
 
 async function remove(texts: readonly string[], flags: ClientFlags & { readonly force?: boolean }): Promise<void> {
   const client = openClient(flags);
-  /** The list shows digests shortened, so that form is accepted too. */
+  /** A digest may be shortened to 12 digits, as in Docker. */
   async function expand(text: string): Promise<ImageName> {
     const [, name = '', prefix] = /^(.+)@(sha256:[0-9a-f]{12,63})$/.exec(text) ?? [];
     if (isSha256(text) || /^sha256:[0-9a-f]{12,}$/.test(text))

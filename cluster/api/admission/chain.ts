@@ -24,6 +24,7 @@ import { oneDefault, ranked } from './priority.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { warnOfSharedClaims } from './shared-claims.ts';
 import { withServiceAccount } from './serviceaccount.ts';
+import { restoreImages } from './undone-images.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
 import { checkOverhead, withRuntimeClass } from './runtime-class.ts';
@@ -53,6 +54,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },
+  { name: 'UndoneImages', mutate: restoreImages },
   { name: 'VersionSkew', validate: checkVersionSkew },
 ];
 

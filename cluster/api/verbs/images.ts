@@ -21,7 +21,16 @@ import type { ApiContext, ApiRequest, ApiResponse, ApiResult } from '../../proto
 import { badRequest, failure, isProblem, methodNotAllowed, noSuchPath, problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { featureLevels, finishUpgradeHint } from '../../release.ts';
-import { holdersOf, imageNamed, imagesIn, reachableNodes, tagsIn, usesByPods } from '../../state/images.ts';
+import { digestNeededBy, formerAfterPush } from '../../state/image-revisions.ts';
+import {
+  holdersOf,
+  imageNamed,
+  imagesIn,
+  reachableNodes,
+  tagsIn,
+  usesByPods,
+  usesByWorkloads,
+} from '../../state/images.ts';
 import { levelOf } from '../../state/level.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
@@ -158,7 +167,9 @@ function setTag({ request, state, context }: Asking, repository: string, tag: st
     now = rfc3339(context.nowWallMs);
   if (stored === null && tagsIn(state).length >= imageStoreLimits.tagsMax)
     return storeIsFull(`${imageStoreLimits.tagsMax} tags`);
-  const fields = { reference, digest: image.digest, pushedAt: now, pushedBy: request.user.name };
+  const history =
+    stored === null || stored.digest === image.digest ? {} : { former: formerAfterPush(state, stored, now) };
+  const fields = { reference, digest: image.digest, pushedAt: now, pushedBy: request.user.name, ...history };
   const birth = { uid: context.uid(), nowWallMs: context.nowWallMs };
   const tagging =
     stored !== null
@@ -182,7 +193,7 @@ function setTag({ request, state, context }: Asking, repository: string, tag: st
   });
 }
 
-/** A tag takes its image along unless that has other tags, or a pod names its digest. A digest takes all its tags. */
+/** A tag takes its image along unless that has other tags, or a pod or a revision needs it. A digest takes all its tags. */
 function remove({ query, state, context }: Asking, name: ImageName): Answer {
   const image = name.tag === null && name.digest === null ? null : imageNamed(state, name),
     shown = shortName(fullName(name));
@@ -196,18 +207,19 @@ function remove({ query, state, context }: Asking, name: ImageName): Answer {
     return problem(404, 'NotFound', `that image was pushed to ${shortName(image.repository)}; remove it by that name`);
   }
   const uses = usesByPods(state),
-    pinned = uses.filter((use) => use.name.digest === image.digest);
+    pinned = [...uses, ...usesByWorkloads(state)].filter((use) => digestNeededBy(state, use) === image.digest);
   const removedNames = new Set(removed.map(({ reference }) => reference));
   const [broken] = [
     ...uses.filter((use) => removedNames.has(fullName(use.name))),
     ...(name.digest === null ? [] : pinned),
   ];
   if (broken !== undefined && !flag(query, 'force')) {
-    const { namespace, name: pod } = broken.user.metadata;
+    const { namespace, name: user } = broken.user.metadata,
+      kind = uses.includes(broken) ? 'pod' : broken.user.kind;
     return problem(
       409,
       'Conflict',
-      `pod ${namespace}/${pod} uses ${shown} and could not restart without it; delete the pod, or use --force`,
+      `${kind} ${namespace}/${user} uses ${shown} and could not restart without it; delete the ${kind}, or use --force`,
     );
   }
   const deletes = removed.length === tags.length && (name.digest !== null || pinned.length === 0);

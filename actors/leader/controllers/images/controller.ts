@@ -12,6 +12,7 @@ import { imageKey, storedImages } from '../../../../cluster/objects/stored-image
 import type { StoredImage } from '../../../../cluster/objects/stored-images.ts';
 import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
+import { digestNeededBy } from '../../../../cluster/state/image-revisions.ts';
 import {
   imagesIn,
   isReachable,
@@ -94,7 +95,9 @@ function removeUnused(state: State, { nowWallMs }: ReconcileContext): Reconcilia
     ({ digest, touchedAt }) => !tagged.has(digest) && nowWallMs >= (parseTime(touchedAt) ?? 0) + untaggedKeptMs,
   );
   const pinned = new Set(
-    expired.length === 0 ? [] : [...usesByPods(state), ...usesByWorkloads(state)].map(({ name }) => name.digest),
+    expired.length === 0
+      ? []
+      : [...usesByPods(state), ...usesByWorkloads(state)].map((use) => digestNeededBy(state, use)),
   );
   const ops = expired.filter(({ digest }) => !pinned.has(digest)).map((image) => deleteOp(storedImages, image));
   return {

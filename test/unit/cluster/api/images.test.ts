@@ -8,6 +8,7 @@ import { decideBackupRequest } from '../../../../actors/member/serving/backup-sc
 import { backupProblems, backupStatuses } from '../../../../actors/member/status/backup-status.ts';
 import { imageProblems, lastImageCopyOn } from '../../../../actors/member/status/image-problems.ts';
 import { handle } from '../../../../cluster/api/handle.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
 import { keyOf, newborn, resources } from '../../../../cluster/objects/objects.ts';
 import { imageKey } from '../../../../cluster/objects/stored-images.ts';
 import { imageApi, repositoryPath } from '../../../../cluster/protocol/image-store.ts';
@@ -51,7 +52,7 @@ function world(level = 3) {
   const collect = (nowWallMs) =>
     write(imageController.reconcile(state, 'images/untagged', { nowWallMs }).steps.flatMap(({ ops }) => ops));
   for (const name of 'ab') add(resources.nodes, { metadata: { name, annotations: { 'shoal.dev/peer-id': name } } });
-  return { state, add, ask, push, runPod, collect };
+  return { state, context, add, ask, push, runPod, collect };
 }
 
 test('pushing needs its own right, which can name repositories and gives no access to data', () => {
@@ -131,6 +132,69 @@ test("below feature level 4, a backup's plan names the images that it leaves out
   assert.match(backupProblems(backupStatuses(state, 0), 0)[0].message, "is incomplete: can't back up pushed images");
   assert.is(decide('PATCH', 'schedule', {}).response.status, 409);
 });
+
+for (const kind of ['Deployment', 'StatefulSet', 'DaemonSet']) {
+  test(`undoing a ${kind}'s rollout brings back the image that its tag stood for, until the next push`, () => {
+    const { state, context, ask, push, collect } = world();
+    const path = `/apis/apps/v1/namespaces/default/${kind.toLowerCase()}s`,
+      key = objectKey(`apps/${kind.toLowerCase()}s`, 'default', 'web'),
+      labels = { app: 'web' };
+    place(state, objectKey(resources.namespaces, '', 'default'), { metadata: { name: 'default' } });
+    const template = () => get(state, key).spec.template,
+      image = () => template().spec.containers[0].image;
+    function roll(next) {
+      context.nowWallMs += 10_000;
+      const stored = get(state, key);
+      assert.is(
+        ask('PUT', `${path}/web`, '', { body: { ...stored, spec: { ...stored.spec, template: next } } }),
+        200,
+        'the update',
+      );
+    }
+    const restart = () =>
+      roll({
+        ...template(),
+        metadata: { labels, annotations: { ...template().metadata.annotations, at: `${context.nowWallMs}` } },
+      });
+    const isSet = kind === 'Deployment',
+      revisionKey = objectKey(isSet ? 'apps/replicasets' : 'apps/controllerrevisions', 'default', 'web-1');
+
+    push(one);
+    const spec = {
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'app' }] } },
+    };
+    assert.is(
+      ask('POST', path, '', { body: { apiVersion: 'apps/v1', kind, metadata: { name: 'web' }, spec } }),
+      200,
+      'the creation',
+    );
+    const first = template(),
+      metadata = { namespace: 'default', name: 'web-1', ownerReferences: [{ uid: 'uid', controller: true }] };
+    const content = isSet
+      ? { kind: 'ReplicaSet', spec: { template: first } }
+      : { kind: 'ControllerRevision', data: { spec: { template: first } } };
+    place(state, revisionKey, newborn({ metadata, ...content }, { uid: 'revision', nowWallMs: 0 }));
+    context.nowWallMs += 10_000;
+    push(two);
+    restart();
+    assert.is(image(), 'app', 'a restart follows the tag');
+    collect(7_200_000);
+    assert.is(ask('DELETE', app, `digest=${one}`), 409, 'removing the image of a revision');
+
+    roll(first);
+    assert.is(image(), `app@${one}`, 'after the undo');
+    restart();
+    assert.is(image(), `app@${one}`, 'a restart must not return to the image that was undone');
+    push(`sha256:${'3'.repeat(64)}`);
+    restart();
+    assert.is(image(), 'app', 'after the next push');
+    assert.equal(Object.keys(template().metadata.annotations), ['at']);
+    place(state, revisionKey, null);
+    collect(7_200_000);
+    assert.is(get(state, imageKey(one)), null, 'the image goes with its last revision');
+  });
+}
 
 test('an image that is short of copies is a problem, keeps its last node from leaving, and goes only by force while in use', () => {
   const { state, ask, push, runPod } = world();
