@@ -20,6 +20,8 @@ export interface VolumeList {
   readonly tasks: readonly TaskSummary[];
   /** Absent before release 0.4.0. */
   readonly leftovers?: readonly Leftover[];
+  /** Whether each node can hold copies. Absent in older releases. */
+  readonly nodes?: readonly { readonly name: string; readonly problem: string | null }[];
 }
 
 /** `id` may be empty if the node has the volume's copy, or just one leftover of it. */

@@ -69,6 +69,29 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
   }
 }
 
+/** Pushes an image of the user's Docker without moving a tag, and returns its digest. */
+export async function pushUntagged(image: string, flags: ClientFlags): Promise<string> {
+  const progress = createProgress(),
+    tick = throttled(progress);
+  const onRead = (bytes: number): void => tick(`reading ${image}: ${megabytes(bytes)}`);
+  const source = await openFromDocker(shortName(fullName(imageName(image))), onRead);
+  try {
+    const builds = source.images.flatMap((each) => each.builds).filter(({ platform }) => platform.startsWith('linux/'));
+    if (builds.length === 0) throw new Error(`${image} is not a Linux image`);
+    checkNodes(image, builds, await nodesOf(flags), (text) => progress.note(pc.yellow(`warning: ${text}`)));
+    const { digest } = await pushImage(endpointOf(flags), {
+      names: [{ ...imageName(image), tag: null }],
+      builds,
+      read: source.read,
+      report: (event) => show(image, event, progress, tick),
+    });
+    progress.done(`pushed ${image}@${digest}`);
+    return digest;
+  } finally {
+    await source.close();
+  }
+}
+
 /** `name` is null if the archive's own names apply. */
 async function open(
   argument: string,

@@ -14,6 +14,7 @@ import {
 import { addAccessCommands } from './access-flags.ts';
 import { addCompletion } from './completion.ts';
 import type { DashboardFlags } from './dashboard.ts';
+import { addDeploy } from './deploy.ts';
 import type { DevFlags } from './dev.ts';
 import { addHostCommands } from './host-commands.ts';
 import { addImageCommands } from './image.ts';
@@ -202,6 +203,8 @@ program.command('dev').description('run a development cluster of several peers o
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 
 addUpgrade(program, clientFlags);
+
+clientFlags(addDeploy(program));
 
 addImageCommands(program, clientFlags);
 

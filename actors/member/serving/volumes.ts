@@ -11,10 +11,12 @@ import type { Task, VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure, isProblem, problem, problemResponse } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
+import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { TaskSummary, VolumeList } from '../../../cluster/state/volume-listing.ts';
 import { allLeftovers } from '../../../cluster/state/leftovers.ts';
-import { get } from '../../../cluster/state/query.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
 import { allTasks, moveTargetClaim } from '../../../cluster/state/volume-tasks.ts';
@@ -47,6 +49,7 @@ function decide(core: Core, { method, path }: ApiRequest, body: unknown): Decisi
         volumes: volumeSummaries(state),
         tasks: allTasks(state).map((task) => summaryOf(task)),
         leftovers: allLeftovers(state),
+        nodes: list<StorageNode>(state, storageNodes).map(({ metadata: { name }, problem }) => ({ name, problem })),
       } satisfies VolumeList),
     };
   }

@@ -17,7 +17,7 @@ import { PeerFailure, storeClient } from './store-client.ts';
 import type { Post } from './store-client.ts';
 
 export interface Push {
-  /** Each has a tag. */
+  /** Without a tag, the image is known only by its digest. */
   readonly names: readonly [ImageName, ...ImageName[]];
   readonly builds: readonly (Build & { readonly manifests?: readonly string[] })[];
   read(blob: ImageBlob): Chunks;
@@ -69,7 +69,7 @@ async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
     .filter((text) => text.length <= imageStoreLimits.manifestLengthMax)
     .slice(0, imageStoreLimits.manifestsMax);
   for (const { repository, tag } of push.names)
-    await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`, { manifests });
+    if (tag !== null) await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`, { manifests });
   return image;
 }
 

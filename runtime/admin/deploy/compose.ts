@@ -1,0 +1,106 @@
+// Runs Docker Compose on the user's computer. Only Compose reads the files, so they mean what they mean there.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { dirname, resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { parse } from 'yaml';
+import { unescaped } from './translate/project.ts';
+import type { Project } from './translate/project.ts';
+
+export interface ComposeFlags {
+  readonly file?: readonly string[];
+  readonly projectName?: string;
+  readonly profile?: readonly string[];
+  readonly envFile?: readonly string[];
+}
+
+export interface Compose {
+  readonly directory: string;
+  read(): Promise<Project>;
+  /** With the services of the profiles that are not active. */
+  allServices(): Promise<string[]>;
+  /** The variables of the environment and of `.env`. */
+  variable(name: string): Promise<string | undefined>;
+  /** Shows Compose's own output. `platform` applies to services that name none. */
+  build(
+    services: readonly string[],
+    options: { readonly platform: string | undefined; readonly pull: boolean },
+  ): Promise<void>;
+  /** Asks the image's registry, with the user's credentials. */
+  digestOf(image: string): Promise<string>;
+}
+
+export async function openCompose(flags: ComposeFlags): Promise<Compose> {
+  const program = await findCompose();
+  const options = [
+    ...(flags.file ?? []).map((file) => `--file=${file}`),
+    ...(flags.envFile ?? []).map((file) => `--env-file=${file}`),
+    ...(flags.profile ?? []).map((profile) => `--profile=${profile}`),
+    ...(flags.projectName === undefined ? [] : [`--project-name=${flags.projectName}`]),
+  ];
+  const config = (...args: string[]): Promise<Output> => output([...program, ...options, 'config', ...args]);
+  return {
+    directory: resolve(dirname(flags.file?.[0] ?? '.')),
+    async read() {
+      // Its JSON leaves out the services' extension keys.
+      const { stdout, stderr } = await config().catch((error: Error) => {
+        throw new Error(`Compose can't read the project: ${error.message}`);
+      });
+      process.stderr.write(stderr);
+      return parse(unescaped(stdout)) as Project;
+    },
+    allServices: async () =>
+      (await output([...program, ...options, '--profile=*', 'config', '--services'])).stdout
+        .split(/\s+/)
+        .filter(Boolean),
+    async variable(name) {
+      if (name in process.env) return process.env[name];
+      // A value may have several lines, and the variables are sorted by name.
+      const entries = (await config('--environment')).stdout
+        .replace(/\n$/, '')
+        .split(/\n(?=[A-Za-z_][\w.-]*=(?![=\n]*$))/);
+      return entries.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
+    },
+    async build(services, { platform, pull }) {
+      const [command = '', ...args] = [...program, ...options, 'build', ...(pull ? ['--pull'] : []), '--', ...services];
+      const env = { DOCKER_DEFAULT_PLATFORM: platform, ...process.env };
+      const [code] = await once(spawn(command, args, { env, stdio: ['ignore', 2, 2] }), 'close');
+      if (code !== 0) throw new Error('the build failed, and nothing was changed');
+    },
+    async digestOf(image) {
+      const command = [...program, '--file=-', '--project-name=shoal', 'config', '--resolve-image-digests'];
+      const { stdout } = await output(command, JSON.stringify({ services: { image: { image } } }), registryTimeoutMs);
+      const digest = /@(sha256:[0-9a-f]{64})/.exec(stdout)?.[1];
+      if (digest === undefined) throw new Error('Compose gave no digest');
+      return digest;
+    },
+  };
+}
+
+const registryTimeoutMs = 30_000;
+
+async function findCompose(): Promise<readonly string[]> {
+  for (const program of [['docker', 'compose'], ['docker-compose']]) {
+    const found = await output([...program, 'version', '--short']).catch(() => null);
+    if (found !== null && !/^v?1\./.test(found.stdout)) return program;
+  }
+  throw new Error(
+    'this needs Docker Compose 2 or later on this computer; see https://docs.docker.com/compose/install/',
+  );
+}
+
+interface Output {
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Runs a program with the user's environment. Rejects with its complaint. */
+export async function output([command = '', ...args]: readonly string[], input = '', timeout = 0): Promise<Output> {
+  const child = spawn(command, args, { timeout });
+  child.stdin.on('error', () => undefined).end(input);
+  const [[code], stdout, stderr] = await Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)]);
+  if (code !== 0)
+    throw new Error(stderr.trim() || (code === null ? 'no answer in time' : `${command} exited with ${code}`));
+  return { stdout, stderr };
+}

@@ -1,0 +1,45 @@
+// The last two deployments that succeeded, in a ConfigMap. Going back to one undoes a whole deployment, with its ports
+// and domains, and leaves alone the services that it didn't change.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { managedByLabel, manager } from './translate/context.ts';
+import type { Manifest } from './translate/context.ts';
+import type { Plan } from './translate/translate.ts';
+import type { Unit } from './translate/workload.ts';
+
+export interface History {
+  readonly current?: readonly Unit[] | undefined;
+  readonly previous?: readonly Unit[] | undefined;
+  /** A later deployment has failed or was interrupted. */
+  readonly isUnfinished?: boolean;
+}
+
+const recordIn = (namespace: string): Manifest => ({
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { name: manager, namespace, labels: { [managedByLabel]: manager } },
+});
+
+export async function readHistory(client: Client, namespace: string): Promise<History> {
+  return JSON.parse(textAt(await client.get(recordIn(namespace)), 'data.history') || '{}') as History;
+}
+
+export async function writeHistory(client: Client, namespace: string, history: History): Promise<void> {
+  await client.apply({ ...recordIn(namespace), data: { history: JSON.stringify(history) } });
+}
+
+/** Secrets stay out of it. They are kept for as long as it names them. */
+const recorded = ({ units }: Plan): Unit[] => units.map(({ seed: _seed, ...unit }) => ({ ...unit, secrets: [] }));
+
+export const begun = (history: History, plan: Plan): History =>
+  sameContent(history.current ?? [], recorded(plan)) ? history : { ...history, isUnfinished: true };
+
+export function finished({ current, previous }: History, plan: Plan): History {
+  const units = recorded(plan);
+  return { current: units, previous: sameContent(current ?? [], units) ? previous : current };
+}
+
+export const rollbackTarget = ({ current, previous, isUnfinished }: History): readonly Unit[] | undefined =>
+  isUnfinished === true ? current : previous;

@@ -1,0 +1,107 @@
+// Gives each service an image that is pinned by its digest, building and pushing it if need be.
+//
+// Pushes set no tag. A tag would replace the registry's image of that name in every namespace, and without one the
+// store deletes an image once no revision names it.
+
+import { fullName, parseImageName } from '../../../cluster/objects/image-name.ts';
+import { imageApi } from '../../../cluster/protocol/image-store.ts';
+import type { ImageList } from '../../../cluster/protocol/image-store.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { output } from './compose.ts';
+import type { Compose } from './compose.ts';
+import { listIfAllowed, nodeKind } from './preflight.ts';
+import type { ComposeService, Project } from './translate/project.ts';
+
+export interface ImageSources {
+  /** The images that the project runs now. */
+  readonly running: readonly string[];
+  /** The cluster's store. */
+  readonly stored: ImageList['items'];
+  /** Ask the registries again, even about tags that are running. */
+  readonly pull: boolean;
+  /** Null if the user's Docker lacks the image. */
+  local(image: string): Promise<{ readonly isFromRegistry: boolean; readonly taggedAtMs: number } | null>;
+  registryDigest(image: string): Promise<string>;
+  /** Copies the image from the user's Docker to the store, and returns its digest there. */
+  push(image: string): Promise<string>;
+  warn(text: string): void;
+}
+
+export const imageNameOf = ({ name, services }: Project, service: string): string =>
+  services[service]?.image ?? `${name}-${service}`.toLowerCase();
+
+export async function pinImages(
+  client: Client,
+  compose: Compose,
+  project: Project,
+  given: Pick<ImageSources, 'running' | 'pull' | 'push' | 'warn'>,
+): Promise<ReadonlyMap<string, string>> {
+  const services = Object.entries(project.services);
+  const built = services.filter(([, { build }]) => build !== undefined).map(([name]) => name);
+  if (built.length > 0) await compose.build(built, { platform: await foreignPlatform(client), pull: given.pull });
+  const { items: stored } = await client.request<ImageList>('GET', `${imageApi}images`).catch(() => ({ items: [] }));
+  const sources = { ...given, stored, local: inspectLocal, registryDigest: compose.digestOf };
+  const pinned = new Map<string, string>();
+  // Built ones go first, since another service may name the same image.
+  for (const [name, service] of services.toSorted(
+    ([a], [b]) => Number(built.includes(b)) - Number(built.includes(a)),
+  )) {
+    const image = imageNameOf(project, name);
+    if (!pinned.has(image)) pinned.set(image, await pin(image, service, sources));
+  }
+  return pinned;
+}
+
+export async function pin(
+  image: string,
+  { build, pull_policy: policy }: ComposeService,
+  sources: ImageSources,
+): Promise<string> {
+  const name = parseImageName(image),
+    at = (digest: string): string => `${image}@${digest}`;
+  if (name === null || name.digest !== null || name.repository.startsWith('shoal.dev/')) return image;
+  if (build !== undefined) return at(await sources.push(image));
+  const local = await sources.local(image);
+  for (const { digest, tags } of sources.stored) {
+    const tag = tags.find((each) => each.name === fullName(name));
+    // The store's times are in whole seconds.
+    if (tag !== undefined)
+      return at((local?.taggedAtMs ?? 0) > Date.parse(tag.pushedAt) + 1_000 ? await sources.push(image) : digest);
+  }
+  const pull = sources.pull || policy === 'always';
+  if (local?.isFromRegistry === false && !pull) return at(await sources.push(image));
+  // As in Compose, a tag that has moved in its registry restarts nothing until the user asks for it.
+  const running = sources.running.find((each) => each.startsWith(at('')));
+  const wasPushed = sources.stored.some(({ digest }) => at(digest) === running);
+  if (running !== undefined && !wasPushed && !pull && name.tag !== 'latest') return running;
+  try {
+    return at(await sources.registryDigest(image));
+  } catch (error) {
+    if (local !== null && (running === undefined || wasPushed)) return at(await sources.push(image));
+    const outcome =
+      running === undefined ? "it isn't pinned, and a rollback may not bring it back" : 'it stays as it is';
+    sources.warn(`can't get the digest of ${image}, so ${outcome}: ${(error as Error).message}`);
+    return running ?? image;
+  }
+}
+
+async function inspectLocal(image: string): ReturnType<ImageSources['local']> {
+  const found = await output(['docker', 'image', 'inspect', '--', image]).catch(() => null);
+  if (found === null) return null;
+  const [facts] = JSON.parse(found.stdout) as { RepoDigests?: string[]; Metadata?: { LastTagTime?: string } }[];
+  const repository = parseImageName(image)?.repository;
+  return {
+    isFromRegistry: facts?.RepoDigests?.some((each) => parseImageName(each)?.repository === repository) === true,
+    taggedAtMs: Date.parse(facts?.Metadata?.LastTagTime ?? '') || 0,
+  };
+}
+
+/** The platform of all nodes, if it isn't this computer's. */
+async function foreignPlatform(client: Client): Promise<string | undefined> {
+  const nodes = (await listIfAllowed<Node>(client, nodeKind)) ?? [];
+  const [only, other] = new Set(nodes.map(({ status }) => status?.nodeInfo?.['architecture']).filter(Boolean));
+  return only !== undefined && other === undefined && only !== process.arch.replace('x64', 'amd64')
+    ? `linux/${only}`
+    : undefined;
+}

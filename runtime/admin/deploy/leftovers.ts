@@ -1,0 +1,39 @@
+// Sorts out what a project has in the cluster and its plan doesn't name.
+
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { findIn, isOurs, serviceOf } from './installed.ts';
+import { objectsOf } from './translate/translate.ts';
+import type { Plan } from './translate/translate.ts';
+
+export interface Leftovers {
+  /** What a service no longer needs, such as the Ingress of a domain that it has lost. */
+  readonly outdated: readonly KubeObject[];
+  /** The objects of services that the plan lacks, by service. */
+  readonly departed: ReadonlyMap<string, readonly KubeObject[]>;
+}
+
+/** `users` is whatever may still name a Secret: the revisions of Deployments, and the history. */
+export function leftoversOf(plan: Plan, installed: readonly KubeObject[], users: unknown): Leftovers {
+  const wanted = objectsOf(plan),
+    named = JSON.stringify([users, installed.filter(({ kind }) => kind === 'Job' || kind === 'Deployment')]);
+  const outdated: KubeObject[] = [],
+    departed = new Map<string, KubeObject[]>();
+  for (const object of installed) {
+    const service = serviceOf(object);
+    if (!isOurs(object) || service === undefined || findIn(wanted, object) !== undefined) continue;
+    if (object.kind === 'Secret') {
+      if (!named.includes(`"${object.metadata.name}"`)) outdated.push(object);
+    } else if (plan.units.some(({ name }) => name === service)) outdated.push(object);
+    else departed.set(service, [...(departed.get(service) ?? []), object]);
+  }
+  return { outdated, departed };
+}
+
+/** The project's claims that no Deployment or Job names. */
+export function unusedClaims(installed: readonly KubeObject[]): string[] {
+  const named = JSON.stringify(installed.filter(({ kind }) => kind === 'Job' || kind === 'Deployment'));
+  return installed
+    .filter((object) => object.kind === 'PersistentVolumeClaim' && isOurs(object))
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => !named.includes(`"claimName":"${name}"`));
+}

@@ -1,0 +1,85 @@
+// Finds what the cluster would refuse or couldn't serve, before anything changes.
+
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
+import { ApiError } from '../../../sdk/client.ts';
+import type { Client, Kind } from '../../../sdk/client.ts';
+import { findIn, isOurs, kinds, tryWrite } from './installed.ts';
+import type { Manifest } from './translate/context.ts';
+import { addressesTakenBy, namespaceOf, objectsOf, originOf } from './translate/translate.ts';
+import type { Plan } from './translate/translate.ts';
+
+/** Returns the refusals. */
+export async function preflight(client: Client, plan: Plan, installed: readonly KubeObject[]): Promise<string[]> {
+  const namespace = await client.get(namespaceOf(plan));
+  if (namespace?.metadata.deletionTimestamp !== undefined)
+    return [`name: the namespace ${plan.namespace} is being deleted; try again later`];
+  const taken = await addressesInUse(client, plan),
+    refusals: string[] = [];
+  async function objectionTo(object: Manifest): Promise<string | undefined> {
+    const existing = findIn(installed, object),
+      what = `${object.kind} ${plan.namespace}/${object.metadata.name}`;
+    if (existing !== undefined && !isOurs(existing))
+      return `${what} was not made by \`shoal deploy\`; delete it, or choose another --project-name`;
+    if (existing?.metadata.deletionTimestamp !== undefined) return `${what} is being deleted; try again later`;
+    const address = addressesTakenBy(object).find((each) => taken.has(each));
+    if (address !== undefined)
+      return `${address} is taken by ${taken.get(address)}; change \`ports\`, or give the service a domain of its own in x-shoal`;
+    const className = existing === undefined ? textAt(object, 'spec.storageClassName') : '';
+    if (
+      className !== '' &&
+      (await listIfAllowed(client, storageClassKind))?.every(({ metadata }) => metadata.name !== className)
+    )
+      return `there is no StorageClass "${className}"; set x-shoal.class to one of \`kubectl get storageclass\``;
+    return tryWrite(client, object, existing, namespace === null ? 'default' : plan.namespace).then(
+      () => undefined,
+      (error: unknown) => {
+        if (error instanceof ApiError && error.code < 500) return error.message;
+        throw error;
+      },
+    );
+  }
+  for (const object of objectsOf(plan)) {
+    const objection = await objectionTo(object);
+    if (objection !== undefined) refusals.push(`${originOf(object)}: ${objection}`);
+  }
+  return refusals;
+}
+
+const storageClassKind = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' };
+export const nodeKind = { apiVersion: 'v1', kind: 'Node' };
+
+/** Null for a user whose rights end at the project's namespace. */
+export const listIfAllowed = <T extends KubeObject>(client: Client, kind: Kind): Promise<T[] | null> =>
+  client.list<T>(kind).then(
+    ({ items }) => items,
+    (error: unknown) => {
+      if (error instanceof ApiError && error.code === 403) return null;
+      throw error;
+    },
+  );
+
+/** Other namespaces' domains, and their ports on the nodes. A load balancer with its own address takes none of those. */
+async function addressesInUse(client: Client, { namespace }: Plan): Promise<ReadonlyMap<string, string>> {
+  const [nodes, services, ingresses] = await Promise.all([
+    listIfAllowed<Node>(client, nodeKind),
+    listIfAllowed(client, kinds.service),
+    listIfAllowed(client, kinds.ingress),
+  ]);
+  const nodeAddresses = new Set(
+    nodes?.flatMap((node) => listAt(node, 'status.addresses').map((each) => textAt(each, 'address'))),
+  );
+  const onNodes = (services ?? []).filter((service) =>
+    listAt(service, 'status.loadBalancer.ingress').some((each) => nodeAddresses.has(textAt(each, 'ip'))),
+  );
+  return new Map(
+    [...onNodes, ...(ingresses ?? [])]
+      .filter(({ metadata }) => metadata.namespace !== namespace)
+      .flatMap((object) =>
+        addressesTakenBy(object).map((each) => [
+          each,
+          `${object.kind} ${object.metadata.namespace}/${object.metadata.name}`,
+        ]),
+      ),
+  );
+}

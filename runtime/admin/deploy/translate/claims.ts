@@ -1,0 +1,73 @@
+// Named volumes as claims, and which of them must be on one node.
+
+import { compareQuantities, quantityValue } from '../../../../cluster/objects/quantity.ts';
+import { managedByLabel, manager, objectName } from './context.ts';
+import type { Findings, Manifest, Surroundings } from './context.ts';
+import { extensionOf } from './keys.ts';
+import type { ComposeService, Project } from './project.ts';
+
+/** Modest, because each copy of a replicated volume reserves its whole size. */
+const sizeDefault = '2Gi';
+
+export function claimName({ volumes }: Project, volume: string): string {
+  const { external, name = volume } = volumes?.[volume] ?? {};
+  return external === true ? name : objectName(volume);
+}
+
+export const volumesOf = ({ volumes = [] }: ComposeService): string[] =>
+  volumes.flatMap(({ type, source }) => (type === 'volume' && source ? source : []));
+
+/** Null for an external volume. A claim that exists keeps its class, and never shrinks. */
+export function claimOf(
+  project: Project,
+  volume: string,
+  surroundings: Surroundings,
+  findings: Findings,
+): Manifest | null {
+  const name = claimName(project, volume),
+    namespace = objectName(project.name);
+  const existing = surroundings.claims.get(name),
+    declared = project.volumes?.[volume];
+  if (declared?.external === true) {
+    if (existing === undefined)
+      findings.refuse(
+        'external',
+        `create the PersistentVolumeClaim "${name}" in the namespace ${namespace}, or remove this key`,
+      );
+    return null;
+  }
+  const extension = extensionOf(declared?.['x-shoal'], ['size', 'class'], findings);
+  const size = String(extension['size'] ?? existing?.size ?? sizeDefault),
+    asked = extension['class'] === undefined ? undefined : String(extension['class']);
+  if (!((quantityValue(size) ?? 0) >= 2 ** 20))
+    findings.refuse('x-shoal.size', `expected a size such as 10Gi, not "${size}"`);
+  else if (existing !== undefined && (compareQuantities(size, existing.size) ?? 0) < 0)
+    findings.refuse('x-shoal.size', `a volume can't shrink; set it to ${existing.size} or more`);
+  if (existing !== undefined && asked !== undefined && asked !== existing.className)
+    findings.refuse(
+      'x-shoal.class',
+      `the volume has the class ${existing.className}; remove this key, or see \`shoal volume move\``,
+    );
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name, namespace, labels: { [managedByLabel]: manager } },
+    spec: {
+      storageClassName: existing === undefined ? (asked ?? surroundings.className) : existing.className,
+      accessModes: ['ReadWriteOnce'],
+      resources: { requests: { storage: size } },
+    },
+  };
+}
+
+/**
+ * A service's volumes, and all that shared volumes connect them with. Its pods name every one of these. Otherwise two
+ * services could put their volumes on different nodes, and a third that mounts both could run nowhere.
+ */
+export function volumeGroupOf({ services }: Project, service: ComposeService): string[] {
+  const group = new Set(volumesOf(service)),
+    all = Object.values(services).map(volumesOf);
+  for (const volume of group)
+    for (const others of all) if (others.includes(volume)) others.forEach((each) => group.add(each));
+  return [...group].sort();
+}

@@ -1,0 +1,110 @@
+// A service's container: its command, variables, limits, health check and hooks.
+
+import { unlessEmpty } from './context.ts';
+import type { Manifest, ServiceContext } from './context.ts';
+import { secretOf } from './files.ts';
+import { secondsOf } from './project.ts';
+import type { Healthcheck, Resources } from './project.ts';
+import { securityContextOf } from './security.ts';
+
+/** A stopping pod keeps serving until every node and proxy has dropped it. */
+export const drainSeconds = 5;
+/** Without a health check or a port, this is how long a new pod gets before it takes over. */
+const warmUpSeconds = 5;
+
+/** Kubernetes would expand `$(NAME)` and `$$`. */
+const literal = (word: string): string => word.replaceAll(/\$(?=[$(])/g, '$$$$');
+
+/** What the container needs both as a server and as a one-off. The variables are in a Secret, like its files. */
+export function containerOf(context: ServiceContext): { container: object; objects: readonly Manifest[] } {
+  const { service } = context;
+  const { entrypoint, command, deploy } = service;
+  const variables = Object.entries(service.environment ?? {}).filter(
+    (entry): entry is [string, string] => entry[1] !== null,
+  );
+  const fitsSecret = ([name]: readonly [string, string]): boolean => /^[\w-][\w.-]*$/.test(name);
+  const stringData = unlessEmpty(Object.fromEntries(variables.filter(fitsSecret)));
+  const objects = stringData === undefined ? [] : [secretOf(context, 'env', { stringData })];
+  const words = entrypoint?.length === 0 ? { command, args: null } : { command: entrypoint, args: command };
+  if (entrypoint?.length === 0 && !command?.length) context.refuse('entrypoint', 'an empty entrypoint needs a command');
+  if (command?.length === 0 && !entrypoint)
+    context.refuse('command', 'an empty command needs an entrypoint; name the one of the image');
+  const limits = { cpus: service.cpus, memory: service.mem_limit, ...deploy?.resources?.limits };
+  // Kubernetes would reserve the whole limit, and Compose reserves nothing.
+  const requests = {
+    cpus: limits.cpus && 0,
+    memory: service.mem_reservation ?? (limits.memory && 0),
+    ...deploy?.resources?.reservations,
+  };
+  const container = {
+    image: context.surroundings.imageOf(context.name),
+    command: unlessEmpty(words.command?.map(literal)),
+    args: unlessEmpty(words.args?.map(literal)),
+    workingDir: service.working_dir,
+    envFrom: unlessEmpty(objects.map(({ metadata: { name } }) => ({ secretRef: { name } }))),
+    env: unlessEmpty(
+      variables.filter((each) => !fitsSecret(each)).map(([name, value]) => ({ name, value: literal(value) })),
+    ),
+    resources: unlessEmpty({ limits: quantitiesOf(limits), requests: quantitiesOf(requests) }),
+    securityContext: securityContextOf(context),
+    stdin: service.stdin_open,
+    tty: service.tty,
+  };
+  return { container, objects };
+}
+
+const quantitiesOf = ({
+  cpus,
+  memory,
+}: Readonly<Record<keyof Resources, number | string | undefined>>): object | undefined =>
+  unlessEmpty({
+    cpu: cpus === undefined ? undefined : `${Math.round(Number(cpus) * 1000)}m`,
+    memory: memory?.toString(),
+  });
+
+export interface Readiness {
+  readonly probe?: object;
+  /** When Compose would call a container that hasn't passed its check unhealthy. */
+  readonly unhealthyAfterSeconds?: number;
+}
+
+/** As in Compose, failing the check restarts nothing. Without one, a pod is ready once it listens on `port`. */
+export function readinessOf(context: ServiceContext, port: number | undefined): Readiness {
+  const check: Healthcheck = context.service.healthcheck ?? { disable: true };
+  const [form, ...words] = check.disable === true ? ['NONE'] : (check.test ?? []);
+  if (form === undefined)
+    context.warn('healthcheck', "ignored: pods don't run the image's own check; repeat it as `test`");
+  if (form === undefined || form === 'NONE')
+    return port === undefined ? {} : { probe: { tcpSocket: { port }, periodSeconds: 2 } };
+  const intervalSeconds = secondsOf(check.interval, 0) || 30,
+    timeoutSeconds = secondsOf(check.timeout, 0) || 30,
+    failureThreshold = check.retries || 3;
+  const command = form === 'CMD-SHELL' ? ['/bin/sh', '-c', words.join(' ')] : words;
+  return {
+    probe: {
+      exec: { command: command.map(literal) },
+      periodSeconds: intervalSeconds,
+      timeoutSeconds,
+      failureThreshold,
+    },
+    unhealthyAfterSeconds: secondsOf(check.start_period, 0) + failureThreshold * intervalSeconds + timeoutSeconds,
+  };
+}
+
+export function lifecycleOf(
+  context: ServiceContext,
+  pauses: { readonly warmUp: boolean; readonly drain: boolean },
+): object | undefined {
+  function hook(key: 'post_start' | 'pre_stop', seconds: number): object | undefined {
+    const [first, second] = context.service[key] ?? [];
+    if (second !== undefined) context.refuse(key, 'a container has one such hook; join the commands with `sh -c`');
+    if (first === undefined) return seconds > 0 ? { sleep: { seconds } } : undefined;
+    if (key === 'pre_stop' && seconds > 0)
+      context.warn(key, `requests may arrive for ${seconds} s after it starts; let it wait that long`);
+    return { exec: { command: first.command } };
+  }
+  return unlessEmpty({
+    postStart: hook('post_start', pauses.warmUp ? warmUpSeconds : 0),
+    preStop: hook('pre_stop', pauses.drain ? drainSeconds : 0),
+  });
+}

@@ -1,0 +1,84 @@
+// What the parts of the translation share: their inputs, their findings, and the names and labels of objects.
+
+import { createHash } from 'node:crypto';
+import { canonicalText } from '../../../../cluster/canonical.ts';
+import type { ObjectInput } from '../../../../sdk/client.ts';
+import type { ComposeService, Project } from './project.ts';
+
+export type Manifest = ObjectInput & { readonly metadata: { readonly name: string } } & Readonly<
+    Record<string, unknown>
+  >;
+
+/** What the translation knows beyond the project. */
+export interface Surroundings {
+  /** The image that a service's pods run. */
+  imageOf(service: string): string;
+  /** The project's folder. */
+  readonly directory: string;
+  /** Reads a file or folder on the user's computer, if it exists. A string says why it can't be copied, and what to do. */
+  read(path: string): readonly LocalFile[] | string;
+  variable(name: string): string | undefined;
+  /** The project's claims that exist, by name. */
+  readonly claims: ReadonlyMap<string, { readonly className: string | undefined; readonly size: string }>;
+  /** The project's Services that exist, by name: whether each is headless, which can't change. */
+  readonly headless: ReadonlyMap<string, boolean>;
+  /** The objects must work on any Kubernetes, which ignores Shoal's annotations on Services. */
+  readonly isPortable: boolean;
+  /** The class of new claims. Undefined for the cluster's default. */
+  readonly className: string | undefined;
+}
+
+export interface LocalFile {
+  /** Below the folder that was read, with forward slashes. Empty if a file was read. */
+  readonly path: string;
+  readonly data: Uint8Array;
+  readonly isExecutable: boolean;
+}
+
+/** Collects what can't work, and what works differently than in Compose. `key` is a path in the file. */
+export interface Findings {
+  refuse(key: string, text: string): void;
+  warn(key: string, text: string): void;
+}
+
+export interface ServiceContext extends Findings {
+  readonly project: Project;
+  readonly surroundings: Surroundings;
+  /** As the file spells it. */
+  readonly name: string;
+  readonly service: ComposeService;
+}
+
+export const managedByLabel = 'app.kubernetes.io/managed-by';
+export const manager = 'shoal-deploy';
+export const serviceLabel = 'app.kubernetes.io/name';
+
+/** Leaves room for the suffixes of the objects and pods that are named after it. */
+const nameLengthMax = 48;
+
+export const hashOf = (value: unknown): string =>
+  createHash('sha256').update(canonicalText(value)).digest('hex').slice(0, 10);
+
+/** The nearest name that every kind of object accepts. */
+export function objectName(name: string): string {
+  const label = name
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]/g, '-')
+    .replace(/^(?![a-z])/, 'x')
+    .replace(/-$/, '-x');
+  return label.length <= nameLengthMax ? label : `${label.slice(0, nameLengthMax - 11)}-${hashOf(name)}`;
+}
+
+export const selectorOf = (service: string): Record<string, string> => ({
+  [managedByLabel]: manager,
+  [serviceLabel]: objectName(service),
+});
+
+/** The metadata of one of a service's objects. */
+export function metadataOf({ project, name }: ServiceContext, suffix = ''): Manifest['metadata'] {
+  return { name: `${objectName(name)}${suffix}`, namespace: objectName(project.name), labels: selectorOf(name) };
+}
+
+/** For optional fields: undefined, which leaves the field out, unless the list or map has something in it. */
+export const unlessEmpty = <T extends object>(value: T | null | undefined): T | undefined =>
+  Object.values(value ?? {}).some((each) => each !== undefined) ? (value ?? undefined) : undefined;

@@ -1,0 +1,131 @@
+// Accounts for every key of a compose file. One that is not listed here is refused, so none is dropped silently.
+
+import { fieldsOf } from '../../../../cluster/objects/fields.ts';
+import type { Findings } from './context.ts';
+
+/** Paths have `*` for a name in a map, and nothing for an index in a list. A path covers everything below it. */
+const paths = (text: string): readonly string[] => text.trim().split(/\s+/);
+const under = (parent: string, text: string): readonly string[] => paths(text).map((path) => `${parent}.${path}`);
+const inService = (text: string): readonly string[] => under('services.*', text);
+
+/** Translated, already applied by Compose, or only of use to other commands of Compose. */
+const handled: ReadonlySet<string> = new Set([
+  ...paths('name version'),
+  ...under('volumes.*', 'name external'),
+  ...under('networks.*', 'name external internal attachable'),
+  ...under('secrets.*', 'name external file environment'),
+  ...under('configs.*', 'name external file environment content'),
+  ...inService(`
+    image build pull_policy platform profiles develop attach entrypoint command environment env_file working_dir user
+    group_add labels label_file annotations restart scale depends_on healthcheck stop_grace_period post_start.command
+    pre_stop.command expose network_mode links container_name hostname extra_hosts dns_search dns_opt tmpfs shm_size
+    secrets configs cpus mem_limit mem_reservation privileged read_only cap_add cap_drop security_opt sysctls init pid
+    ipc stdin_open tty networks.*.aliases`),
+  ...under('services.*.ports', 'target published host_ip protocol mode name app_protocol'),
+  ...under('services.*.volumes', 'type source target read_only consistency tmpfs.size volume.nocopy volume.subpath'),
+  ...under('services.*.volumes.bind', 'create_host_path selinux'),
+  ...under('services.*.deploy', 'mode endpoint_mode replicas restart_policy.condition restart_policy.max_attempts'),
+  ...under('services.*.deploy.update_config', 'order parallelism'),
+  ...under('services.*.deploy.resources', 'limits.cpus limits.memory reservations.cpus reservations.memory'),
+]);
+
+/** Values that ask for what happens anyway. */
+const defaults: Readonly<Record<string, string>> = {
+  'volumes.*.driver': 'local',
+  'networks.*.driver': 'bridge',
+  'services.*.stop_signal': 'SIGTERM',
+  'services.*.runtime': 'runc',
+};
+
+const explained = (...rows: readonly (readonly [readonly string[], string])[]): ReadonlyMap<string, string> =>
+  new Map(rows.flatMap(([keys, text]) => keys.map((key) => [key, text] as const)));
+
+/** The application works without these. */
+const ignored = explained(
+  [inService('logging'), 'the nodes keep and rotate logs; read them with `kubectl logs`'],
+  [inService('ulimits'), "containers get their node's limits, normally 524,288 open files"],
+  [inService('stop_signal'), "containers get their image's STOPSIGNAL, or SIGTERM"],
+  [inService('dns'), "outside names go to the nodes' resolvers"],
+  [
+    inService(`
+      cpu_shares cpu_count cpu_percent cpu_period cpu_quota cpuset mem_swappiness memswap_limit oom_score_adj
+      oom_kill_disable pids_limit blkio_config storage_opt deploy.resources.limits.pids`),
+    'only CPU and memory can be limited; set deploy.resources',
+  ],
+  [
+    under('services.*.deploy', 'rollback_config update_config.* restart_policy.*'),
+    'restarts and updates follow the rules of Deployments',
+  ],
+  [
+    [
+      ...inService('domainname deploy.labels volumes.tmpfs.mode networks.*.priority networks.*.gw_priority'),
+      ...paths('volumes.*.labels secrets.*.labels configs.*.labels'),
+      ...under('networks.*', 'labels driver driver_opts ipam enable_ipv4 enable_ipv6'),
+    ],
+    'the cluster has no such setting',
+  ],
+);
+
+const byHand = 'remove it, or add it to the manifests of `shoal deploy --print` and apply those yourself';
+
+const refused = explained(
+  [
+    inService('devices device_cgroup_rules gpus deploy.resources.reservations.devices'),
+    `devices belong to one node; ${byHand}`,
+  ],
+  [inService('deploy.placement runtime'), `this needs a node selector or a RuntimeClass; ${byHand}`],
+  [inService('volumes_from'), 'list the named volumes under `volumes` in both services instead'],
+  [inService('external_links'), 'remove it, and reach a service of another project as SERVICE.PROJECT'],
+  [inService('use_api_socket'), "pods can't control Docker; remove it"],
+  [
+    inService('mac_address networks.*.mac_address networks.*.ipv4_address networks.*.ipv6_address'),
+    'the cluster assigns addresses; remove it, and reach the service by its name',
+  ],
+  [
+    under('volumes.*', 'driver driver_opts'),
+    'create a PersistentVolumeClaim for it, and mark the volume `external: true`',
+  ],
+);
+
+const known = [...handled, ...ignored.keys(), ...refused.keys()];
+
+export function checkKeys(project: object, findings: Findings): void {
+  function visit(value: unknown, pattern: string, key: string): void {
+    if (handled.has(pattern) || isUnset(value) || defaults[pattern] === value) return;
+    const reason = ignored.get(pattern);
+    if (reason !== undefined) return findings.warn(key, `ignored: ${reason}`);
+    if (pattern !== '' && !known.some((path) => path.startsWith(`${pattern}.`)))
+      return findings.refuse(key, refused.get(pattern) ?? `not supported; ${byHand}`);
+    if (Array.isArray(value)) return value.forEach((item) => visit(item, pattern, key));
+    for (const [name, inner] of Object.entries(fieldsOf(value))) {
+      const isKnownBelow = (step: string): boolean =>
+        known.some((path) => `${path}.`.startsWith(`${joined(pattern, step)}.`));
+      const step = !isKnownBelow(name) && isKnownBelow('*') ? '*' : name;
+      if (name === 'x-shoal' && !['services.*', 'volumes.*'].includes(pattern))
+        findings.refuse(joined(key, name), 'move it into a service or a volume');
+      else if (step === '*' || !name.startsWith('x-')) visit(inner, joined(pattern, step), joined(key, name));
+    }
+  }
+  visit(project, '', '');
+}
+
+const joined = (path: string, step: string): string => (path === '' ? step : `${path}.${step}`);
+
+const isUnset = (value: unknown): boolean =>
+  value === null || value === false || (typeof value === 'object' && Object.keys(value).length === 0);
+
+/** The fields of an `x-shoal` key, which Compose doesn't check. */
+export function extensionOf(
+  value: unknown,
+  keys: readonly string[],
+  findings: Findings,
+): Readonly<Record<string, unknown>> {
+  const expected = `expected a mapping with ${keys.join(' or ')}`;
+  if (value !== undefined && (typeof value !== 'object' || Array.isArray(value))) {
+    findings.refuse('x-shoal', expected);
+    return {};
+  }
+  for (const key of Object.keys(fieldsOf(value)))
+    if (!keys.includes(key)) findings.refuse(`x-shoal.${key}`, `unknown key; ${expected}`);
+  return fieldsOf(value);
+}

@@ -1,0 +1,73 @@
+// A service's named volumes and temporary file systems.
+
+import { claimName, volumeGroupOf } from './claims.ts';
+import { objectName } from './context.ts';
+import type { ServiceContext } from './context.ts';
+import { filesOf } from './files.ts';
+import type { Mounted } from './files.ts';
+import type { Mount } from './project.ts';
+
+export function mountsOf(context: ServiceContext): Mounted {
+  const { volumes = [], read_only: isReadOnly } = context.service;
+  const files = filesOf(context);
+  for (const { type, source, target } of volumes) {
+    if (!['bind', 'volume', 'tmpfs'].includes(type))
+      context.refuse('volumes', `${target} has the type ${type}; use a named volume, or copy the files into the image`);
+    if (type === 'volume' && !source)
+      context.warn('volumes', `${target} is lost when the container restarts; give the volume a name to keep it`);
+  }
+  const scratch = [
+    ...inMemory(context).map(({ target, size }) => ({ target, emptyDir: { medium: 'Memory', sizeLimit: size } })),
+    // An empty directory would hide the image's files, so it stands in only where the container can't write otherwise.
+    ...volumes
+      .filter(({ type, source }) => isReadOnly === true && type === 'volume' && !source)
+      .map(({ target }) => ({ target, emptyDir: {} })),
+  ];
+  return {
+    objects: files.objects,
+    volumes: [
+      ...claimVolumesOf(context),
+      ...scratch.map(({ emptyDir }, index) => ({ name: `scratch-${index}`, emptyDir })),
+      ...files.volumes,
+    ],
+    mounts: [
+      ...volumes.filter(isNamed).map((mount) => ({ ...volumeMountOf(mount), readOnly: mount.read_only })),
+      ...scratch.map(({ target }, index) => ({ name: `scratch-${index}`, mountPath: target })),
+      ...files.mounts,
+    ],
+  };
+}
+
+export const isNamed = ({ type, source }: Mount): boolean => type === 'volume' && Boolean(source);
+
+const podVolumeName = (volume: string): string => `volume-${objectName(volume)}`;
+
+export const volumeMountOf = ({ source = '', target, volume }: Mount): object => ({
+  name: podVolumeName(source),
+  mountPath: target,
+  subPath: volume?.subpath,
+});
+
+export const claimVolumesOf = ({ project, service }: ServiceContext): object[] =>
+  volumeGroupOf(project, service).map((volume) => ({
+    name: podVolumeName(volume),
+    persistentVolumeClaim: { claimName: claimName(project, volume) },
+  }));
+
+function inMemory(context: ServiceContext): { target: string; size: string | undefined }[] {
+  const { tmpfs = [], volumes = [], shm_size: shmSize } = context.service;
+  const short = tmpfs.map((text) => {
+    const [target = '', options = ''] = text.split(':');
+    const [, count, unit = ''] = /(?:^|,)size=(\d+)([kmg]?)b?(?:,|$)/i.exec(options) ?? [];
+    const others = options.split(',').filter((option) => !/^(size=\d+[kmg]?b?|rw|exec|mode=1?777|)$/i.test(option));
+    if (others.length > 0) context.warn('tmpfs', `ignored for ${target}: ${others.join(', ')}`);
+    return { target, size: count && `${count}${unit && `${unit.toUpperCase()}i`}` };
+  });
+  return [
+    ...short,
+    ...volumes
+      .filter(({ type }) => type === 'tmpfs')
+      .map(({ target, tmpfs: options }) => ({ target, size: options?.size?.toString() })),
+    ...(shmSize === undefined ? [] : [{ target: '/dev/shm', size: String(shmSize) }]),
+  ];
+}

@@ -1,0 +1,200 @@
+// How a service is reached: by its names, on published ports and at its domains.
+
+import { tlsAcmeAnnotation } from '../../../../cluster/objects/acme.ts';
+import { nameError } from '../../../../cluster/objects/names.ts';
+import { allPortsAnnotation, dnsAliasAnnotation } from '../../../../cluster/objects/service-annotations.ts';
+import { managedByLabel, manager, metadataOf, objectName, selectorOf, serviceLabel, unlessEmpty } from './context.ts';
+import type { Manifest, ServiceContext } from './context.ts';
+import { extensionOf } from './keys.ts';
+import type { ComposeService } from './project.ts';
+
+interface PortNumber {
+  readonly port: number;
+  readonly protocol: string;
+}
+interface Published extends PortNumber {
+  readonly targetPort: number;
+}
+
+export interface Reach {
+  readonly domains: readonly string[];
+  /** The container's port for its domains. */
+  readonly webPort: number | undefined;
+  readonly published: readonly Published[];
+  /** The container's ports that the file names. */
+  readonly ports: readonly PortNumber[];
+}
+
+/** The Ingress finds the port by name, so that old pods keep serving while an update changes its number. */
+export const webPortName = 'web';
+
+export function reachOf(context: ServiceContext): Reach {
+  const { ports = [], expose = [], 'x-shoal': extension } = context.service;
+  const { domain = [], port } = extensionOf(extension, ['domain', 'port'], context);
+  const domains = [...new Set([domain].flat().map((each) => String(each).toLowerCase()))];
+  for (const name of domains.filter((each) => nameError(each, 'subdomain') !== null || !/\.[a-z][^.]*$/.test(each)))
+    context.refuse('x-shoal.domain', `expected a name such as app.example.com, not "${name}"`);
+  const named = [...ports.map(({ target, protocol = 'tcp' }) => `${target}/${protocol}`), ...expose].map((text) => ({
+    port: Number.parseInt(text, 10),
+    protocol: text.split('/')[1]?.toUpperCase() ?? 'TCP',
+  }));
+  const distinct = [...new Map(named.map((each) => [portName(each), each])).values()];
+  if (domains.length === 0 && port !== undefined)
+    context.refuse('x-shoal.port', 'add the domain that leads to this port');
+  const webPort = domains.length === 0 ? undefined : webPortOf(context, port, distinct);
+  return { domains, webPort, published: publishedOf(context, domains.length > 0), ports: distinct };
+}
+
+const portName = ({ port, protocol }: PortNumber): string => `${protocol.toLowerCase()}-${port}`;
+
+function webPortOf(context: ServiceContext, given: unknown, ports: readonly PortNumber[]): number | undefined {
+  const [only, other] = ports.filter(({ protocol }) => protocol === 'TCP');
+  const port = given === undefined && other === undefined ? only?.port : Number(given);
+  if (port !== undefined && Number.isInteger(port) && port >= 1 && port <= 65_535) return port;
+  context.refuse('x-shoal.port', 'set it to the port on which the container serves HTTP');
+  return undefined;
+}
+
+function publishedOf(context: ServiceContext, hasDomain: boolean): Published[] {
+  const { name, project, service } = context;
+  const found = (service.ports ?? []).flatMap(({ target, published, host_ip: ip = '', protocol = 'tcp' }) => {
+    const port = Number.parseInt(published ?? '0', 10);
+    const forward = `kubectl -n ${objectName(project.name)} port-forward deployment/${objectName(name)} ${target}`;
+    if (/^(127\.|::1$)/.test(ip)) context.warn('ports', `${ip}:${port} is not published; reach it with \`${forward}\``);
+    else if (!['', '0.0.0.0', '::'].includes(ip))
+      context.refuse('ports', `${ip} is one machine's address; leave it out`);
+    else if (port === 0)
+      context.warn('ports', `${target} is not published, since it has no fixed number; write "${target}:${target}"`);
+    else if (hasDomain && protocol === 'tcp' && (port === 80 || port === 443))
+      context.warn('ports', `${port} is not published, since the service's domain is served there`);
+    else return { port, targetPort: target, protocol: protocol.toUpperCase() };
+    return [];
+  });
+  return [...new Map(found.map((each) => [portName(each), each])).values()];
+}
+
+export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifest[] {
+  const { domains, published } = reach;
+  const service = (metadata: Manifest['metadata'], spec: object): Manifest => ({
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata,
+    spec: { selector: selectorOf(context.name), ...spec },
+  });
+  const objects = namesOf(context).map((name) => {
+    const { annotations, spec } = addressingOf(context, name, reach);
+    return service({ ...metadataOf(context), name: objectName(name), annotations }, spec);
+  });
+  if (published.length > 0) {
+    const ports = published.map((each) => ({ name: portName(each), ...each }));
+    objects.push(service(metadataOf(context, '-published'), { type: 'LoadBalancer', ports }));
+  }
+  if (domains.length > 0) {
+    const backend = metadataOf(context, '-ingress');
+    objects.push(
+      service(backend, { ports: [{ port: 80, targetPort: webPortName }] }),
+      ingressOf(context, domains, backend.name),
+    );
+  }
+  return [...objects, ...policyOf(context, reach)];
+}
+
+/**
+ * A name leads to every port. A headless Service does that anywhere, but programs such as nginx look a name up only
+ * once, and would lose the service at its next update. So on Shoal it gets a cluster IP that forwards every port.
+ */
+function addressingOf(
+  context: ServiceContext,
+  name: string,
+  { ports }: Reach,
+): { annotations: Record<string, string> | undefined; spec: object } {
+  const { isPortable, headless } = context.surroundings;
+  const own = objectName(name),
+    asked = name.toLowerCase();
+  const isHeadless = context.service.deploy?.endpoint_mode === 'dnsrr' || (headless.get(own) ?? isPortable);
+  const hasAlias = asked !== own && asked.replaceAll('_', '-') === own;
+  if (asked !== own && (isPortable || !hasAlias))
+    context.warn('', `${hasAlias ? 'outside Shoal, ' : ''}other services reach "${name}" only as ${own}`);
+  // A Service with a cluster IP must list a port.
+  const listed = (ports.length > 0 ? ports : [{ port: 80, protocol: 'TCP' }]).map((each) => ({
+    name: portName(each),
+    ...each,
+  }));
+  return {
+    annotations: unlessEmpty({
+      ...(!isHeadless && { [allPortsAnnotation]: 'true' }),
+      ...(hasAlias && { [dnsAliasAnnotation]: asked }),
+    }),
+    spec: isHeadless ? { clusterIP: 'None' } : { ports: listed },
+  };
+}
+
+/** A service's own name wins over another's alias. */
+function namesOf(context: ServiceContext): string[] {
+  const { name, service, project } = context;
+  const linked = Object.values(project.services)
+    .flatMap(({ links = [] }) => links.map((link) => link.split(':')))
+    .flatMap(([target, alias]) => (target === name && alias !== undefined ? alias : []));
+  const aliases = Object.values(service.networks ?? {}).flatMap((network) => network?.aliases ?? []);
+  const taken = new Set(Object.keys(project.services).map(objectName));
+  const others = [service.container_name, service.hostname, ...aliases, ...linked].flatMap((each) => each ?? []);
+  return [
+    name,
+    ...new Map(others.filter((each) => !taken.has(objectName(each))).map((each) => [objectName(each), each])).values(),
+  ];
+}
+
+/** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
+function ingressOf(context: ServiceContext, domains: readonly string[], service: string): Manifest {
+  const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { number: 80 } } } }];
+  return {
+    apiVersion: 'networking.k8s.io/v1',
+    kind: 'Ingress',
+    metadata: { ...metadataOf(context), annotations: { [tlsAcmeAnnotation]: 'true' } },
+    spec: {
+      tls: domains.map((host) => ({ hosts: [host], secretName: `${host}-tls` })),
+      rules: domains.map((host) => ({ host, http: { paths } })),
+    },
+  };
+}
+
+const networksOf = ({ networks }: ComposeService): string[] => Object.keys(networks ?? {});
+
+/** Keeps services apart where the file does, by several networks or an internal one. */
+function policyOf(context: ServiceContext, { published, webPort }: Reach): Manifest[] {
+  const { project, service } = context;
+  const own = networksOf(service).map((name) => project.networks?.[name] ?? {});
+  if (own.length === 0) return [];
+  if (own.some(({ external }) => external === true)) {
+    context.warn(
+      'networks',
+      'every pod of the cluster can reach it; services of other projects are named SERVICE.PROJECT',
+    );
+    return [];
+  }
+  const all = Object.entries(project.services).filter(([, other]) => networksOf(other).length > 0);
+  const neighbours = all.filter(([, other]) => networksOf(other).some((name) => networksOf(service).includes(name)));
+  const isInternal = own.every(({ internal }) => internal === true);
+  if (neighbours.length === all.length && !isInternal) return [];
+  const matchExpressions = [
+    { key: serviceLabel, operator: 'In', values: neighbours.map(([name]) => objectName(name)) },
+  ];
+  const peers = [{ podSelector: { matchLabels: { [managedByLabel]: manager }, matchExpressions } }];
+  const ports = unlessEmpty([
+    ...published.map(({ targetPort: port, protocol }) => ({ port, protocol })),
+    ...(webPort === undefined ? [] : [{ port: webPortName, protocol: 'TCP' }]),
+  ]);
+  return [
+    {
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'NetworkPolicy',
+      metadata: metadataOf(context),
+      spec: {
+        podSelector: { matchLabels: selectorOf(context.name) },
+        policyTypes: isInternal ? ['Ingress', 'Egress'] : ['Ingress'],
+        ingress: [{ from: peers }, ...(ports === undefined ? [] : [{ ports }])],
+        egress: isInternal ? [{ to: peers }] : undefined,
+      },
+    },
+  ];
+}

@@ -1,0 +1,96 @@
+// The settings of a service's pod that are not its container's or its volumes'.
+
+import { isIP } from 'node:net';
+import { nameError } from '../../../../cluster/objects/names.ts';
+import { volumesOf } from './claims.ts';
+import { managedByLabel, manager, objectName, serviceLabel, unlessEmpty } from './context.ts';
+import type { ServiceContext } from './context.ts';
+import { idOf } from './security.ts';
+
+/** `isAlone`: the service has a single replica. */
+export function podSettingsOf(context: ServiceContext, isAlone: boolean): object {
+  const { service } = context;
+  const hostNetwork = isHosts(context, 'network_mode', ['bridge', 'default']),
+    hostPID = isHosts(context, 'pid', []);
+  // With its own name as its host name, a container reaches itself by that name before it is ready.
+  const hostname = service.hostname ?? (isAlone ? objectName(context.name) : undefined);
+  return {
+    hostname: hostNetwork || hostname === undefined ? undefined : hostnameOf(context, hostname),
+    hostNetwork,
+    hostPID,
+    hostIPC: isHosts(context, 'ipc', ['private', 'shareable']),
+    // The program then isn't process 1, which ignores signals that it doesn't handle.
+    shareProcessNamespace: hostPID ? undefined : service.init,
+    hostAliases: unlessEmpty(service.extra_hosts?.map((entry) => hostAliasOf(context, entry))),
+    dnsPolicy: hostNetwork && 'ClusterFirstWithHostNet',
+    dnsConfig: unlessEmpty({
+      searches: service.dns_search,
+      options: service.dns_opt?.map((option) => option.split(':')).map(([name, value]) => ({ name, value })),
+    }),
+    securityContext: unlessEmpty({
+      supplementalGroups: service.group_add?.map((group) => idOf(context, 'group_add', String(group))),
+      sysctls: unlessEmpty(
+        Object.entries(service.sysctls ?? {}).map(([name, value]) => ({ name, value: String(value) })),
+      ),
+    }),
+    ...placementOf(context),
+    // Variables such as DB_PORT=tcp://… would be mistaken for the application's settings.
+    enableServiceLinks: false,
+    automountServiceAccountToken: false,
+  };
+}
+
+/** Shoal keeps the pods of a claim on one node by itself. The affinity is for manifests that are taken elsewhere. */
+export function placementOf(context: ServiceContext): object {
+  const { service, project } = context;
+  const [os, architecture] = service.platform?.split('/') ?? ['linux'];
+  if (os !== 'linux')
+    context.refuse('platform', `nodes run only Linux images, not ${service.platform}; remove the service`);
+  const sharers = Object.entries(project.services)
+    .filter(([, other]) => volumesOf(other).some((volume) => volumesOf(service).includes(volume)))
+    .map(([name]) => objectName(name));
+  const labelSelector = {
+    matchLabels: { [managedByLabel]: manager },
+    matchExpressions: [{ key: serviceLabel, operator: 'In', values: sharers }],
+  };
+  const preference = { weight: 100, podAffinityTerm: { topologyKey: 'kubernetes.io/hostname', labelSelector } };
+  return {
+    nodeSelector: architecture && { 'kubernetes.io/arch': architectures.get(architecture) ?? architecture },
+    affinity:
+      sharers.length > 1
+        ? { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [preference] } }
+        : undefined,
+  };
+}
+
+const architectures = new Map([
+  ['x86_64', 'amd64'],
+  ['aarch64', 'arm64'],
+]);
+
+function isHosts(
+  context: ServiceContext,
+  key: 'network_mode' | 'pid' | 'ipc',
+  ordinary: readonly string[],
+): true | undefined {
+  const mode = context.service[key];
+  if (mode === 'host') return true;
+  if (mode !== undefined && !ordinary.includes(mode))
+    context.refuse(
+      key,
+      `each service is a pod of its own, so "${mode}" can't work; remove it, and reach other services by name`,
+    );
+  return undefined;
+}
+
+function hostnameOf(context: ServiceContext, name: string): string {
+  if (nameError(name, 'label') === null) return name;
+  context.warn('hostname', `the container's host name is ${objectName(name)}`);
+  return objectName(name);
+}
+
+function hostAliasOf(context: ServiceContext, entry: string): object {
+  const [, name = '', ip = ''] = /^(.*?)[=:]\[?(.*?)]?$/.exec(entry) ?? [];
+  if (isIP(ip) === 0) context.refuse('extra_hosts', `a pod may run on any machine; replace ${ip} by an address`);
+  return { ip, hostnames: [name.toLowerCase()] };
+}

@@ -1,0 +1,136 @@
+// A project as `docker compose config` prints it: merged, interpolated, validated, and in the long syntax.
+// Only the keys that the translation reads are typed; keys.ts accounts for the others.
+
+type Named<T> = Readonly<Record<string, T>>;
+/** Compose prints some numbers as strings. */
+type Numeric = number | string;
+
+export interface Project {
+  readonly name: string;
+  readonly services: Named<ComposeService>;
+  readonly volumes?: Named<{ readonly name?: string; readonly external?: boolean; readonly 'x-shoal'?: unknown }>;
+  readonly networks?: Named<{ readonly internal?: boolean; readonly external?: boolean }>;
+  readonly secrets?: Named<FileSource>;
+  readonly configs?: Named<FileSource>;
+}
+
+export interface FileSource {
+  readonly name?: string;
+  readonly external?: boolean;
+  readonly file?: string;
+  readonly content?: string;
+  readonly environment?: string;
+}
+
+export interface ComposeService {
+  readonly image?: string;
+  readonly build?: object;
+  readonly pull_policy?: string;
+  readonly platform?: string;
+  readonly entrypoint?: readonly string[] | null;
+  readonly command?: readonly string[] | null;
+  readonly environment?: Named<string | null>;
+  readonly working_dir?: string;
+  readonly user?: string;
+  readonly group_add?: readonly Numeric[];
+  readonly labels?: Named<string>;
+  readonly annotations?: Named<string>;
+  readonly restart?: string;
+  readonly scale?: number;
+  readonly depends_on?: Named<{ readonly condition: string; readonly required?: boolean }>;
+  readonly healthcheck?: Healthcheck;
+  readonly stop_grace_period?: string;
+  readonly post_start?: readonly { readonly command: readonly string[] }[];
+  readonly pre_stop?: readonly { readonly command: readonly string[] }[];
+  readonly ports?: readonly Port[];
+  readonly expose?: readonly string[];
+  readonly networks?: Named<{ readonly aliases?: readonly string[] } | null>;
+  readonly network_mode?: string;
+  readonly links?: readonly string[];
+  readonly container_name?: string;
+  readonly hostname?: string;
+  readonly extra_hosts?: readonly string[];
+  readonly dns_search?: readonly string[];
+  readonly dns_opt?: readonly string[];
+  readonly volumes?: readonly Mount[];
+  readonly tmpfs?: readonly string[];
+  readonly shm_size?: Numeric;
+  readonly secrets?: readonly FileUse[];
+  readonly configs?: readonly FileUse[];
+  readonly cpus?: Numeric;
+  readonly mem_limit?: Numeric;
+  readonly mem_reservation?: Numeric;
+  readonly privileged?: boolean;
+  readonly read_only?: boolean;
+  readonly cap_add?: readonly string[];
+  readonly cap_drop?: readonly string[];
+  readonly security_opt?: readonly string[];
+  readonly sysctls?: Named<Numeric>;
+  readonly init?: boolean;
+  readonly pid?: string;
+  readonly ipc?: string;
+  readonly stdin_open?: boolean;
+  readonly tty?: boolean;
+  readonly deploy?: {
+    readonly mode?: string;
+    readonly endpoint_mode?: string;
+    readonly replicas?: number;
+    readonly resources?: { readonly limits?: Resources; readonly reservations?: Resources };
+    readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number };
+    readonly update_config?: { readonly order?: string; readonly parallelism?: number };
+  };
+  readonly 'x-shoal'?: unknown;
+}
+
+export interface Resources {
+  readonly cpus?: Numeric;
+  readonly memory?: Numeric;
+}
+
+export interface Healthcheck {
+  readonly test?: readonly string[];
+  readonly disable?: boolean;
+  readonly interval?: string;
+  readonly timeout?: string;
+  readonly retries?: number;
+  readonly start_period?: string;
+  readonly start_interval?: string;
+}
+
+export interface Port {
+  readonly target: number;
+  /** A port, or a range to pick one from. */
+  readonly published?: string;
+  readonly host_ip?: string;
+  readonly protocol?: string;
+}
+
+export interface Mount {
+  readonly type: string;
+  readonly source?: string;
+  readonly target: string;
+  readonly read_only?: boolean;
+  readonly volume?: { readonly nocopy?: boolean; readonly subpath?: string };
+  readonly tmpfs?: { readonly size?: Numeric };
+}
+
+export interface FileUse {
+  readonly source: string;
+  readonly target?: string;
+  readonly uid?: string;
+  readonly gid?: string;
+  /** In octal if it is a string. */
+  readonly mode?: Numeric;
+}
+
+const secondsPerUnit: Named<number> = { h: 3600, m: 60, s: 1, ms: 1e-3, µs: 1e-6, us: 1e-6, ns: 1e-9 };
+
+/** Reads a duration as Go prints it, such as `1m30s`, and rounds it up. */
+export function secondsOf(duration: string | undefined, fallback: number): number {
+  if (duration === undefined) return fallback;
+  const parts = [...duration.matchAll(/([\d.]+)([a-zµ]+)/g)];
+  return Math.ceil(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (secondsPerUnit[unit] ?? 0), 0));
+}
+
+/** Compose doubles every `$` in what it prints, so that it can read that again. */
+export const unescaped = (config: string): string => config.replaceAll('$$', '$');

@@ -1,0 +1,97 @@
+// Translates a Compose project into Kubernetes objects. It touches neither the cluster nor the disk.
+
+import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { claimOf, volumesOf } from './claims.ts';
+import { managedByLabel, manager, objectName, serviceLabel } from './context.ts';
+import type { Findings, Manifest, Surroundings } from './context.ts';
+import { withDataVolumes } from './data-folders.ts';
+import { checkKeys } from './keys.ts';
+import type { Project } from './project.ts';
+import { unitOf } from './workload.ts';
+import type { Unit } from './workload.ts';
+
+export interface Plan {
+  readonly namespace: string;
+  readonly claims: readonly Manifest[];
+  readonly units: readonly Unit[];
+}
+
+/** Each finding starts with the key that it is about. With a refusal, the plan must not be applied. */
+export interface Translation {
+  readonly plan: Plan;
+  readonly refusals: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export function translate(given: Project, surroundings: Surroundings): Translation {
+  const refusals = new Set<string>(),
+    warnings = new Set<string>();
+  function findingsAt(parent: string): Findings {
+    const line = (key: string, text: string): string => `${[parent, key].filter(Boolean).join('.')}: ${text}`;
+    return {
+      refuse: (...args) => void refusals.add(line(...args)),
+      warn: (...args) => void warnings.add(line(...args)),
+    };
+  }
+  checkKeys(given, findingsAt(''));
+  const project = withDataVolumes(given, surroundings, findingsAt(''));
+  const services = Object.entries(project.services);
+  const volumes = [...new Set(services.flatMap(([, service]) => volumesOf(service)))];
+  checkSpelling(Object.keys(project.services), findingsAt('services'));
+  checkSpelling(volumes, findingsAt('volumes'));
+  const claims = volumes.flatMap(
+    (volume) => claimOf(project, volume, surroundings, findingsAt(`volumes.${volume}`)) ?? [],
+  );
+  const units = services.map(([name, service]) =>
+    unitOf({ project, surroundings, name, service, ...findingsAt(`services.${name}`) }, claims),
+  );
+  // As JSON, the objects lose their undefined fields.
+  const plan = JSON.parse(JSON.stringify({ namespace: objectName(project.name), claims, units })) as Plan;
+  if (refusals.size === 0) checkClashes(plan, findingsAt(''));
+  return { plan, refusals: [...refusals], warnings: [...warnings] };
+}
+
+export const namespaceOf = ({ namespace }: Plan): Manifest => ({
+  apiVersion: 'v1',
+  kind: 'Namespace',
+  metadata: { name: namespace, labels: { [managedByLabel]: manager } },
+});
+
+export const objectsOf = ({ claims, units }: Plan): Manifest[] => [
+  ...claims,
+  ...units.flatMap(({ secrets, network, workload }) => [...secrets, ...network, workload]),
+];
+
+/** The part of the file that an object comes from. */
+export function originOf({ metadata }: Manifest): string {
+  const service = metadata.labels?.[serviceLabel];
+  return service === undefined ? `volumes.${metadata.name}` : `services.${service}`;
+}
+
+/** The domains and ports that an Ingress or a Service takes, which nothing else in the cluster can have. */
+export function addressesTakenBy(object: object): string[] {
+  const ports = textAt(object, 'spec.type') === 'LoadBalancer' ? listAt(object, 'spec.ports') : [];
+  return [
+    ...listAt(object, 'spec.rules').map((rule) => `the domain ${textAt(rule, 'host')}`),
+    ...ports.map((port) => `port ${numberAt(port, 'port')}/${textAt(port, 'protocol')}`),
+  ];
+}
+
+function checkSpelling(names: readonly string[], findings: Findings): void {
+  for (const name of names) {
+    const first = names.find((other) => objectName(other) === objectName(name));
+    if (first !== name)
+      findings.refuse(name, `its name in the cluster, ${objectName(name)}, is also that of ${first}; rename one`);
+  }
+}
+
+function checkClashes(plan: Plan, findings: Findings): void {
+  const owners = new Map<string, Manifest>();
+  for (const object of objectsOf(plan)) {
+    for (const thing of [`the name ${object.metadata.name} for its ${object.kind}`, ...addressesTakenBy(object)]) {
+      const other = owners.get(thing);
+      if (other === undefined) owners.set(thing, object);
+      else findings.refuse(originOf(object), `needs ${thing}, as ${originOf(other)} does; change one of them`);
+    }
+  }
+}

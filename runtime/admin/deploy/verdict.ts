@@ -1,0 +1,93 @@
+// Judges from its objects how far a Deployment's rollout or a Job has got.
+
+import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { endOf } from '../../../cluster/objects/job.ts';
+import type { Job } from '../../../cluster/objects/job.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+
+export interface Verdict {
+  /** `unready`: a new container runs, but hasn't passed its check. `stuck`: it can't start, which may pass. */
+  readonly state: 'done' | 'waiting' | 'unready' | 'stuck' | 'failed';
+  readonly text: string;
+  /** The new pod that the text is about. */
+  readonly pod?: Pod;
+}
+
+/** The first restart is immediate and the second takes 10 s, which lets a program outlast a dependency's start. */
+const restartsMax = 3;
+const stuckReasons = /^(ErrImage|ImagePullBackOff|InvalidImageName|CreateContainer|RunContainerError)/;
+
+export function jobVerdict(job: Job, pods: readonly Pod[]): Verdict {
+  const end = endOf(job),
+    own = ownedBy(job, pods);
+  if (end?.type === 'Complete') return { state: 'done', text: 'completed' };
+  const failed = own.findLast(({ status }) => status?.phase === 'Failed');
+  if (end !== null)
+    return {
+      state: 'failed',
+      text: (failed && exitOf(failed)) ?? end.message ?? 'it failed',
+      ...(failed && { pod: failed }),
+    };
+  const pod = own.find(isActive);
+  return pod === undefined
+    ? { state: 'waiting', text: 'starting' }
+    : (startOf(pod) ?? { state: 'waiting', text: 'running', pod });
+}
+
+export function rolloutVerdict(deployment: Deployment, sets: readonly ReplicaSet[], pods: readonly Pod[]): Verdict {
+  const { metadata, spec, status = {} } = deployment;
+  const { replicas = 0, updatedReplicas = 0, availableReplicas = 0, observedGeneration = 0 } = status;
+  const wanted = spec.replicas ?? 1;
+  if (observedGeneration < (metadata.generation ?? 0)) return { state: 'waiting', text: 'starting' };
+  if (updatedReplicas === wanted && replicas === wanted && availableReplicas === wanted)
+    return { state: 'done', text: `${wanted} of ${wanted} ready` };
+  const refusal = conditionOf(status.conditions, 'ReplicaFailure');
+  if (refusal?.status === 'True') return { state: 'stuck', text: refusal.message ?? "its pods can't be created" };
+  const newest = ownedBy(deployment, sets).find((set) => revisionOf(set) === revisionOf(deployment));
+  const fresh = newest === undefined ? [] : ownedBy(newest, pods).filter(isActive);
+  const verdicts = fresh.filter((pod) => !isReady(pod)).map(podVerdict);
+  const worst = verdicts.find(({ state }) => state === 'failed') ?? verdicts[0];
+  return worst ?? { state: 'waiting', text: `${fresh.length} of ${wanted} updated` };
+}
+
+const revisionOf = ({ metadata }: KubeObject): string | undefined =>
+  metadata.annotations?.['deployment.kubernetes.io/revision'];
+
+const ownedBy = <T extends KubeObject>(owner: KubeObject, objects: readonly T[]): T[] =>
+  objects.filter((each) => controllerOf(each)?.uid === owner.metadata.uid);
+
+function podVerdict(pod: Pod): Verdict {
+  const { restartCount = 0, state } = pod.status?.containerStatuses?.[0] ?? {};
+  const exit = exitOf(pod);
+  if (exit !== undefined && state?.running === undefined) {
+    if (restartCount + 1 < restartsMax) return { state: 'waiting', text: `${exit}, restarting`, pod };
+    const hint = exit.endsWith(' code 0') ? '; if it is meant to end, set restart: "no"' : '';
+    return { state: 'failed', text: `${exit}, ${restartCount + 1} times${hint}`, pod };
+  }
+  const port = pod.spec.containers[0]?.readinessProbe?.tcpSocket?.port;
+  const text = port === undefined ? 'it has not passed its health check' : `it does not listen on port ${port}`;
+  return startOf(pod) ?? { state: 'unready', text, pod };
+}
+
+function exitOf({ status }: Pod): string | undefined {
+  const { state, lastState } = status?.containerStatuses?.[0] ?? {};
+  const end = state?.terminated ?? lastState?.terminated;
+  if (end === undefined) return undefined;
+  if (end.reason === 'OOMKilled') return 'it ran out of memory';
+  return `it exited with code ${end.exitCode}${end.message ? ` (${end.message.trim()})` : ''}`;
+}
+
+/** Null once its container runs. */
+function startOf(pod: Pod): Verdict | null {
+  const scheduled = conditionOf(pod.status?.conditions, 'PodScheduled');
+  if (scheduled?.status === 'False') return { state: 'waiting', text: scheduled.message ?? 'waiting for a node', pod };
+  const { running, terminated, waiting } = pod.status?.containerStatuses?.[0]?.state ?? {};
+  if (running !== undefined || terminated !== undefined) return null;
+  return {
+    state: stuckReasons.test(waiting?.reason ?? '') ? 'stuck' : 'waiting',
+    text: waiting?.message || 'starting',
+    pod,
+  };
+}

@@ -1,0 +1,227 @@
+// `shoal deploy`: reads the project, checks it, pins its images and rolls it out.
+
+import { stringify } from 'yaml';
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { createClient } from '../../../sdk/client.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { openCompose } from '../../admin/deploy/compose.ts';
+import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
+import { begun, finished, readHistory, rollbackTarget, writeHistory } from '../../admin/deploy/history.ts';
+import { imageNameOf, pinImages } from '../../admin/deploy/images.ts';
+import { findIn, kinds, listInstalled, replicaSetKind } from '../../admin/deploy/installed.ts';
+import { leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
+import { readLocal } from '../../admin/deploy/local-files.ts';
+import { preflight } from '../../admin/deploy/preflight.ts';
+import { rollOut } from '../../admin/deploy/rollout.ts';
+import { chooseClass } from '../../admin/deploy/storage-class.ts';
+import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
+import { manager, objectName } from '../../admin/deploy/translate/context.ts';
+import type { Surroundings } from '../../admin/deploy/translate/context.ts';
+import type { Project } from '../../admin/deploy/translate/project.ts';
+import { namespaceOf, objectsOf, translate } from '../../admin/deploy/translate/translate.ts';
+import type { Plan } from '../../admin/deploy/translate/translate.ts';
+import { endpointOf } from '../../client/kubeconfig.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { createHttpTransport } from '../../client/transport.ts';
+import { pushUntagged } from '../image-push.ts';
+import { createProgress } from '../progress.ts';
+import { addressLines, failureText, warn } from './report.ts';
+
+export interface DeployFlags extends ClientFlags, ComposeFlags {
+  readonly pull?: boolean;
+  readonly prune?: boolean;
+  readonly dryRun?: boolean;
+  readonly rollback?: boolean;
+  readonly print?: boolean;
+  readonly timeout: number;
+}
+
+const clientFor = (flags: ClientFlags): Client => createClient(createHttpTransport(endpointOf(flags)), manager);
+
+export async function deploy(flags: DeployFlags): Promise<void> {
+  if (flags.rollback === true) return rollBack(flags);
+  const compose = await openCompose(flags),
+    project = await compose.read();
+  if (Object.keys(project.services ?? {}).length === 0)
+    throw new Error('the project has no services; if they have profiles, name one with --profile');
+  if (flags.print === true) return print(compose, project, flags);
+  const client = clientFor(flags),
+    installed = await listInstalled(client, objectName(project.name));
+  const choice = await chooseClass(client),
+    surroundings = await surroundingsOf(compose, project, installed, choice);
+  const draft = checkedPlan(project, surroundings);
+  refuse(await preflight(client, draft, installed));
+  announceVolumes(draft, installed, choice);
+  if (flags.dryRun === true)
+    return console.log(`${draft.units.map(({ name }) => name).join(', ')} can be deployed. Nothing was changed.`);
+  const pinned = await pinImages(client, compose, project, {
+    running: installed.flatMap((object) =>
+      listAt(object, 'spec.template.spec.containers').map((each) => textAt(each, 'image')),
+    ),
+    pull: flags.pull === true,
+    push: (image) => pushUntagged(image, flags),
+    warn,
+  });
+  const { plan } = translate(project, {
+    ...surroundings,
+    imageOf: (service) => pinned.get(imageNameOf(project, service)) ?? '',
+  });
+  if ((await client.get(namespaceOf(plan))) === null) await client.create(namespaceOf(plan));
+  await release(client, { plan, recorded: plan, installed }, flags, compose.allServices);
+}
+
+async function surroundingsOf(
+  compose: Compose,
+  project: Project,
+  installed: readonly KubeObject[],
+  { className }: ClassChoice,
+): Promise<Surroundings> {
+  const variables = new Map<string, string | undefined>(),
+    files = new Map<string, ReturnType<typeof readLocal>>();
+  for (const { environment: name } of [project.secrets, project.configs].flatMap((sources) =>
+    Object.values(sources ?? {}),
+  ))
+    if (name !== undefined) variables.set(name, await compose.variable(name));
+  const claims = installed
+    .filter(({ kind }) => kind === kinds.claim.kind)
+    .map(
+      (claim) =>
+        [
+          claim.metadata.name,
+          { className: textAt(claim, 'spec.storageClassName'), size: textAt(claim, 'spec.resources.requests.storage') },
+        ] as const,
+    );
+  return {
+    imageOf: (service) => imageNameOf(project, service),
+    directory: compose.directory,
+    // What is deployed is what was checked, even if the build changes a file.
+    read: (path) => files.get(path) ?? files.set(path, readLocal(path, compose.directory)).get(path) ?? [],
+    variable: (name) => variables.get(name),
+    claims: new Map(claims),
+    headless: new Map(
+      installed
+        .filter(({ kind }) => kind === kinds.service.kind)
+        .map((each) => [each.metadata.name, textAt(each, 'spec.clusterIP') === 'None']),
+    ),
+    isPortable: false,
+    className,
+  };
+}
+
+function checkedPlan(project: Project, surroundings: Surroundings): Plan {
+  const { plan, refusals, warnings } = translate(project, surroundings);
+  refuse(refusals);
+  warnings.forEach(warn);
+  return plan;
+}
+
+function refuse(refusals: readonly string[]): void {
+  if (refusals.length > 0)
+    throw new Error(["this can't be deployed, and nothing was changed:", ...refusals].join('\n  '));
+}
+
+function announceVolumes({ claims }: Plan, installed: readonly KubeObject[], choice: ClassChoice): void {
+  for (const claim of claims.filter((each) => findIn(installed, each) === undefined)) {
+    const className = textAt(claim, 'spec.storageClassName'),
+      key = `volumes.${claim.metadata.name}`;
+    if (className === '' && 'whyNot' in choice)
+      warn(`${key}: not replicated, so its data depends on one node: ${choice.whyNot}`);
+    else
+      console.error(
+        `${key}: new, ${className}, ${textAt(claim, 'spec.resources.requests.storage')} (x-shoal.size sets that)`,
+      );
+  }
+}
+
+/** Works without a cluster too. */
+async function print(compose: Compose, project: Project, flags: DeployFlags): Promise<void> {
+  const ask = async (client: Client): Promise<[KubeObject[], ClassChoice]> => [
+    await listInstalled(client, objectName(project.name)),
+    await chooseClass(client),
+  ];
+  const [installed, choice] = await Promise.resolve(flags)
+    .then(clientFor)
+    .then(ask)
+    .catch((error: Error): [KubeObject[], ClassChoice] => [[], { whyNot: error.message }]);
+  const plan = checkedPlan(project, {
+    ...(await surroundingsOf(compose, project, installed, choice)),
+    isPortable: true,
+  });
+  announceVolumes(plan, installed, choice);
+  for (const [name, { build, depends_on: dependencies }] of Object.entries(project.services)) {
+    if (build !== undefined)
+      warn(`services.${name}.build: build and push ${imageNameOf(project, name)} before you apply this`);
+    if (dependencies !== undefined)
+      warn(`services.${name}.depends_on: manifests have no order, so it may start before its dependencies`);
+  }
+  console.log(
+    [namespaceOf(plan), ...objectsOf(plan)]
+      .map((object) => stringify(object, { version: '1.1' }))
+      .join('---\n')
+      .trimEnd(),
+  );
+}
+
+/** Needs no compose file if the project is named. One-off services don't run again: an old migration could do harm. */
+async function rollBack(flags: DeployFlags): Promise<void> {
+  const namespace = objectName(flags.projectName ?? (await (await openCompose(flags)).read()).name);
+  const client = clientFor(flags),
+    units = rollbackTarget(await readHistory(client, namespace));
+  if (units === undefined) throw new Error(`the project ${namespace} has no earlier deployment that succeeded`);
+  const installed = await listInstalled(client, namespace);
+  const plan = { namespace, claims: [], units: units.filter(({ workload }) => workload.kind !== 'Job') };
+  refuse(await preflight(client, plan, installed));
+  if (flags.dryRun === true) return console.log(`${namespace} can be rolled back. Nothing was changed.`);
+  await release(client, { plan, recorded: { ...plan, units }, installed }, flags, async () => []);
+}
+
+interface Release {
+  readonly plan: Plan;
+  /** The plan, with the services that aren't rolled out. */
+  readonly recorded: Plan;
+  readonly installed: readonly KubeObject[];
+}
+
+/** `inFile` lists the services that are in the file, whatever their profile. */
+async function release(
+  client: Client,
+  { plan, recorded, installed }: Release,
+  flags: DeployFlags,
+  inFile: () => Promise<string[]>,
+): Promise<void> {
+  const { namespace } = plan,
+    progress = createProgress();
+  const before = await readHistory(client, namespace),
+    during = begun(before, recorded);
+  await writeHistory(client, namespace, during);
+  const failure = await rollOut(client, plan, {
+    installed,
+    timeoutMs: flags.timeout,
+    ...progress,
+    warn: (text) => progress.note(`warning: ${text}`),
+  });
+  if (failure !== null) {
+    progress.done(`${failure.service}: failed`);
+    throw new Error(
+      await failureText(flags, namespace, failure, during.isUnfinished === true && before.current !== undefined),
+    );
+  }
+  const history = finished(before, recorded);
+  await writeHistory(client, namespace, history);
+  const revisions = await client.list(replicaSetKind, { namespace });
+  const { outdated, departed } = leftoversOf(recorded, await listInstalled(client, namespace), [revisions, history]);
+  for (const object of outdated) await client.delete(object);
+  const kept = departed.size === 0 ? [] : (await inFile()).map(objectName);
+  for (const [service, objects] of [...departed].filter(([name]) => !kept.includes(name))) {
+    if (flags.prune === true) for (const object of objects) await client.delete(object);
+    console.log(
+      flags.prune === true
+        ? `${service}: removed`
+        : `${service} is no longer part of the project, but still there; --prune removes it`,
+    );
+  }
+  for (const name of unusedClaims(await listInstalled(client, namespace)))
+    console.log(`The volume ${name} is unused. To delete its data: kubectl -n ${namespace} delete pvc ${name}`);
+  for (const line of await addressLines(client, plan)) console.log(line);
+}

@@ -1,0 +1,116 @@
+// What `shoal deploy` says at the end: the addresses, or why a service failed.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
+import pc from 'picocolors';
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { listIfAllowed } from '../../admin/deploy/preflight.ts';
+import type { Failure } from '../../admin/deploy/rollout.ts';
+import type { Manifest } from '../../admin/deploy/translate/context.ts';
+import type { Plan } from '../../admin/deploy/translate/translate.ts';
+import { openClient } from '../../client/requests.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+
+const logLines = 20;
+/** The leader assigns an address within a second or two. */
+const addressWaitMs = 20_000;
+
+export const warn = (text: string): void => console.error(pc.yellow(`warning: ${text}`));
+
+export async function failureText(
+  flags: ClientFlags,
+  namespace: string,
+  { service, verdict, skipped }: Failure,
+  canRollBack: boolean,
+): Promise<string> {
+  const client = openClient(flags),
+    { pod } = verdict;
+  const details =
+    pod === undefined
+      ? []
+      : await detailsOf(flags, pod).catch((error: Error) => [`Can't read its log: ${error.message}`]);
+  const deployment = await client
+    .json('GET', `/apis/apps/v1/namespaces/${namespace}/deployments/${service}`)
+    .catch(() => null);
+  const {
+    readyReplicas = 0,
+    replicas = 0,
+    updatedReplicas = 0,
+  } = (deployment as { status?: Record<string, number> } | null)?.status ?? {};
+  return [
+    `${service} failed: ${verdict.text}`,
+    ...details,
+    ...(readyReplicas > 0 && replicas > updatedReplicas ? [`The previous version of ${service} keeps serving.`] : []),
+    ...(skipped.length > 0 ? [`Not deployed: ${skipped.join(', ')}.`] : []),
+    `Fix it and deploy again${canRollBack ? ', or go back with `shoal deploy --rollback`' : ''}.`,
+  ].join('\n');
+}
+
+/** The pod's last warning, such as the output of its health check, and its last lines. */
+async function detailsOf(flags: ClientFlags, { metadata: { namespace, name, uid } }: Pod): Promise<string[]> {
+  const client = openClient(flags),
+    base = `/api/v1/namespaces/${namespace}`;
+  const { items } = await client.json<{ items: KubeObject[] }>(
+    'GET',
+    `${base}/events?fieldSelector=type=Warning,involvedObject.uid=${uid}`,
+  );
+  const warning = items
+    .filter((event) => textAt(event, 'reason') !== 'BackOff')
+    .sort((a, b) => textAt(a, 'lastTimestamp').localeCompare(textAt(b, 'lastTimestamp')))
+    .at(-1);
+  async function log(previous: boolean): Promise<string> {
+    const { status, body } = await client.send(
+      'GET',
+      `${base}/pods/${name}/log?tailLines=${logLines}&limitBytes=16384&previous=${previous}`,
+    );
+    return status === 200 ? stripVTControlCharacters(body).trimEnd() : '';
+  }
+  const lines = (await log(false)) || (await log(true));
+  return [
+    ...(warning === undefined ? [] : [stripVTControlCharacters(textAt(warning, 'message')).trim()]),
+    ...(lines === '' ? [] : [`Last lines of ${name}:`, ...lines.split('\n').map((line) => `  | ${line}`)]),
+  ];
+}
+
+export async function addressLines(client: Client, { units }: Plan): Promise<string[]> {
+  const lines: string[] = [],
+    width = Math.max(...units.map(({ name }) => name.length));
+  for (const { name, network } of units) {
+    const domains = network.flatMap((object) =>
+      listAt(object, 'spec.rules').map((rule) => `https://${textAt(rule, 'host')}`),
+    );
+    const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
+    const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
+    lines.push(...[...domains, ...ports].map((address) => `${name.padEnd(width)}  ${address}`));
+  }
+  const classes = await listIfAllowed(client, { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass' });
+  if (classes?.length === 0 && units.some(({ network }) => network.some(({ kind }) => kind === 'Ingress')))
+    warn('nothing serves domains yet; run `shoal ingress enable --acme YOUR_EMAIL`');
+  return lines;
+}
+
+async function publishedAt(client: Client, name: string, balancer: Manifest): Promise<string[]> {
+  for (const deadlineMs = performance.now() + addressWaitMs; ; await sleep(500)) {
+    const service = await client.get<Service>(balancer);
+    const hosts = (service?.status?.loadBalancer?.ingress ?? []).map(
+      (each) => textAt(each, 'ip') || textAt(each, 'hostname'),
+    );
+    if (hosts.length > 0)
+      return (service?.spec.ports ?? []).map(({ port, protocol }) =>
+        hosts
+          .slice(0, 3)
+          .map((host) => `${host}:${port}${protocol === 'UDP' ? '/udp' : ''}`)
+          .join(', '),
+      );
+    if (performance.now() < deadlineMs) continue;
+    const reason =
+      conditionOf(service?.status?.conditions, 'shoal.dev/LoadBalancerReady')?.message ??
+      'no load balancer has taken them';
+    warn(`services.${name}.ports: not published yet: ${reason}`);
+    process.exitCode = 1;
+    return [];
+  }
+}

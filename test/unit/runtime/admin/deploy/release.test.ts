@@ -1,0 +1,170 @@
+// The decisions of a deployment: which image runs, when a rollout has failed, where a rollback leads, and what goes.
+
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { begun, finished, rollbackTarget } from '../../../../../runtime/admin/deploy/history.ts';
+import { pin } from '../../../../../runtime/admin/deploy/images.ts';
+import { leftoversOf, unusedClaims } from '../../../../../runtime/admin/deploy/leftovers.ts';
+import { readLocal } from '../../../../../runtime/admin/deploy/local-files.ts';
+import { selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
+import { rolloutVerdict } from '../../../../../runtime/admin/deploy/verdict.ts';
+
+test('an image is pinned to what the user means by its name', async () => {
+  const warnings = [];
+  const sources = {
+    running: [],
+    stored: [],
+    pull: false,
+    local: async () => null,
+    registryDigest: async () => 'registry',
+    push: async () => 'pushed',
+    warn: (text) => warnings.push(text),
+  };
+  const offline = { registryDigest: () => Promise.reject(new Error('no route')) },
+    running = { running: ['app:1@running'] };
+  const local = (isFromRegistry, taggedAtMs = 0) => ({ local: async () => ({ isFromRegistry, taggedAtMs }) });
+  const stored = {
+    stored: [{ digest: 'stored', tags: [{ name: 'docker.io/library/app:1', pushedAt: '1970-01-01T00:01:00Z' }] }],
+  };
+  const cases = [
+    ['a build', { build: {} }, stored, '@pushed'],
+    ["a registry's", {}, local(true), '@registry'],
+    ['a running tag', {}, running, '@running'],
+    ['--pull', {}, { ...running, pull: true }, '@registry'],
+    ['pull_policy', { pull_policy: 'always' }, running, '@registry'],
+    ['built by hand', {}, { ...running, ...local(false) }, '@pushed'],
+    ['pushed by hand', {}, { ...stored, ...local(false, 1_000) }, '@stored'],
+    ['built after that push', {}, { ...stored, ...local(false, 90_000) }, '@pushed'],
+    ['only here', {}, { ...offline, ...local(true) }, '@pushed'],
+    ['a registry that is down', {}, { ...offline, ...running, ...local(true), pull: true }, '@running'],
+    ['nowhere', {}, offline, ''],
+  ];
+  for (const [what, service, changes, digest] of cases)
+    assert.is(await pin('app:1', service, { ...sources, ...changes }), `app:1${digest}`, what);
+  assert.is(warnings.length, 2, 'the last two cases warn');
+  assert.is(await pin('app', {}, { ...sources, running: ['app@running'] }), 'app@registry', 'latest');
+});
+
+test('a rollout is judged by its new pods alone', () => {
+  const meta = (uid, owner, revision) => ({
+    uid,
+    generation: 2,
+    ownerReferences: [{ uid: owner, controller: true }],
+    annotations: { 'deployment.kubernetes.io/revision': revision },
+  });
+  const deployment = {
+    metadata: meta('d', '', '2'),
+    spec: {},
+    status: { observedGeneration: 2, replicas: 2, updatedReplicas: 1, availableReplicas: 1 },
+  };
+  const sets = [{ metadata: meta('old', 'd', '1') }, { metadata: meta('new', 'd', '2') }];
+  const pod = (set, status) => ({
+    metadata: meta('p', set),
+    spec: { containers: [{}] },
+    status: { containerStatuses: [{ restartCount: 0, ...status }] },
+  });
+  const crashed = (restartCount, exitCode = 1) => ({
+    restartCount,
+    state: { waiting: { reason: 'CrashLoopBackOff' } },
+    lastState: { terminated: { exitCode } },
+  });
+  const judge = (...pods) => rolloutVerdict(deployment, sets, pods);
+  assert.equal(
+    [
+      pod('old', crashed(9)),
+      pod('new', crashed(1)),
+      pod('new', crashed(2)),
+      pod('new', { state: { running: {} } }),
+      pod('new', { state: { waiting: { reason: 'ErrImagePull' } } }),
+    ].map((each) => judge(each).state),
+    ['waiting', 'waiting', 'failed', 'unready', 'stuck'],
+  );
+  assert.match(judge(pod('new', crashed(2, 0))).text, 'set restart: "no"');
+  const complete = { ...deployment.status, replicas: 1 };
+  assert.equal(
+    [complete, { ...complete, observedGeneration: 1 }].map(
+      (status) => rolloutVerdict({ ...deployment, status }, sets, []).state,
+    ),
+    ['done', 'waiting'],
+  );
+});
+
+const object = (kind, name, service, spec = {}) => ({
+  kind,
+  metadata: { name, labels: service === null ? {} : selectorOf(service) },
+  spec,
+});
+const planOf = (image) => ({
+  claims: [],
+  units: [
+    {
+      name: 'web',
+      workload: object('Deployment', 'web', 'web', { image }),
+      network: [],
+      secrets: [object('Secret', 'web-env-3', 'web', 'password')],
+    },
+  ],
+});
+
+test('a rollback leads to the last deployment that succeeded and differs', () => {
+  const target = (history) => rollbackTarget(history)?.[0].workload.spec.image;
+  const first = finished({}, planOf('v1')),
+    second = finished(first, planOf('v2'));
+  assert.equal(
+    [first, second, finished(second, planOf('v2')), begun(second, planOf('v2')), begun(second, planOf('v3'))].map(
+      target,
+    ),
+    [undefined, 'v1', 'v1', 'v1', 'v2'],
+  );
+  assert.is(target(finished(begun(second, planOf('v3')), planOf('v2'))), 'v1', 'after going back from a failure');
+  assert.not.match(JSON.stringify(second), 'password');
+});
+
+test("a revision's Secret, a volume and other people's objects are never left over", () => {
+  const claim = (name) => ({
+    kind: 'PersistentVolumeClaim',
+    metadata: { name, labels: { 'app.kubernetes.io/managed-by': 'shoal-deploy' } },
+  });
+  const installed = [
+    ...[1, 2, 3].map((n) => object('Secret', `web-env-${n}`, 'web')),
+    object('Ingress', 'web', 'web'),
+    object('Deployment', 'gone', 'gone', { secret: 'gone-env', claimName: 'used' }),
+    object('Secret', 'gone-env', 'gone'),
+    object('Deployment', 'theirs', null),
+    claim('used'),
+    claim('unused'),
+  ];
+  const { outdated, departed } = leftoversOf(planOf('v1'), installed, [{ name: 'web-env-2' }]);
+  assert.equal(
+    outdated.map(({ kind, metadata }) => `${kind} ${metadata.name}`),
+    ['Secret web-env-1', 'Ingress web'],
+  );
+  assert.equal([[...departed.keys()], unusedClaims(installed)], [['gone'], ['unused']]);
+});
+
+test('local files are read within bounds, and those of the machine are not', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-deploy-'));
+  try {
+    mkdirSync(join(dir, 'conf/bin'), { recursive: true });
+    writeFileSync(join(dir, 'conf/bin/run'), 'x', { mode: 0o700 });
+    writeFileSync(join(dir, 'big'), Buffer.alloc(2 ** 20 + 1));
+    const read = (path) => readLocal(join(dir, path), dir);
+    assert.equal(
+      read('conf').map(({ path, isExecutable }) => [path, isExecutable]),
+      [['bin/run', true]],
+    );
+    assert.equal(read('missing'), []);
+    assert.match(read('big'), 'more than 1 MiB');
+    symlinkSync('.', join(dir, 'conf/loop'));
+    assert.type(read('conf'), 'string', 'a loop of links is refused');
+    assert.match(readLocal('/var/run/docker.sock', dir), "one node's engine");
+    assert.match(readLocal('/proc/meminfo', dir), 'belongs to one machine');
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test.run();

@@ -1,0 +1,267 @@
+// The translation of Compose's output into objects.
+
+import { readFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { parse } from 'yaml';
+import { expand } from '../../../../../actors/agents/pod/env.ts';
+import { nameError } from '../../../../../cluster/objects/names.ts';
+import { objectName } from '../../../../../runtime/admin/deploy/translate/context.ts';
+import { secondsOf, unescaped } from '../../../../../runtime/admin/deploy/translate/project.ts';
+import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
+
+const file = (path, text, isExecutable = false) => ({ path, data: Buffer.from(text), isExecutable });
+const disk = {
+  '/shop/conf': [file('a.conf', 'a'), file('bin/run', 'b', true)],
+  '/shop/big': [file('', 'x'.repeat(600_000))],
+};
+const surroundings = {
+  imageOf: (service) => `${service}:1`,
+  directory: '/shop',
+  read: (path) => disk[path] ?? [],
+  variable: (name) => ({ PASSWORD: 'secret' })[name],
+  claims: new Map(),
+  headless: new Map(),
+  isPortable: false,
+  className: 'replicated',
+};
+const shop = parse(unescaped(readFileSync(new URL('shop/config.yaml', import.meta.url), 'utf8')));
+
+function translated(project, changes = {}) {
+  const { plan, refusals, warnings } = translate(project, { ...surroundings, ...changes });
+  const find = (kind, name) => objectsOf(plan).find((each) => each.kind === kind && each.metadata.name === name);
+  const unit = (name) => plan.units.find((each) => each.name === name);
+  const pod = (name) => unit(name).workload.spec.template.spec;
+  return { plan, refusals, warnings, find, unit, pod, container: (name) => pod(name).containers[0] };
+}
+const alone = (app, rest = {}, changes = {}) => translated({ name: 'p', services: { app }, ...rest }, changes);
+const named = (source, target = `/${source}`) => ({ type: 'volume', source, target });
+const bind = (source, more = {}) => ({ type: 'bind', source, target: '/target', ...more });
+
+test('a stateless service updates without a gap, behind its domains and ports', () => {
+  const { refusals, plan, find, container } = translated(shop);
+  assert.equal(refusals, []);
+  assert.is(plan.namespace, 'my-shop');
+  assert.equal(find('Deployment', 'web').spec.strategy.rollingUpdate, { maxSurge: 1, maxUnavailable: 0 });
+  const { readinessProbe, lifecycle, resources, ports } = container('web');
+  assert.equal([readinessProbe.tcpSocket, lifecycle], [{ port: 8080 }, { preStop: { sleep: { seconds: 5 } } }]);
+  assert.equal(resources, { limits: { cpu: '500m', memory: '134217728' }, requests: { cpu: '0m', memory: '0' } });
+  assert.equal(
+    [ports, find('Service', 'web-ingress').spec.ports],
+    [[{ name: 'web', containerPort: 8080 }], [{ port: 80, targetPort: 'web' }]],
+  );
+  const { metadata, spec } = find('Ingress', 'web');
+  assert.equal(metadata.annotations, { 'shoal.dev/tls-acme': 'true' });
+  assert.equal(spec.tls[1], { hosts: ['www.example.com'], secretName: 'www.example.com-tls' });
+  assert.equal(find('Service', 'web-published').spec.ports, [
+    { name: 'udp-9090', port: 9090, targetPort: 9090, protocol: 'UDP' },
+  ]);
+  assert.equal(
+    container('proxy').lifecycle.postStart,
+    { sleep: { seconds: 5 } },
+    'with nothing to probe, a new pod gets time',
+  );
+});
+
+test('whatever differs from Compose is said', () => {
+  assert.equal(
+    translated(shop).warnings.map((line) => line.split(/[,;]/)[0]),
+    [
+      'services.shop_db.logging: ignored: the nodes keep and rotate logs',
+      'services.web.ports: 80 is not published',
+      'services.web.ports: 127.0.0.1:9229 is not published',
+    ],
+  );
+});
+
+test('every name leads to every port, and headless Services do that outside Shoal', () => {
+  const { find } = translated(shop);
+  assert.equal(find('Service', 'shop-db').metadata.annotations, {
+    'shoal.dev/all-ports': 'true',
+    'shoal.dev/dns-alias': 'shop_db',
+  });
+  assert.equal(find('Service', 'database').spec.selector, find('Deployment', 'shop-db').spec.template.metadata.labels);
+  const portable = translated(shop, { isPortable: true, headless: new Map([['web', false]]) });
+  assert.equal(
+    ['proxy', 'web'].map((name) => portable.find('Service', name).spec.clusterIP),
+    ['None', undefined],
+    'an existing Service keeps its kind',
+  );
+});
+
+test('networks keep services apart', () => {
+  const { find } = translated(shop),
+    { ingress, egress } = find('NetworkPolicy', 'shop-db').spec;
+  assert.equal(ingress[0].from[0].podSelector.matchExpressions[0].values, ['migrate', 'shop-db', 'web']);
+  assert.equal(egress, [{ to: ingress[0].from }], 'an internal network has no way out');
+  assert.is(find('NetworkPolicy', 'web'), undefined, 'web shares a network with every service');
+});
+
+test('dependencies, health checks and one-off services', () => {
+  const { unit, container, pod } = translated(shop);
+  assert.equal(unit('web').after, [{ name: 'migrate', needsHealth: true }]);
+  assert.equal([unit('migrate').workload.kind, unit('migrate').workload.spec.backoffLimit], ['Job', 2]);
+  assert.equal(container('shop-db').readinessProbe, {
+    exec: { command: ['/bin/sh', '-c', 'pg_isready'] },
+    periodSeconds: 5,
+    timeoutSeconds: 2,
+    failureThreshold: 4,
+  });
+  assert.equal([unit('shop-db').unhealthyAfterSeconds, pod('shop-db').terminationGracePeriodSeconds], [82, 90]);
+  const kindOf = (app) => alone(app).unit('app').workload.kind;
+  assert.equal([{}, { restart: 'no' }, { restart: 'no', expose: ['80'] }].map(kindOf), [
+    'Deployment',
+    'Job',
+    'Deployment',
+  ]);
+  assert.equal(
+    ['1h2m3s', '1.5s', '500ms', '0s'].map((text) => secondsOf(text, 9)),
+    [3723, 2, 1, 0],
+  );
+});
+
+test('variables and files are in Secrets that are named after their content', () => {
+  const { unit, pod, container } = translated(shop),
+    [env, files] = unit('web').secrets;
+  assert.equal(env.stringData, { DATABASE: 'postgres://shop_db/shop', PRICE: '5$' });
+  const mounted = pod('web').volumes[0].secret.items.map(({ key, path, mode }) => [path, atob(files.data[key]), mode]);
+  assert.equal(mounted, [
+    ['0', 'costs $5', 0o444],
+    ['1/a.conf', 'a', 0o444],
+    ['1/bin/run', 'b', 0o555],
+  ]);
+  assert.equal(
+    container('web').volumeMounts.map(({ mountPath, subPath }) => [mountPath, subPath]),
+    [
+      ['/etc/motd', '0'],
+      ['/etc/shop', '1'],
+    ],
+  );
+  const changed = translated(shop, { variable: () => 'another' });
+  assert.equal(
+    ['web', 'shop-db'].map((name) => JSON.stringify(changed.pod(name)) === JSON.stringify(pod(name))),
+    [true, false],
+    'only the user of a changed secret restarts',
+  );
+});
+
+test('any command reaches the container as it was, and any name becomes a valid one', () => {
+  let seed = 1;
+  const random = (bound) => (seed = (seed * 48_271) % 2_147_483_647) % bound;
+  const textOf = (letters, lengthMax) =>
+    Array.from({ length: 1 + random(lengthMax) }, () => letters[random(letters.length)]).join('');
+  for (let round = 0; round < 300; round++) {
+    const word = textOf('$$()A ', 10),
+      name = textOf('aZ9_.-', 80);
+    assert.is(
+      expand(alone({ command: [word] }).container('app').args[0], () => 'expanded'),
+      word,
+    );
+    assert.is(nameError(`${objectName(name)}-published`, 'label'), null, `the name ${name}`);
+    assert.match(objectName(name), /^[a-z](.*[a-z0-9])?$/);
+  }
+});
+
+test('two pods never write to a volume, and a claim that exists keeps its class and size', () => {
+  const { find, unit } = translated(shop);
+  assert.equal(find('PersistentVolumeClaim', 'db-data').spec, {
+    storageClassName: 'replicated',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '10Gi' } },
+  });
+  assert.equal(unit('shop-db').seed.claims, ['db-data']);
+  const local = alone(
+    { volumes: [named('data')] },
+    {},
+    { claims: new Map([['data', { className: 'local', size: '7Gi' }]]) },
+  );
+  const { storageClassName, resources } = local.plan.claims[0].spec;
+  assert.equal(
+    [storageClassName, resources.requests.storage, local.unit('app').workload.spec.strategy],
+    ['local', '7Gi', { type: 'Recreate' }],
+  );
+});
+
+test('services that are connected by volumes all name the same claims', () => {
+  const services = {
+    a: { volumes: [named('x')] },
+    b: { volumes: [named('x'), named('y')] },
+    c: { volumes: [named('y')] },
+    d: { volumes: [named('z')] },
+  };
+  const { pod } = translated({ name: 'p', services });
+  assert.equal(
+    [...'abcd'].map((name) =>
+      pod(name)
+        .volumes.map((each) => each.persistentVolumeClaim.claimName)
+        .join(),
+    ),
+    ['x,y', 'x,y', 'x,y', 'z'],
+  );
+});
+
+test('an empty folder of the project becomes a volume, and stays one once it has files', () => {
+  const claimsOf = (source, changes) =>
+    alone({ volumes: [bind(source)] }, {}, changes).plan.claims.map(({ metadata }) => metadata.name);
+  assert.equal([claimsOf('/shop/var/data'), claimsOf('/shop/conf')], [['folder-var-data'], []]);
+  assert.equal(claimsOf('/shop/conf', { claims: new Map([['folder-conf', { className: 'local', size: '1Gi' }]]) }), [
+    'folder-conf',
+  ]);
+});
+
+test("what can't work is refused by its service and key", () => {
+  const cases = [
+    ['devices', { devices: [{ source: '/dev/kvm' }] }],
+    ['a_future_key', { a_future_key: 1 }],
+    ['deploy.placement', { deploy: { placement: { constraints: ['node.role==manager'] } } }],
+    ['deploy.mode', { deploy: { mode: 'global' } }],
+    ['networks.x-net.ipv4_address', { networks: { 'x-net': { ipv4_address: '10.0.0.2' } } }],
+    ['network_mode', { network_mode: 'service:vpn' }],
+    ['post_start.user', { post_start: [{ command: ['a'], user: 'root' }] }],
+    ['user', { user: 'constructor' }],
+    ['platform', { platform: 'wasi/wasm' }],
+    ['extra_hosts', { extra_hosts: ['host.docker.internal=host-gateway'] }],
+    ['security_opt', { security_opt: ['seccomp=profile.json'] }],
+    ['ports', { ports: [{ target: 80, published: '80', host_ip: '192.168.1.2' }] }],
+    ['volumes', { volumes: [bind('/srv/data')] }],
+    ['volumes', { volumes: [bind('/shop/forgotten.conf')] }],
+    ['volumes', { volumes: [bind('/shop/big'), bind('/shop/big', { target: '/again' })] }],
+    ['volumes', { volumes: [bind('/shop/conf'), { type: 'volume', target: '/target/node_modules' }] }],
+    ['volumes.bind.propagation', { volumes: [bind('/shop/conf', { bind: { propagation: 'rshared' } })] }],
+    ['secrets', { secrets: [{ source: 'unset' }] }],
+    ['x-shoal', { 'x-shoal': 'app.example.com' }],
+    ['x-shoal.domian', { 'x-shoal': { domian: 'app.example.com' } }],
+    ['x-shoal.domain', { 'x-shoal': { domain: 'https://app.example.com', port: 80 } }],
+    ['x-shoal.port', { 'x-shoal': { domain: 'app.example.com' }, expose: ['80', '81'] }],
+    ['deploy.x-shoal', { deploy: { 'x-shoal': { domain: 'app.example.com' } } }],
+  ];
+  for (const [key, app] of cases) {
+    const { refusals } = alone(app, { secrets: { unset: { environment: 'UNSET' } } });
+    assert.equal(
+      refusals.map((line) => line.split(': ')[0]),
+      [`services.app.${key}`],
+      JSON.stringify(app),
+    );
+  }
+  const refusedKey = (data) =>
+    alone({ volumes: [named('data')] }, { volumes: { data } })
+      .refusals.join()
+      .split(': ')[0];
+  assert.equal(
+    [{ external: true }, { driver_opts: { type: 'nfs' } }, { 'x-shoal': { size: 10 } }, { driver: 'local' }].map(
+      refusedKey,
+    ),
+    ['volumes.data.external', 'volumes.data.driver_opts', 'volumes.data.x-shoal.size', ''],
+  );
+  const web = { 'x-shoal': { domain: 'a.example.com', port: 80 } };
+  assert.match(
+    translated({ name: 'p', services: { a: web, b: web } }).refusals.join(),
+    'services.b: needs the domain a.example.com',
+  );
+  assert.match(
+    translated({ name: 'p', services: { a_b: {}, 'a-b': {} } }).refusals.join(),
+    'services.a-b: its name in the cluster',
+  );
+});
+
+test.run();
