@@ -148,11 +148,21 @@ function itemText(object: KubeObject, { resource, form, nowWallMs, lasts }: List
   const shown = viewOf(resource, object);
   switch (form.as) {
     // Only what the state holds is kept: it says when a text is of no use any more.
-    case 'object': return lasts && shown === object ? jsonOf(object, true) : jsonOnce(shown);
+    case 'object': {
+      const text = lasts && shown === object ? jsonOf(object, true) : jsonOnce(shown);
+      return form.bareItems === true && resource.custom !== true ? withoutType(shown, text) : text;
+    }
     case 'PartialObjectMetadata': return partialText(shown);
     case 'Table': return rowText(shown, resource, form, nowWallMs);
     default: return unreachable(form.as);
   }
+}
+
+/** The two fields usually come first, and can be cut off the cached text. */
+function withoutType(object: KubeObject, text: string): string {
+  const head = /^\{(?:"(?:apiVersion|kind)":"[^"]*",){2}/.exec(text)?.[0];
+  return head === undefined ? JSON.stringify({ ...object, apiVersion: undefined, kind: undefined })
+    : `{${text.slice(head.length)}`;
 }
 
 /** The list without its items, which come last, under this name. */

@@ -8,6 +8,7 @@
 import { limits } from '../../limits.ts';
 import { unreachable } from '../../assert.ts';
 import { jsonOf, jsonOnce } from '../../objects/encoded.ts';
+import { protobufType } from '../decoding/protobuf/read.ts';
 import { flag } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import type { ApiRequest, ApiResponse } from '../../protocol/request.ts';
@@ -31,11 +32,15 @@ export function negotiate({ headers }: ApiRequest, query: Query, tables = true):
   const wanted = query.get('includeObject');
   const include = wanted === 'Object' || wanted === 'None' ? wanted : 'Metadata';
   const pretty = isForPeople(headers, query);
-  for (const { type, parameters } of accepted(headers['accept'] ?? '')) {
+  const ranges = accepted(headers['accept'] ?? '');
+  for (const { type, parameters } of ranges) {
     const encoding = encodingOf(type);
     if (encoding === null) continue;
     const as = parameters.get('as');
-    if (as === undefined) return { as: 'object', encoding, include, pretty };
+    if (as === undefined) {
+      const bareItems = ranges.some((range) => range.type === protobufType);
+      return { as: 'object', encoding, include, pretty, ...bareItems && { bareItems } };
+    }
     const single = as.replace(/List$/, ''), version = parameters.get('v');
     if (parameters.get('g') !== 'meta.k8s.io' || (version !== 'v1' && version !== 'v1beta1')) continue;
     if (single !== 'Table' && single !== 'PartialObjectMetadata') continue;
