@@ -17,6 +17,7 @@ import { prepareNodes, waitUntil } from '../scenario/runner/setup.ts';
 import type { Scenario } from '../scenario/load.ts';
 import type { Credentials } from './credentials.ts';
 import { createExec } from './exec.ts';
+import { withLoopback } from './loopback.ts';
 import { createPace } from './pace.ts';
 import type { Pace } from './pace.ts';
 
@@ -75,6 +76,11 @@ export function withLiveCluster<T>(
         ...(options.isApiOnly && apiOnlyConfig),
       },
       host: { exec: createExec(scenario.exec, options.onUnscriptedExec) },
+      outbound: (port, deliver) =>
+        withLoopback(port, (event) => {
+          deliver(event);
+          pace.nudge();
+        }),
     },
   );
 }

@@ -9,7 +9,7 @@ import { bootstrapRecovery } from '../../cluster/log/log.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import { secretFromToken } from '../../cluster/join.ts';
 import type {
-  ContainersPort, DiskPort, DiskRecovery, NetworkPort, OncePort, PeerEvent, Ports,
+  ContainersPort, DiskPort, DiskRecovery, NetworkPort, OncePort, OutboundPort, PeerEvent, Ports,
 } from '../../cluster/ports.ts';
 import { noContacts } from '../../cluster/ports/contacts.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
@@ -151,6 +151,8 @@ export interface NodeSetup {
   readonly voter: boolean;
   readonly config: Partial<PeerConfig>;
   readonly host: Partial<SimHostOptions>;
+  /** Wraps its outbound port. `deliver` may be called from outside the simulation. */
+  readonly outbound?: ((port: OutboundPort, deliver: (event: PeerEvent) => void) => OutboundPort) | undefined;
 }
 
 /** What a machine needs of its world. */
@@ -292,6 +294,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     name, id, answers: () => machine.life?.run === run && !machine.life.paused, hasPods: () => machine.podNetwork.plan() !== null,
     plan: machine.podNetwork.plan,
   }, deliver);
+  const outbound = createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), world.servers, deliver);
   const ports: Ports = {
     ...paths && { paths },
     ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
@@ -305,7 +308,8 @@ export function boot(world: MachineWorld, machine: Machine): void {
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),
     disk: isWorker ? workerDisk(disk, world, name) : recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
     traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
-    outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), world.servers, deliver),
+    outbound: world.nodes?.[number - 1]?.outbound?.(outbound, (event) => scheduler.at(scheduler.nowMs(), () => deliver(event)))
+      ?? outbound,
     volumes: machine.storage.open(deliver),
     replicatedStorage: machine.engine.open(deliver),
     watchdog: machine.watchdog.open(clock, deliver),

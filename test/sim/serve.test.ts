@@ -3,8 +3,10 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { contentsOf } from '../../cluster/state/state.ts';
@@ -61,7 +63,20 @@ test('a served cluster takes faults, skips time, and removes its kubeconfig when
   assert.not.ok(existsSync(kubeconfig));
 });
 
-test('without controllers, objects stay as envtest leaves them', async () => {
+test('without controllers, objects stay as envtest leaves them, and a local webhook is called', async () => {
+  const { authority, serving } = await createCredentials();
+  const webhook = createServer(serving, async (request, response) => {
+    const {
+      apiVersion,
+      kind,
+      request: { uid, name },
+    } = await json(request);
+    response.setHeader('content-type', 'application/json');
+    response.end(
+      JSON.stringify({ apiVersion, kind, response: { uid, allowed: false, status: { message: `not ${name}` } } }),
+    );
+  });
+  await once(webhook.listen(0, '127.0.0.1').unref(), 'listening');
   const server = spawn(process.execPath, ['sim/main.ts', 'serve', '--no-controllers', '--kubeconfig', kubeconfig], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -114,6 +129,22 @@ test('without controllers, objects stay as envtest leaves them', async () => {
         namespace: 'Terminating',
         things: [],
       },
+    );
+    await client.json('POST', '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations', {
+      metadata: { name: 'local' },
+      webhooks: [
+        {
+          name: 'local.example.test',
+          clientConfig: { url: `https://127.0.0.1:${webhook.address().port}/`, caBundle: btoa(authority.cert) },
+          rules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
+          admissionReviewVersions: ['v1'],
+          sideEffects: 'None',
+        },
+      ],
+    });
+    assert.match(
+      (await client.send('POST', pods, { metadata: { name: 'late' }, spec })).body,
+      'denied the request: not late',
     );
   } finally {
     server.kill('SIGINT');

@@ -69,6 +69,7 @@ export interface LiveSetup {
   readonly epochMs: number;
   readonly config: NodeSetup['config'];
   readonly host: NodeSetup['host'];
+  readonly outbound: NodeSetup['outbound'];
 }
 
 /** Starts the peers, and advances simulated time until `script` is done. */
@@ -113,6 +114,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
       voter: spec.voters.includes(name),
       config: { capacity, labels, schedulingPolicy, ...live?.config },
       host,
+      outbound: live?.outbound,
     };
   });
   const clocks = nodes.map(() => ({ driftPpm: 0, wallSkewMs: epochMs - worldEpochMs }));
