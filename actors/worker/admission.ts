@@ -6,6 +6,7 @@ import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { DoorMessage } from '../../cluster/protocol/workers.ts';
 import { decodeMessage, encodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { encodeWorkerMessage } from '../../cluster/wire/workers.ts';
+import { backoffMs } from '../core/backoff.ts';
 import type { Core } from '../core/core.ts';
 import { createJoining } from '../peer/joining.ts';
 import type { Joining } from '../peer/joining.ts';
@@ -29,7 +30,7 @@ export function createAdmission(core: Core, hooks: AdmissionHooks): Admission {
     admitted: (members) => hooks.admitted(members.filter(({ id }) => id !== core.self)),
     failed: hooks.refused,
     // Thousands may be turned away at once.
-    retryMs: (attempts) => core.random.between(500, 1_000 * Math.min(2 ** attempts, 16)),
+    retryMs: (attempts) => core.random.between(500, backoffMs(attempts + 1, 1_000, 16_000)),
   });
   return {
     ...joining,

@@ -5,6 +5,7 @@ import { watch } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { backoffMs } from '../../actors/core/backoff.ts';
 import { pluginLimits } from '../../cluster/limits/plugins.ts';
 
 export interface PluginInfo {
@@ -103,7 +104,7 @@ export function watchPlugins(options: PluginWatch): () => void {
       if (entry.failures === 0)
         options.log(`can't register the plugin at ${socket}, and will keep trying: ${(error as Error).message}`);
       entry.retryAtMs =
-        performance.now() + Math.min(pluginLimits.reconnectMs * 2 ** entry.failures, pluginLimits.retryMsMax);
+        performance.now() + backoffMs(entry.failures + 1, pluginLimits.reconnectMs, pluginLimits.retryMsMax);
       entry.failures += 1;
     }
   }

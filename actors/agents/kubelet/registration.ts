@@ -15,6 +15,7 @@ import { get } from '../../../cluster/state/query.ts';
 import { withRestoredSettings } from '../../../cluster/state/restore.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
+import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
@@ -65,7 +66,7 @@ export function createRegistration(
     failures = outcome.ok ? 0 : failures + 1;
     if (!outcome.ok) services.trace('kubelet', 'not-registered', { reason: outcome.refusal.reason });
     const delayMs = outcome.ok ? 0
-      : Math.min(limits.statusRetryMsMax, limits.statusRetryMsMin * 2 ** Math.min(failures, 10));
+      : backoffMs(failures + 1, limits.statusRetryMsMin, limits.statusRetryMsMax);
     if (timer === null && !stopped) timer = services.clock.setTimeout(check, delayMs);
   }
 

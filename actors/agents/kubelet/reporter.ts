@@ -14,6 +14,7 @@ import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
+import { backoffMs } from '../../core/backoff.ts';
 import type { PodView } from '../pod/status.ts';
 import { podStatus } from '../pod/status.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
@@ -83,7 +84,7 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
     }
     // The first conflict is settled at once: the state is newer now. More of them wait, like anything else.
     const atOnce = failures === 0 || (failures === 1 && !outcome.ok && outcome.refusal.reason === 'Conflict');
-    const delayMs = Math.min(limits.statusRetryMsMax, limits.statusRetryMsMin * 2 ** Math.min(failures, 10));
+    const delayMs = backoffMs(failures + 1, limits.statusRetryMsMin, limits.statusRetryMsMax);
     flushIn(atOnce ? 0 : delayMs);
   }
 

@@ -3,10 +3,11 @@
 // minutes, and from the start again once a container has run for ten minutes.
 
 import { limits } from '../../../cluster/limits.ts';
+import { backoffMs } from '../../core/backoff.ts';
 
 /** `first` · 2^(n-1), at most `most`, for the n-th wait; 0 for n = 0. */
 function doubling(n: number, first: number, most: number): number {
-  return n <= 0 ? 0 : Math.min(most, first * 2 ** Math.min(n - 1, 30));
+  return n <= 0 ? 0 : backoffMs(n, first, most);
 }
 
 /** Wait after an exit. The first restart is at once; `restarts` counts those already made in this row. */

@@ -7,6 +7,7 @@
 // was added is looked at again at some time, unless the queue overflowed, which `overflowed` then says.
 
 import { limits } from '../../../cluster/limits.ts';
+import { backoffMs } from '../../core/backoff.ts';
 import { createHeap, peek, pop, push } from '../../core/heap.ts';
 import type { Heap } from '../../core/heap.ts';
 
@@ -74,7 +75,7 @@ export function done(queue: WorkQueue, key: string, { result, requeueAfterMs, re
   if (result === 'failed') queue.retries += 1;
   item.failures = result === 'failed' ? item.failures + 1 : 0;
   const rest =
-    result === 'failed' ? restMs ?? backoffMs(item.failures) : result === 'written' ? limits.controllerSettleMs : 0;
+    result === 'failed' ? restMs ?? backoffMs(item.failures, limits.controllerBackoffMsMin, limits.controllerBackoffMsMax) : result === 'written' ? limits.controllerSettleMs : 0;
   item.floorMs = nowMs + rest;
   // What was written has changed what the key depends on: one more look, which ends in silence.
   const again = item.again || result !== 'nothing' ? rest : requeueAfterMs;
@@ -104,13 +105,6 @@ export function nextDueMs(queue: WorkQueue): number | null {
 
 export const readyKeys = ({ items }: WorkQueue): number =>
   Object.values(items).filter(({ place }) => place === 'ready').length;
-
-function backoffMs(failures: number): number {
-  return Math.min(
-    limits.controllerBackoffMsMax,
-    limits.controllerBackoffMsMin * 2 ** Math.min(failures - 1, 20),
-  );
-}
 
 export const hasRoom = ({ size }: WorkQueue): boolean => size < limits.controllerQueueMax;
 

@@ -6,6 +6,7 @@ import { isReady } from '../../../cluster/objects/conditions.ts';
 import { isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/time.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { backoffMs } from '../../core/backoff.ts';
 
 const { rejectionBackoffMsMin, rejectionBackoffMsMax, recreationBackoffMsMax } = workloadLimits;
 
@@ -24,7 +25,7 @@ export function rejectionWaitMs(pods: readonly Pod[], nowWallMs: number): number
   if (failed.length === 0) return 0;
   const lastSuccessMs = pods.filter(isReady).reduce((latest, pod) => Math.max(latest, createdMs(pod)), 0);
   const rounds = [...new Set(failed.map(createdMs))].filter((ms) => ms >= lastSuccessMs).sort((a, b) => a - b);
-  const delayMs = Math.min(rejectionBackoffMsMax, rejectionBackoffMsMin * 2 ** (rounds.length - 1));
+  const delayMs = backoffMs(rounds.length, rejectionBackoffMsMin, rejectionBackoffMsMax);
   return remainingMs(rounds.at(-1) ?? 0, delayMs, nowWallMs);
 }
 

@@ -4,6 +4,7 @@
 // Plain data that the machine's context holds; the functions change it in place.
 
 import { limits } from '../../../cluster/limits.ts';
+import { backoffMs } from '../../core/backoff.ts';
 import { createHeap, peek, pop, push } from '../../core/heap.ts';
 import type { Heap } from '../../core/heap.ts';
 
@@ -157,8 +158,7 @@ export function nextDueMs(queue: PodQueue): number | null {
 
 function backOff(item: QueuedPod, nowMs: number): void {
   item.attempts += 1;
-  const doubled = limits.schedulerBackoffMsMin * 2 ** Math.min(item.attempts - 1, 16);
-  item.backoffUntilMs = nowMs + Math.min(limits.schedulerBackoffMsMax, doubled);
+  item.backoffUntilMs = nowMs + backoffMs(item.attempts, limits.schedulerBackoffMsMin, limits.schedulerBackoffMsMax);
 }
 
 function leave(queue: PodQueue, item: QueuedPod): void {

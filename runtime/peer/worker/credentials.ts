@@ -2,6 +2,7 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../actors/core/backoff.ts';
 import { certificateLimits } from '../../../cluster/limits/certificates.ts';
 import { workerHostLimits } from '../../../cluster/limits/worker-host.ts';
 import type { CertificateResult } from '../../../cluster/protocol/workers.ts';
@@ -33,7 +34,7 @@ export function createRenewal({ address, request, renewed, warn }: RenewalOption
   const first = Promise.withResolvers<void>();
   let held: { readonly credentials: Credentials; readonly authority: string; readonly atMs: number } | null = null;
   let retryAtMs = 0,
-    backoffMs = 0;
+    failures = 0;
 
   function check(authority: string): void {
     // The clock can jump either way: a machine may start in 1970.
@@ -55,7 +56,7 @@ export function createRenewal({ address, request, renewed, warn }: RenewalOption
           authority,
           atMs: Date.now(),
         };
-        retryAtMs = backoffMs = 0;
+        retryAtMs = failures = 0;
         first.resolve();
         renewed(held.credentials);
       },
@@ -63,9 +64,9 @@ export function createRenewal({ address, request, renewed, warn }: RenewalOption
   }
 
   function backOff(why: string): void {
-    const next = Math.min(retryMsMax, Math.max(retryMsMin, backoffMs * 2));
-    if (next === retryMsMax && backoffMs < next) warn(`can't get this worker's certificates: ${why}; trying again`);
-    backoffMs = next;
+    const last = backoffMs(failures, retryMsMin, retryMsMax),
+      next = backoffMs((failures += 1), retryMsMin, retryMsMax);
+    if (next === retryMsMax && last < next) warn(`can't get this worker's certificates: ${why}; trying again`);
     retryAtMs = performance.now() + (next * (1 + Math.random())) / 2;
   }
 

@@ -1,5 +1,6 @@
 // Chooses between a direct connection to one member and a relayed one. A relayed one lasts only until a direct one works.
 
+import { backoffMs } from '../../../actors/core/backoff.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { relayLimits } from '../../../cluster/limits/relay.ts';
 import type { Connection } from './types.ts';
@@ -24,8 +25,10 @@ export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dial
   let failingSinceMs: number | null = null,
     attempts = 0,
     wasRelayed = false;
-  let directRetryMs: number = relayLimits.directRetryMsMin,
+  let directFailures = 0,
     directAtMs = 0;
+  const directRetryMs = (): number =>
+    backoffMs(directFailures + 1, relayLimits.directRetryMsMin, relayLimits.directRetryMsMax);
 
   const throughRelay = (): Promise<Connection | null> =>
     relayed?.(attempts++).catch(() => null) ?? Promise.resolve(null);
@@ -33,11 +36,8 @@ export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dial
   async function retryDirect(): Promise<void> {
     directAtMs = Infinity;
     const connection = await direct().catch(() => null);
-    directRetryMs =
-      connection?.direct === true
-        ? relayLimits.directRetryMsMin
-        : Math.min(2 * directRetryMs, relayLimits.directRetryMsMax);
-    directAtMs = performance.now() + directRetryMs;
+    directFailures = connection?.direct === true ? 0 : directFailures + 1;
+    directAtMs = performance.now() + directRetryMs();
   }
 
   return {
@@ -55,7 +55,7 @@ export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dial
     connected(connection) {
       failingSinceMs = null;
       attempts = 0;
-      if (!connection.direct && !wasRelayed) directAtMs = performance.now() + directRetryMs;
+      if (!connection.direct && !wasRelayed) directAtMs = performance.now() + directRetryMs();
       wasRelayed = !connection.direct;
     },
     tend(open) {

@@ -8,6 +8,7 @@ import type { Libp2p } from 'libp2p';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Multiaddr } from '@multiformats/multiaddr';
+import { backoffMs } from '../../../actors/core/backoff.ts';
 import { peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
@@ -65,7 +66,7 @@ interface Member {
   connecting: boolean;
   /** When the oldest of the frames that wait was queued. */
   queuedAtMs: number;
-  backoffMs: number;
+  failedDials: number;
   retryAtMs: number;
   /** Ticks since a frame was sent or heard; keepalives don't count. */
   idleTicks: number;
@@ -87,7 +88,7 @@ export function createMembers(options: MembersOptions): Members {
         options.onFrame(id, frame);
       },
       onHeard() {
-        member.backoffMs = 0;
+        member.failedDials = 0;
       },
       onBroken(stream, why) {
         for (const connection of connectionsOf(member)) {
@@ -99,7 +100,7 @@ export function createMembers(options: MembersOptions): Members {
     const dialler = createDialler({ direct: () => dial(member), relayed: relays && ((attempt) => relays.dial(member.remote, attempt)), hangUp });
     const member: Member = {
       id, link, dialler, voter: false, remote: peerIdFromString(id), addresses: [], kept: false, connecting: false,
-      backoffMs: 0, retryAtMs: 0, idleTicks: 0, pinned: false, queuedAtMs: 0,
+      failedDials: 0, retryAtMs: 0, idleTicks: 0, pinned: false, queuedAtMs: 0,
     };
     members.set(id, member);
     for (const connection of connectionsOf(member)) opened(member, connection);
@@ -161,9 +162,8 @@ export function createMembers(options: MembersOptions): Members {
   }
   /** The member may only be busy, so frames keep waiting for a while. Jitter keeps a crowd from returning at once. */
   function backOff(member: Member): void {
-    member.backoffMs = Math.min(limits.dialBackoffMsMax,
-      Math.max(limits.dialBackoffMsMin, member.backoffMs * 2));
-    member.retryAtMs = performance.now() + member.backoffMs * (1 + Math.random()) / 2;
+    const waitMs = backoffMs(member.failedDials += 1, limits.dialBackoffMsMin, limits.dialBackoffMsMax);
+    member.retryAtMs = performance.now() + waitMs * (1 + Math.random()) / 2;
     if (performance.now() - member.queuedAtMs > connectionLimits.queuedWhileDiallingMs) member.link.clear();
   }
   function opened(member: Member, connection: Connection): void {

@@ -2,6 +2,7 @@
 
 import { assign, setup } from 'xstate';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
+import { backoffMs } from '../../../core/backoff.ts';
 
 export interface SyncEvent {
   readonly type: 'changed' | 'synced' | 'failed';
@@ -21,7 +22,7 @@ export const syncMachine = setup({
   },
   delays: {
     resync: volumeLimits.resyncMs,
-    backOff: ({ context }) => Math.min(volumeLimits.retryMsMin * 2 ** (context.failures - 1), volumeLimits.retryMsMax),
+    backOff: ({ context }) => backoffMs(context.failures, volumeLimits.retryMsMin, volumeLimits.retryMsMax),
   },
 }).createMachine({
   id: 'volumes',

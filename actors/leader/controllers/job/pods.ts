@@ -12,6 +12,7 @@ import type { Job } from '../../../../cluster/objects/job.ts';
 import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
 import type { Container, Pod, PodTemplateSpec } from '../../../../cluster/objects/types.ts';
 import { limits } from '../../../../cluster/limits.ts';
+import { backoffMs } from '../../../core/backoff.ts';
 import type { ReconcileContext } from '../controller.ts';
 import { isEnded, isTerminating } from '../../../../cluster/objects/pod-state.ts';
 import { podFromTemplate, prefixLengthMax } from '../pod-template.ts';
@@ -82,7 +83,7 @@ export function endedMs({ metadata, status }: Pod): number {
 
 /** Of failures in a row: 10 seconds after the first, then twice as long each time, up to ten minutes. */
 export const jobBackoffMs = (failures: number): number => failures <= 0 ? 0
-  : Math.min(limits.jobBackoffMsMax, limits.jobBackoffMsMin * 2 ** Math.min(failures - 1, 20));
+  : backoffMs(failures, limits.jobBackoffMsMin, limits.jobBackoffMsMax);
 
 /** How much of it is left since these ended. */
 function leftMs(failures: number, pods: readonly Pod[], nowWallMs: number): number {

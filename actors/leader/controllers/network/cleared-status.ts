@@ -4,6 +4,7 @@
 import { clearedStatusLimits } from '../../../../cluster/limits/floating-ip.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
+import { backoffMs } from '../../../core/backoff.ts';
 import { ingressOf, isLoadBalancer, ownStatus } from './balanced-services.ts';
 
 export interface ClearedStatuses {
@@ -36,7 +37,7 @@ export function trackClearedStatuses(): ClearedStatuses {
     if (!cleared.has(uid)) return current;
     const count = (current?.count ?? 0) + 1;
     // Once may be an accident, such as a manifest that was applied with its status.
-    return { count, untilMs: nowMs + (count === 1 ? 0 : Math.min(backoffMsMax, backoffMsMin * 2 ** (count - 2))) };
+    return { count, untilMs: nowMs + (count === 1 ? 0 : backoffMs(count - 1, backoffMsMin, backoffMsMax)) };
   }
 
   return {

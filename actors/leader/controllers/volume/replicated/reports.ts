@@ -3,6 +3,7 @@
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import { copyOn, isOpen, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, Transfer, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { backoffMs } from '../../../../core/backoff.ts';
 import { hasSoundLearner, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { outcomeOfVote, withoutRolledBack } from './votes.ts';
@@ -121,8 +122,8 @@ function withFaultAged(record: VolumeRecord, copy: Copy, facts: VolumeFacts): Co
   }
   if (fault.count >= replicatedLimits.faultsMax && hasSoundLearner(record)) return copy;
   const limitMs = isOpen(record) ? replicatedLimits.faultBackoffMsMax : replicatedLimits.blockedBackoffMsMax;
-  const backoffMs = Math.min(limitMs, replicatedLimits.faultBackoffMsMin * 2 ** Math.min(fault.count - 1, 20));
-  return facts.hasWaited(`${id} failed ${fault.count}`, backoffMs)
+  const waitMs = backoffMs(fault.count, replicatedLimits.faultBackoffMsMin, limitMs);
+  return facts.hasWaited(`${id} failed ${fault.count}`, waitMs)
     ? { ...copy, fault: { ...fault, waiting: false } }
     : copy;
 }
