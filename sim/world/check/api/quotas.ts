@@ -37,6 +37,8 @@ export function createQuotasOracle(report: Report): QuotasOracle {
     const { name, counts } = kind, all = list(state, resource, namespace);
     const there = (counts === null ? all : all.filter(counts)).length;
     for (const quota of quotas as readonly ResourceQuota[]) {
+      // A scoped quota counts only some of the pods.
+      if (quota.spec?.scopes !== undefined || quota.spec?.scopeSelector !== undefined) continue;
       const { hard, used } = quota.status ?? {}, most = hard?.[name], said = used?.[name];
       if (most === undefined || said === undefined) continue;
       const place = keyOf(resources.resourceQuotas, quota);
