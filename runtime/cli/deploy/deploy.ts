@@ -14,7 +14,7 @@ import { leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
 import { readLocal } from '../../admin/deploy/local-files.ts';
 import { preflight } from '../../admin/deploy/preflight.ts';
 import { rollOut } from '../../admin/deploy/rollout.ts';
-import { chooseClass } from '../../admin/deploy/storage-class.ts';
+import { chooseClass, settleClass } from '../../admin/deploy/storage-class.ts';
 import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
 import { manager, objectName } from '../../admin/deploy/translate/context.ts';
 import type { Surroundings } from '../../admin/deploy/translate/context.ts';
@@ -52,9 +52,10 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     surroundings = await surroundingsOf(compose, project, installed, choice);
   const draft = checkedPlan(project, surroundings);
   refuse(await preflight(client, draft, installed));
-  announceVolumes(draft, installed, choice);
-  if (flags.dryRun === true)
+  if (flags.dryRun === true) {
+    announceVolumes(draft, installed, choice);
     return console.log(`${draft.units.map(({ name }) => name).join(', ')} can be deployed. Nothing was changed.`);
+  }
   const pinned = await pinImages(client, compose, project, {
     running: installed.flatMap((object) =>
       listAt(object, 'spec.template.spec.containers').map((each) => textAt(each, 'image')),
@@ -63,11 +64,15 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     push: (image) => pushUntagged(image, flags),
     warn,
   });
+  if ((await client.get(namespaceOf(draft))) === null) await client.create(namespaceOf(draft));
+  const mustAsk = choice.isTentative === true && draft.claims.some((claim) => findIn(installed, claim) === undefined);
+  const settled = mustAsk ? await settleClass(client, draft.namespace) : choice;
   const { plan } = translate(project, {
     ...surroundings,
+    className: settled.className,
     imageOf: (service) => pinned.get(imageNameOf(project, service)) ?? '',
   });
-  if ((await client.get(namespaceOf(plan))) === null) await client.create(namespaceOf(plan));
+  announceVolumes(plan, installed, settled);
   await release(client, { plan, recorded: plan, installed }, flags, compose.allServices);
 }
 
@@ -75,7 +80,7 @@ async function surroundingsOf(
   compose: Compose,
   project: Project,
   installed: readonly KubeObject[],
-  { className }: ClassChoice,
+  choice: ClassChoice,
 ): Promise<Surroundings> {
   const variables = new Map<string, string | undefined>(),
     files = new Map<string, ReturnType<typeof readLocal>>();
@@ -104,8 +109,8 @@ async function surroundingsOf(
         .filter(({ kind }) => kind === kinds.service.kind)
         .map((each) => [each.metadata.name, textAt(each, 'spec.clusterIP') === 'None']),
     ),
-    isPortable: false,
-    className,
+    isPortable: choice.isOldRelease === true,
+    className: choice.className,
   };
 }
 
@@ -125,11 +130,11 @@ function announceVolumes({ claims }: Plan, installed: readonly KubeObject[], cho
   for (const claim of claims.filter((each) => findIn(installed, each) === undefined)) {
     const className = textAt(claim, 'spec.storageClassName'),
       key = `volumes.${claim.metadata.name}`;
-    if (className === '' && 'whyNot' in choice)
+    if (className === '' && choice.whyNot !== undefined)
       warn(`${key}: not replicated, so its data depends on one node: ${choice.whyNot}`);
     else
       console.error(
-        `${key}: new, ${className}, ${textAt(claim, 'spec.resources.requests.storage')} (x-shoal.size sets that)`,
+        `${key}: new, ${className}${choice.isTentative === true ? ' if the nodes can hold copies' : ''}, ${textAt(claim, 'spec.resources.requests.storage')} (x-shoal.size sets that)`,
       );
   }
 }
@@ -198,11 +203,13 @@ async function release(
   const failure = await rollOut(client, plan, {
     installed,
     timeoutMs: flags.timeout,
-    ...progress,
+    done: progress.done,
+    // A line that wraps can't be rewritten.
+    step: (text) => progress.step(process.stdout.isTTY ? text.slice(0, (process.stdout.columns || 80) - 3) : text),
     warn: (text) => progress.note(`warning: ${text}`),
   });
   if (failure !== null) {
-    progress.done(`${failure.service}: failed`);
+    if (process.stdout.isTTY) console.log();
     throw new Error(
       await failureText(flags, namespace, failure, during.isUnfinished === true && before.current !== undefined),
     );

@@ -13,7 +13,7 @@ interface PortNumber {
   readonly protocol: string;
 }
 interface Published extends PortNumber {
-  readonly targetPort: number;
+  readonly targetPort: number | string;
 }
 
 export interface Reach {
@@ -21,12 +21,13 @@ export interface Reach {
   /** The container's port for its domains. */
   readonly webPort: number | undefined;
   readonly published: readonly Published[];
+  /** Services find these by name, so that old pods keep serving while an update changes a number. */
+  readonly containerPorts: readonly { readonly name: string; readonly containerPort: number; readonly protocol: string }[];
   /** The container's ports that the file names. */
   readonly ports: readonly PortNumber[];
 }
 
-/** The Ingress finds the port by name, so that old pods keep serving while an update changes its number. */
-export const webPortName = 'web';
+const webPortName = 'web';
 
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
@@ -42,7 +43,16 @@ export function reachOf(context: ServiceContext): Reach {
   if (domains.length === 0 && port !== undefined)
     context.refuse('x-shoal.port', 'add the domain that leads to this port');
   const webPort = domains.length === 0 ? undefined : webPortOf(context, port, distinct);
-  return { domains, webPort, published: publishedOf(context, domains.length > 0), ports: distinct };
+  const containerPorts = webPort === undefined ? [] : [{ name: webPortName, containerPort: webPort, protocol: 'TCP' }];
+  const published = publishedOf(context, domains.length > 0).map((each): Published => {
+    const { protocol } = each,
+      containerPort = Number(each.targetPort);
+    // A container's port can have only one name.
+    if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol)) return each;
+    containerPorts.push({ name: portName(each), containerPort, protocol });
+    return { ...each, targetPort: portName(each) };
+  });
+  return { domains, webPort, published, containerPorts, ports: distinct };
 }
 
 const portName = ({ port, protocol }: PortNumber): string => `${protocol.toLowerCase()}-${port}`;

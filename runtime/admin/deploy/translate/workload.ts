@@ -7,7 +7,7 @@ import { containerOf, drainSeconds, lifecycleOf, readinessOf } from './container
 import { metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { isNamed, mountsOf } from './mounts.ts';
-import { networkObjectsOf, reachOf, webPortName } from './network.ts';
+import { networkObjectsOf, reachOf } from './network.ts';
 import { podSettingsOf } from './pod.ts';
 import { secondsOf } from './project.ts';
 import { seedOf } from './seed.ts';
@@ -51,7 +51,7 @@ export function unitOf(context: ServiceContext, claims: readonly Manifest[]): Un
         {
           name: objectName(context.name),
           ...container,
-          ports: reach.webPort && [{ name: webPortName, containerPort: reach.webPort }],
+          ports: unlessEmpty(reach.containerPorts),
           readinessProbe: probe,
           lifecycle: lifecycleOf(context, { warmUp: overlaps && probe === undefined, drain: overlaps }),
           volumeMounts: unlessEmpty(mounted.mounts),
