@@ -19,6 +19,7 @@ import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStartup } from './startup.ts';
 import { benchStates } from './states.ts';
+import { benchTimings, benchTraffic } from './traffic.ts';
 import { benchVolume } from './volume.ts';
 import { benchVolumeOutages } from './volume-outages.ts';
 import { benchWireguard } from './wireguard.ts';
@@ -36,7 +37,8 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
   growth: benchGrowth, large: benchLarge, volume: benchVolume, wireguard: benchWireguard,
-  'volume-outages': benchVolumeOutages, scale: benchScale, lab: benchLab,
+  'volume-outages': benchVolumeOutages, scale: benchScale, lab: benchLab, 'traffic-model': benchTraffic,
+  timings: benchTimings,
 };
 /** These are trials now, and still run under their old command. */
 const trials = ['fencing', 'mishaps', 'outages', 'peers', 'restore', 'senders', 'traffic', 'upgrade'];

@@ -5,13 +5,17 @@ export { scenarioCsv, scenarioPage, scenarioText } from './scenario/output/scena
 export type { Check, ClusterView, ObjectQuery } from './scenario/runner/expectations.ts';
 export type {
   ApplicationResult,
+  ClientResult,
   ControllerResult,
   ExpectationResult,
   FaultResult,
   Interval,
   Sample,
   ScenarioResult,
+  TrafficResult,
 } from './scenario/runner/result.ts';
+export { findCapacity } from './scenario/runner/capacity.ts';
+export type { Capacity, CapacityOptions } from './scenario/runner/capacity.ts';
 export { runScenario } from './scenario/runner/run.ts';
 export type { RunOptions } from './scenario/runner/run.ts';
 export type { ScenarioSource } from './scenario/load.ts';

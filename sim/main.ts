@@ -4,6 +4,7 @@
 import { Command } from 'commander';
 import { BadInput } from './world/artefact.ts';
 import { campaignCommand } from './cli/campaign.ts';
+import { capacityCommand } from './cli/capacity.ts';
 import { checkCommand } from './cli/check.ts';
 import { labCommand } from './cli/lab.ts';
 import { mutantsCommand } from './cli/mutants.ts';
@@ -29,6 +30,7 @@ Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or in
 
 Examples
   sim run scenario.yaml --page outage.html            measure your applications under your faults
+  sim capacity scenario.yaml                          find the highest load that survives those faults
   sim serve scenario.yaml                             use a simulated cluster with kubectl or Helm
   sim test scenario.yaml -- ./operator                look for bugs in an operator
   sim run --seed 7 --peers 5 --minutes 10             test Shoal itself under random faults
@@ -45,7 +47,7 @@ Examples
 for (const out of [process.stdout, process.stderr]) out.on('error', () => process.exit());
 
 const commands = [
-  ...serveCommands, swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
+  capacityCommand, ...serveCommands, swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
   mutantsCommand, scaleCommand, schemaCommand, labCommand,
 ];
 add(runCommand(), { isDefault: true });

@@ -39,6 +39,11 @@ export async function runOperatorTest(file: string, command: readonly string[], 
   const settleMs = check(flags.settle, positiveDuration, () => '--settle');
   const scenario = await loadScenario(file),
     stages = stagesOf(scenario);
+  if (scenario.traffic !== undefined) {
+    throw new BadInput(
+      `${scenario.locate(['traffic'])}: \`sim test\` sends no requests; use \`sim run\` or \`sim serve\``,
+    );
+  }
   const program = command.length === 0 ? scenario.program : { command, env: scenario.program?.env ?? {}, dir: '.' };
   if (program === undefined) {
     throw new BadInput(

@@ -7,7 +7,7 @@ import { BadInput } from '../world/artefact.ts';
 import { policyFiles } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
 import { labLimits } from './model/limits.ts';
-import { sha256 } from './traces/csv.ts';
+import { sha256 } from '../scenario/csv/read.ts';
 
 export interface JobOptions {
   /** An image with `shoal` on its PATH. */

@@ -21,4 +21,16 @@ export const scenarioLimits = {
   surplusPodsMax: 5_000,
   /** Log lines of users' controllers kept for the report; the newest stay. */
   logLinesMax: 200,
+  /** Bytes of a trace, which is read whole. */
+  traceBytesMax: 256 * 2 ** 20,
+  /** Lines of titles and blanks that may precede a trace's header. */
+  preambleLinesMax: 20,
+  /** Clients of the traffic model, and retries of a request. Each costs time in every step. */
+  clientsMax: 100,
+  retriesMax: 20,
+  /** Requests a second of a client, and requests that a pod holds. Beyond these, rounding errors would show. */
+  requestsPerSecondMax: 100_000_000,
+  requestsHeldMax: 10_000_000,
+  /** Points of a client's timeline. They are a second apart in runs of up to an hour. */
+  trafficSamplesMax: 3_600,
 } as const;

@@ -26,6 +26,8 @@ import { scenarioSchema } from './schema.ts';
 import type { ControllerFaults, ExecRule, Expectation, ImageRule, ScenarioFile, ScenarioInput } from './schema.ts';
 import { loadStep } from './steps.ts';
 import type { Step } from './steps.ts';
+import { loadTraffic } from './traffic.ts';
+import type { Traffic } from './traffic.ts';
 
 /** An empty cluster. Plain data, so that it can be sent to a worker. */
 export interface ClusterSpec {
@@ -58,6 +60,7 @@ export interface Scenario extends ClusterSpec {
   readonly program?: ProgramSpec | undefined;
   readonly exec: readonly ExecRule[];
   readonly changes: readonly Step[];
+  readonly traffic?: Traffic | undefined;
   readonly faults: readonly FaultRule[];
   readonly expect: readonly Expectation[];
   readonly locate: Locate;
@@ -111,6 +114,7 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
     voters: file.voters ?? defaultVoters(nodes),
     manifests: collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path])),
     changes: file.changes.map((step, i) => loadStep(step, baseDir, (path) => locate(['changes', i, ...path]))),
+    traffic: file.traffic && loadTraffic(file.traffic, nodes, baseDir, (path) => locate(['traffic', ...path])),
     program: program && { command: program.program, env: program.env, dir: baseDir },
     controllers: await Promise.all(
       file.controllers.flatMap((each, i) => {
@@ -148,6 +152,11 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
   const [, secondProgram] = file.controllers.flatMap((each, i) => ('program' in each ? [i] : []));
   if (secondProgram !== undefined)
     yield [['controllers', secondProgram], 'a scenario runs one program; start several from a script'];
+  const clients = (file.traffic?.clients ?? []).map(({ name, service }) => name ?? service);
+  for (const [i, { client }] of file.expect.entries()) {
+    if (client === undefined || clients.includes(client) || (client === '*' && clients.length > 0)) continue;
+    yield [['expect', i, 'client'], `there is no client "${client}"; "traffic" has ${clients.join(', ') || 'none'}`];
+  }
   const tooLate = `the run ends at ${file.duration / 1000}s; raise "duration"`;
   for (const [i, { at = 0 }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
   for (const [i, { action, targets, atMs }] of file.faults.entries()) {

@@ -7,7 +7,8 @@ import { scenarioLimits } from './limits.ts';
 import { manifestList } from './manifests.ts';
 import { nodeGroup } from './nodes.ts';
 import { stepSchema } from './steps.ts';
-import { count, duration, labelSelector, positiveDuration, timings } from './values.ts';
+import { trafficSchema } from './traffic.ts';
+import { count, duration, exactDuration, labelSelector, positiveDuration, share, timings } from './values.ts';
 
 const imageRule = z.strictObject({
   match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a time wins.'),
@@ -54,9 +55,20 @@ const appLimits = {
   minReady: count.optional().describe('Ready replicas at every moment.'),
   maxDowntime: duration.optional().describe('Total time with no ready replica.'),
   maxReplicaSecondsMissing: z.number().min(0).optional(),
-  recoversWithin: duration.optional().describe('Time from each fault until the lost replicas are ready again.'),
+  recoversWithin: duration
+    .optional()
+    .describe('Time from each fault until the lost replicas are ready again, or requests succeed.'),
   maxPodsMoved: count.optional(),
   maxBudgetViolations: count.optional(),
+};
+
+const clientLimits = {
+  minSuccess: share.optional().describe('The share of requests that succeed.'),
+  maxP50: exactDuration.optional().describe('The median latency of those.'),
+  maxP90: exactDuration.optional(),
+  maxP99: exactDuration.optional(),
+  maxWasted: share.optional().describe('The share of served attempts whose answer was of no use.'),
+  recoversWithin: appLimits.recoversWithin,
 };
 
 const objectLimits = {
@@ -68,6 +80,8 @@ const expectation = z
   .strictObject({
     app: z.string().optional().describe('NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME of a workload, or * for all.'),
     ...appLimits,
+    client: z.string().optional().describe('The name of a client, or * for all.'),
+    ...clientLimits,
     objects: z
       .strictObject({
         apiVersion: z.string(),
@@ -81,14 +95,16 @@ const expectation = z
   })
   .superRefine((given: Readonly<Record<string, unknown>>, context) => {
     const reject = (message: string): void => context.addIssue({ code: 'custom', message });
-    if (Object.keys(given).length === 0) reject('give "app", "objects" or "maxTimeWithoutQuorum"');
-    for (const [subject, limits] of Object.entries({
-      app: Object.keys(appLimits),
-      objects: Object.keys(objectLimits),
-    })) {
-      const limit = limits.find((name) => given[name] !== undefined);
-      if (given[subject] === undefined && limit !== undefined) reject(`"${limit}" needs "${subject}"`);
-      if (given[subject] !== undefined && limit === undefined) reject(`"${subject}" needs one of ${limits.join(', ')}`);
+    if (Object.keys(given).length === 0) reject('give "app", "client", "objects" or "maxTimeWithoutQuorum"');
+    const subjects = Object.entries({ app: appLimits, client: clientLimits, objects: objectLimits });
+    const isGiven = (name: string): boolean => given[name] !== undefined;
+    for (const [subject, limits] of subjects) {
+      const names = Object.keys(limits);
+      if (isGiven(subject) && !names.some(isGiven)) reject(`"${subject}" needs one of ${names.join(', ')}`);
+    }
+    for (const limit of Object.keys(given).filter(isGiven)) {
+      const owners = subjects.flatMap(([subject, limits]) => (Object.hasOwn(limits, limit) ? subject : []));
+      if (owners.length > 0 && !owners.some(isGiven)) reject(`"${limit}" needs "${owners.join('" or "')}"`);
     }
   });
 
@@ -114,6 +130,7 @@ export const scenarioSchema = z
       .default([])
       .describe('Answers to commands that are run in pods, for `sim serve` and `sim test`.'),
     changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
+    traffic: trafficSchema.optional().describe('Clients that send requests, and what those cost.'),
     faults: z.array(faultRule).default([]),
     expect: z.array(expectation).default([]),
   })

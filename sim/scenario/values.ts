@@ -10,15 +10,24 @@ import type { Timings } from '../../cluster/state/timings.ts';
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const notDuration = 'expected a duration with a unit, such as 500ms, 30s or 1m30s';
 
-/** Parses to milliseconds. */
-export const duration = z
+/** Parses to milliseconds, with their fractions. */
+export const exactDuration = z
   .union([z.string().regex(/^(\d{1,9}(\.\d+)?(ms|s|m|h|d))+$/, notDuration), z.literal(0, notDuration)], notDuration)
   .transform((text) => {
     const parts = [...String(text).matchAll(/([\d.]+)([a-z]+)/g)];
-    return Math.round(parts.reduce((sum, [, amount, unit = '']) => sum + Number(amount) * (unitMs[unit] ?? 0), 0));
+    return parts.reduce((sum, [, amount, unit = '']) => sum + Number(amount) * (unitMs[unit] ?? 0), 0);
   });
 
+export const duration = exactDuration.transform((ms) => Math.round(ms));
+
 export const positiveDuration = duration.refine((ms) => ms > 0, 'must be longer than 0s');
+
+const notShare = 'expected a share, such as 10% or 0.1';
+
+export const share = z
+  .union([z.string().regex(/^\d{1,3}(\.\d+)? ?%$/, notShare), z.number()], notShare)
+  .transform((given) => (typeof given === 'number' ? given : Number(`${Number.parseFloat(given)}e-2`)))
+  .refine((value) => value >= 0 && value <= 1, notShare);
 
 const notQuantity = 'expected a quantity, such as 4, 500m or 8Gi';
 

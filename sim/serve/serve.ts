@@ -8,6 +8,7 @@ import type { Cluster } from '../scenario/runner/cluster.ts';
 import { setupWarnings } from '../scenario/runner/run.ts';
 import { settle } from '../scenario/runner/setup.ts';
 import { playTimeline } from '../scenario/runner/timeline.ts';
+import { startFlow } from '../scenario/runner/traffic/flow.ts';
 import { loadScenario } from '../scenario/load.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { controlPrefix, createControl } from './control.ts';
@@ -80,6 +81,7 @@ export async function serve(
 async function play(cluster: Cluster, scenario: Scenario, log: (message: string) => void): Promise<void> {
   await settle(cluster);
   for (const warning of setupWarnings(cluster, scenario)) log(`Warning: ${warning}`);
+  if (scenario.traffic !== undefined) startFlow(cluster, scenario.traffic, () => {});
   if (scenario.changes.length + scenario.faults.length === 0) return;
   const { warnings, expectations } = await playTimeline(cluster, scenario);
   for (const warning of warnings) log(`Warning: ${warning}`);

@@ -4,7 +4,7 @@ import type { YamlPath } from '../../../cluster/objects/yaml.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { Locate } from '../../scenario/file.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
-import type { TraceFormat } from '../traces/csv.ts';
+import type { TraceFormat } from '../../scenario/csv/read.ts';
 
 export interface Section {
   readonly baseDir: string;

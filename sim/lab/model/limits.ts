@@ -1,5 +1,7 @@
 // Bounds of experiments. They turn a mistaken unit into an error instead of an exhausted heap.
 
+import { scenarioLimits } from '../../scenario/limits.ts';
+
 export const labLimits = {
   /** Nodes of one cluster. */
   nodesMax: 100_000,
@@ -14,10 +16,8 @@ export const labLimits = {
   sweepValuesMax: 50,
   /** Nodes of a run that the full simulator repeats. Larger ones take hours. */
   verifiedNodesMax: 100,
-  /** Bytes of a trace, which is read whole. */
-  traceBytesMax: 256 * 2 ** 20,
-  /** Lines of titles and blanks that may precede a trace's header. */
-  preambleLinesMax: 20,
+  traceBytesMax: scenarioLimits.traceBytesMax,
+  preambleLinesMax: scenarioLimits.preambleLinesMax,
   /** Node states whose FGD scores are cached. */
   fgdStatesMax: 20_000,
   /** Points of a run's curve. */

@@ -3,7 +3,7 @@
 import type { Random } from '../../../cluster/random.ts';
 import { uniform } from '../model/distribution.ts';
 import type { Outage } from '../model/types.ts';
-import type { TraceFormat } from './csv.ts';
+import type { TraceFormat } from '../../scenario/csv/read.ts';
 
 export interface LanlFailure {
   /** Counted from 0. */

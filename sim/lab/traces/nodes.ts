@@ -4,7 +4,7 @@ import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import { capacityOf, hostnameLabel, zoneLabel } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { gpuModelLabel } from '../model/types.ts';
-import type { TraceFormat } from './csv.ts';
+import type { TraceFormat } from '../../scenario/csv/read.ts';
 
 type Strings = Readonly<Record<string, string>>;
 

@@ -3,7 +3,7 @@
 import type { PodSpec } from '../../../cluster/objects/types.ts';
 import { gpuModelLabel, isGpuAmount, podSpecOf, templateOf } from '../model/types.ts';
 import type { Replica, Service, Template } from '../model/types.ts';
-import type { Row, TraceFormat } from './csv.ts';
+import type { Row, TraceFormat } from '../../scenario/csv/read.ts';
 
 const timeColumns = ['creation_time', 'deletion_time'];
 const oddGpus = 'asks for neither whole GPUs nor a fraction of one';

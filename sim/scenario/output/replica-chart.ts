@@ -1,84 +1,46 @@
 // Plots an application's ready replicas over time, with faults and quorum outages marked.
 
-import { scaleLinear } from 'd3-scale';
-import type { ScaleLinear } from 'd3-scale';
 import { area, curveStepAfter, line } from 'd3-shape';
-import type { FaultResult, Interval, Sample, ScenarioResult } from '../runner/result.ts';
+import type { Sample } from '../runner/result.ts';
+import { chart } from './chart.ts';
+import type { ChartContext } from './chart.ts';
 import { html } from './html.ts';
 import type { Markup } from './html.ts';
 
-type Scale = ScaleLinear<number, number>;
-export type ChartContext = Pick<ScenarioResult, 'durationSeconds' | 'faults' | 'quorumOutages'>;
-
-const width = 1000,
-  height = 150;
-const plot = { left: 36, right: 975, top: 26, bottom: 122 };
-const characterWidth = 6.5;
+export type { ChartContext };
 
 export const chartLegend = html`<p class="muted"><span class="ready">━ ready</span> &ensp; ┅ desired &ensp;
   <span class="bad">■ missing</span> &ensp; <span class="warn">┃ fault</span> &ensp; ▬ no quorum</p>`;
 
-export function replicaChart(name: string, timeline: readonly Sample[], context: ChartContext): Markup {
+export function replicaChart(
+  name: string,
+  timeline: readonly Sample[],
+  context: ChartContext,
+  restarts: readonly number[] = [],
+): Markup {
   const samples = [...timeline, ...timeline.slice(-1).map((last) => ({ ...last, at: context.durationSeconds }))];
   const most = samples.reduce((max, { ready, desired }) => Math.max(max, ready, desired), 1);
-  const x = scaleLinear([0, context.durationSeconds], [plot.left, plot.right]);
-  const y = scaleLinear([0, most], [plot.bottom, plot.top]);
-  const steps = (key: 'ready' | 'desired'): string =>
-    line<Sample>(
-      ({ at }) => x(at),
-      (sample) => y(sample[key]),
-    ).curve(curveStepAfter)(samples) ?? '';
-  const missing =
-    area<Sample>()
-      .x(({ at }) => x(at))
-      .y0(({ ready }) => y(ready))
-      .y1((each) => y(Math.max(each.ready, each.desired)))
-      .curve(curveStepAfter)(samples) ?? '';
-  return html`<div class="scroll"><svg viewBox="0 0 ${width} ${height}" role="img" aria-label="Ready replicas of ${name}">
-    ${axes(x, y)}
-    ${faultMarks(context.faults, x)}
-    <path d="${missing}" fill="var(--bad)" opacity=".3"/>
+  return chart(`Ready replicas of ${name}`, most, context, (x, y) => {
+    const steps = (key: 'ready' | 'desired'): string =>
+      line<Sample>(
+        ({ at }) => x(at),
+        (sample) => y(sample[key]),
+      ).curve(curveStepAfter)(samples) ?? '';
+    const missing =
+      area<Sample>()
+        .x(({ at }) => x(at))
+        .y0(({ ready }) => y(ready))
+        .y1((each) => y(Math.max(each.ready, each.desired)))
+        .curve(curveStepAfter)(samples) ?? '';
+    return html`<path d="${missing}" fill="var(--bad)" opacity=".3"/>
     <path d="${steps('desired')}" fill="none" stroke="var(--muted)" stroke-dasharray="4 4"/>
     <path d="${steps('ready')}" fill="none" stroke="var(--ready)" stroke-width="2.5"/>
     ${timeline.map(
       ({ at, ready, desired }) => html`<circle cx="${x(at)}" cy="${y(ready)}" r="6" fill="transparent">
       <title>${at} s: ${ready} of ${desired} ready</title></circle>`,
-    )}
-    ${context.quorumOutages.map(
-      (outage) => html`<rect ${span(outage, x)} y="${plot.bottom + 3}" height="6"
-      fill="var(--muted)"><title>no quorum from ${outage.from} s to ${outage.to} s</title></rect>`,
-    )}
-  </svg></div>`;
-}
-
-const span = ({ from, to }: Interval, x: Scale): Markup => html`x="${x(from)}" width="${Math.max(2, x(to) - x(from))}"`;
-
-function axes(x: Scale, y: Scale): Markup {
-  return html`<g class="muted">
-    ${y
-      .ticks(4)
-      .filter(Number.isInteger)
-      .map(
-        (count) => html`
-      <path d="M${plot.left},${y(count)}H${plot.right}" stroke="var(--rule)"/>
-      <text x="${plot.left - 8}" y="${y(count) + 4}" text-anchor="end">${count}</text>`,
-      )}
-    ${x.ticks(10).map((at) => html`<text x="${x(at)}" y="${height - 5}" text-anchor="middle">${at} s</text>`)}
-  </g>`;
-}
-
-/** A label that would overlap the previous one is left to the tooltip. */
-function faultMarks(faults: readonly FaultResult[], x: Scale): Markup[] {
-  let freeFrom = 0;
-  return faults.map((fault) => {
-    const label = `${fault.action} ${fault.target}`;
-    const labelWidth = label.length * characterWidth;
-    const labelX = Math.min(x(fault.from), width - labelWidth);
-    const fits = labelX >= freeFrom;
-    if (fits) freeFrom = labelX + labelWidth + 8;
-    return html`<g class="warn"><title>${label}, from ${fault.from} s to ${fault.to} s</title>
-      <rect ${span(fault, x)} y="18" height="${plot.bottom - 18}" fill="currentColor" opacity=".08"/>
-      <path d="M${x(fault.from)},18V${plot.bottom}" stroke="currentColor" stroke-width="1.5"/>
-      ${fits ? html`<text x="${labelX}" y="13">${label}</text>` : ''}</g>`;
+    )}${restarts.map(
+      (at) =>
+        html`<path d="M${x(at)},${y(0) - 9}l5,9h-10z" fill="var(--bad)"><title>a restart at ${at} s</title></path>`,
+    )}`;
   });
 }

@@ -1,12 +1,13 @@
 // The result of a scenario as terminal text, CSV and a page.
 
 import { displayName } from '../runner/result.ts';
-import type { ScenarioResult } from '../runner/result.ts';
+import type { ApplicationResult, ClientResult, ScenarioResult } from '../runner/result.ts';
 import { csvText } from './csv.ts';
 import { html, htmlPage, htmlTable, listSection } from './html.ts';
 import type { Markup } from './html.ts';
 import { chartLegend, replicaChart } from './replica-chart.ts';
 import { plural, printable, textTable } from './table.ts';
+import { clientRows, outageLines, trafficCharts } from './traffic.ts';
 
 /** Of faults and of log lines, in the terminal. JSON and the page have the rest. */
 const linesShownMax = 20;
@@ -27,6 +28,17 @@ const csvColumns = [
   'budgetViolations',
 ] as const;
 
+const clientColumns = [
+  'requests',
+  'success',
+  'p50Ms',
+  'p90Ms',
+  'p99Ms',
+  'attemptsPerRequest',
+  'wasted',
+  'recoverySeconds',
+] as const;
+
 export function scenarioText(result: ScenarioResult): string {
   const faults = faultLines(result);
   const hidden = faults.splice(linesShownMax).length;
@@ -34,6 +46,8 @@ export function scenarioText(result: ScenarioResult): string {
   const sections = [
     [`${result.name}: ${summary(result)}`, ...indented([...faults, ...(hidden > 0 ? [`and ${hidden} more`] : [])])],
     result.applications.length === 0 ? [] : textTable(measureRows(result, (title) => title.toUpperCase())).split('\n'),
+    result.traffic ? textTable(clientRows(result.traffic, (title) => title.toUpperCase())).split('\n') : [],
+    result.traffic ? outageLines(result.traffic) : [],
     [`Time without a quorum: ${seconds(result.secondsWithoutQuorum)}`],
     controllerLines(result).map((line) => `Controller ${line}`),
     result.warnings.map((warning) => `Warning: ${warning}`),
@@ -46,19 +60,25 @@ export function scenarioText(result: ScenarioResult): string {
     .join('\n\n');
 }
 
-/** One row for each application of each run. */
+/** One row for each application and client of each run. The clients' columns are there only with traffic. */
 export function scenarioCsv(results: readonly ScenarioResult[], { header = true } = {}): string {
+  const more = results.some(({ traffic }) => traffic !== undefined) ? clientColumns : [];
   return csvText([
-    ...(header ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum']] : []),
-    ...results.flatMap(({ name, seed, passed, applications, secondsWithoutQuorum }) =>
-      (applications.length === 0 ? [null] : applications).map((application) => [
+    ...(header ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum', ...more]] : []),
+    ...results.flatMap(({ name, seed, passed, applications, traffic, secondsWithoutQuorum }) => {
+      const subjects: Partial<Omit<ApplicationResult & ClientResult, 'timeline'>>[] = [
+        ...applications,
+        ...(traffic?.clients ?? []).map((client) => ({ ...client, kind: 'Client' })),
+      ];
+      return (subjects.length === 0 ? [null] : subjects).map((subject) => [
         name,
         seed,
         passed,
-        ...csvColumns.map((column) => application?.[column] ?? null),
+        ...csvColumns.map((column) => subject?.[column] ?? null),
         secondsWithoutQuorum,
-      ]),
-    ),
+        ...more.map((column) => subject?.[column] ?? null),
+      ]);
+    }),
   ]);
 }
 
@@ -68,12 +88,20 @@ export function scenarioPage(result: ScenarioResult): string {
   );
   const verdict = (passed: boolean): Markup =>
     passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
+  const { traffic } = result;
+  const restartsOf = ({ namespace, kind, name }: ApplicationResult): readonly number[] =>
+    traffic?.applications.find((each) => each.namespace === namespace && each.kind === kind && each.name === name)
+      ?.restarts ?? [];
   const charts = html`<h2>Ready replicas over time</h2>${chartLegend}
     ${worstFirst.map(
       (application) => html`<figure>
       <figcaption><b>${displayName(application)}</b>
-        <span class="muted">${application.kind} · downtime ${seconds(application.downtimeSeconds)}</span></figcaption>
-      ${replicaChart(displayName(application), application.timeline, result)}</figure>`,
+        <span class="muted">${application.kind} · downtime ${seconds(application.downtimeSeconds)}</span>${
+          restartsOf(application).length > 0
+            ? html` &ensp; <span class="bad">▲ ${plural(restartsOf(application).length, 'restart')}</span>`
+            : ''
+        }</figcaption>
+      ${replicaChart(displayName(application), application.timeline, result, restartsOf(application))}</figure>`,
     )}
     <h2>Measures</h2>${htmlTable(measureRows(result))}`;
   return htmlPage(
@@ -81,7 +109,15 @@ export function scenarioPage(result: ScenarioResult): string {
     html`
     <h1>${result.name}</h1>
     <p>${result.expectations.length === 0 ? 'No expectations' : verdict(result.passed)} · ${summary(result)}</p>
-    ${worstFirst.length === 0 ? '' : charts}
+    ${
+      traffic === undefined
+        ? ''
+        : [
+            outageLines(traffic).map((line) => html`<p class="bad">${line}</p>`),
+            htmlTable(clientRows(traffic)),
+            trafficCharts(traffic, result),
+          ]
+    }${worstFirst.length === 0 ? '' : charts}
     <p>Time without a quorum: ${seconds(result.secondsWithoutQuorum)}</p>
     ${listSection(
       'Expectations',

@@ -54,6 +54,12 @@ export const isWorkload = (object: Omit<KubeObject, 'metadata'>): boolean => res
 export const applicationId = ({ kind, metadata }: KubeObject): string =>
   `${metadata.namespace}/${kind}/${metadata.name}`;
 
+/** Whether `wanted` is NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME of this application, or `*`. */
+export const isNamed = (
+  wanted: string,
+  { namespace, kind, name }: { readonly namespace?: string; readonly kind: string; readonly name: string },
+): boolean => ['*', name, `${namespace}/${name}`, `${namespace}/${kind}/${name}`].includes(wanted);
+
 export const listApplications = (state: State): Workload[] =>
   [...workloadResources.values()]
     .flatMap((resource) => list<Workload>(state, resource))

@@ -5,10 +5,11 @@ import { messageOf } from '../../../sdk/environment.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { Locate } from '../file.ts';
 import type { Expectation } from '../schema.ts';
+import { isNamed } from './applications.ts';
 import type { Cluster } from './cluster.ts';
 import type { Measures } from './measure.ts';
-import { displayName } from './result.ts';
-import type { ApplicationResult, ExpectationResult } from './result.ts';
+import { displayName, percent } from './result.ts';
+import type { ApplicationResult, ClientResult, ExpectationResult } from './result.ts';
 import { selectObjects, unknownKind } from './select.ts';
 import type { ObjectQuery } from './select.ts';
 
@@ -26,12 +27,15 @@ export type Check = (cluster: ClusterView) => boolean | void;
 export type Judge = (measures: Measures) => ExpectationResult[];
 
 export function watchExpectation(cluster: Cluster, expectation: Expectation, locate: Locate): Judge {
-  const { app, objects, maxTimeWithoutQuorum } = expectation;
+  const { app, client, objects, maxTimeWithoutQuorum } = expectation;
   const judgeObjects = objects === undefined ? () => [] : watchObjects(cluster, objects, expectation, locate);
-  return ({ applications, secondsWithoutQuorum }) => [
+  return ({ applications, traffic, secondsWithoutQuorum }) => [
     ...(app === undefined
       ? []
       : named(app, applications, locate).flatMap((each) => judgeApplication(each, expectation))),
+    ...(traffic?.clients ?? [])
+      .filter(({ name }) => client === name || client === '*')
+      .flatMap((each) => judgeClient(each, expectation)),
     ...judgeObjects(),
     ...atMost('time without a quorum', secondsWithoutQuorum, inSeconds(maxTimeWithoutQuorum), ' s'),
   ];
@@ -64,9 +68,7 @@ export function watchCheck(cluster: Cluster, expected: string, check: Check, whe
 }
 
 function named(wanted: string, applications: readonly ApplicationResult[], locate: Locate): ApplicationResult[] {
-  const found = applications.filter(({ namespace, kind, name }) =>
-    ['*', name, `${namespace}/${name}`, `${namespace}/${kind}/${name}`].includes(wanted),
-  );
+  const found = applications.filter((application) => isNamed(wanted, application));
   if (found.length > 0) return found;
   const known = applications.map(displayName).join(', ') || 'none';
   throw new BadInput(`${locate(['app'])}: there is no application "${wanted}"; the cluster has ${known}`);
@@ -93,6 +95,21 @@ function judgeApplication(application: ApplicationResult, limits: Expectation): 
     ...atMost(`${name}: recovery`, recoverySeconds, inSeconds(limits.recoversWithin), ' s'),
     ...atMost(`${name}: pods moved`, application.podsMoved, limits.maxPodsMoved),
     ...atMost(`${name}: budget violations`, application.budgetViolations, limits.maxBudgetViolations),
+  ];
+}
+
+function judgeClient(client: ClientResult, limits: Expectation): ExpectationResult[] {
+  const name = `client ${client.name}`;
+  const ofShare = (subject: string, value: number, limit: number | undefined, passed: boolean): ExpectationResult[] =>
+    limit === undefined ? [] : [{ expected: `${name}: ${subject} ${percent(limit)}`, actual: percent(value), passed }];
+  const { minSuccess, maxWasted } = limits;
+  return [
+    ...ofShare('success at least', client.success, minSuccess, client.success >= (minSuccess ?? 0)),
+    ...(['50', '90', '99'] as const).flatMap((rank) =>
+      atMost(`${name}: p${rank}`, client[`p${rank}Ms`] ?? Infinity, limits[`maxP${rank}`], ' ms'),
+    ),
+    ...ofShare('wasted work at most', client.wasted, maxWasted, client.wasted <= (maxWasted ?? 1)),
+    ...atMost(`${name}: recovery`, client.recoverySeconds ?? Infinity, inSeconds(limits.recoversWithin), ' s'),
   ];
 }
 

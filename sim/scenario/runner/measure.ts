@@ -14,7 +14,7 @@ import type { ScenarioResult } from './result.ts';
 import { createTally } from './tally.ts';
 import type { Tally } from './tally.ts';
 
-export type Measures = Pick<ScenarioResult, 'applications' | 'quorumOutages' | 'secondsWithoutQuorum'>;
+export type Measures = Pick<ScenarioResult, 'applications' | 'traffic' | 'quorumOutages' | 'secondsWithoutQuorum'>;
 
 export interface Budget extends KubeObject {
   readonly spec: { readonly selector?: LabelSelector };

@@ -4,10 +4,10 @@
 import { RE2JS } from 're2js';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { ContainerSpec, PodIdentity } from '../../../cluster/ports.ts';
+import type { ContainerFact, ContainerSpec, PodIdentity } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import type { SimHostOptions } from '../../world/ports/containers.ts';
+import type { ContainerLoad, SimHostOptions } from '../../world/ports/containers.ts';
 import { behaviourOf } from '../../world/ports/containers/behaviour.ts';
 import type { Behaviour } from '../../world/ports/containers/behaviour.ts';
 import type { ImageRule } from '../schema.ts';
@@ -21,6 +21,10 @@ export interface Programs {
   /** When the last pull, start-up or init container that has begun so far ends. */
   busyUntilMs(): number;
   wasUsed(rule: ImageRule): boolean;
+  /** When a running container has started up, or will have. */
+  servesFromMs(container: ContainerFact): number;
+  /** From now on, containers use CPU and answer probes as their requests make them. */
+  setLoad(load: ContainerLoad): void;
 }
 
 export interface ProgramDependencies {
@@ -38,6 +42,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   /** Of running containers, by pod uid and container name. */
   const servingFromMs = new Map<string, number>();
   let busyUntilMs = 0;
+  let load: ContainerLoad | undefined;
 
   function timeOf(image: string, phase: 'pull' | 'startup' | 'run'): number | undefined {
     const matching =
@@ -75,6 +80,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   return {
     host: {
       behaviourOf: behaviour,
+      load: () => load,
       pullMs: (image, cached) => (cached ? 0 : busyFor(timeOf(image, 'pull') ?? defaultTimesMs.pull)),
       observe(what, { pod, name, image, attempt }) {
         const key = `${pod.uid}/${name}`;
@@ -91,6 +97,10 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
     isServing: ({ metadata, spec }) =>
       spec.containers.every(({ name }) => (servingFromMs.get(`${metadata.uid}/${name}`) ?? Infinity) <= nowMs()),
     busyUntilMs: () => busyUntilMs,
+    servesFromMs: ({ pod, name }) => servingFromMs.get(`${pod.uid}/${name}`) ?? Infinity,
+    setLoad(given) {
+      load = given;
+    },
     wasUsed: (rule) => [...rulesByImage.values()].some((matching) => matching.includes(rule)),
   };
 }

@@ -13,6 +13,8 @@ export interface ScenarioResult {
   readonly secondsWithoutQuorum: number;
   readonly quorumOutages: readonly Interval[];
   readonly applications: readonly ApplicationResult[];
+  /** Only if the scenario has traffic. */
+  readonly traffic?: TrafficResult;
   readonly faults: readonly FaultResult[];
   readonly expectations: readonly ExpectationResult[];
   readonly controllers: readonly ControllerResult[];
@@ -71,8 +73,55 @@ export interface ApplicationResult {
   readonly timeline: readonly Sample[];
 }
 
+export interface TrafficResult {
+  readonly clients: readonly ClientResult[];
+  /** The applications that got requests or were restarted. */
+  readonly applications: readonly LoadResult[];
+}
+
+export interface ClientResult {
+  readonly name: string;
+  readonly requests: number;
+  /** The share of requests that succeeded, at whichever attempt. */
+  readonly success: number;
+  /** Latencies of those requests, from their first attempt. Null if there were none. */
+  readonly p50Ms: number | null;
+  readonly p90Ms: number | null;
+  readonly p99Ms: number | null;
+  readonly attemptsPerRequest: number;
+  /** The share of the attempts that pods took on whose answer came too late or was an error. */
+  readonly wasted: number;
+  /** The end of the last fault, or its start if it is permanent. Without faults, that of the client's highest rate. */
+  readonly triggerEndedAt: number;
+  /** From then until requests succeed as usual. Null if they don't by the end. */
+  readonly recoverySeconds: number | null;
+  /** Why they don't. */
+  readonly staysDown: Outage | null;
+  /** Per second, over the time up to `at`. */
+  readonly timeline: readonly Readonly<Record<'at' | 'requests' | 'attempts' | 'succeeded', number>>[];
+}
+
+export interface Outage {
+  /** The feedback that sustains it, if any. */
+  readonly loop: 'retries' | 'restarts' | 'readiness' | null;
+  readonly message: string;
+}
+
+export interface LoadResult extends Pick<ApplicationResult, 'namespace' | 'kind' | 'name'> {
+  /** When its containers were restarted. */
+  readonly restarts: readonly number[];
+  /** Attempts a second that arrived and that its pods could serve, and the requests that they held. */
+  readonly timeline: readonly Readonly<Record<'at' | 'arrivals' | 'capacity' | 'held', number>>[];
+}
+
 export const toSeconds = (ms: number): number => Math.round(ms) / 1000;
 
 /** `web` in the default namespace, otherwise `shop/web`. */
 export const displayName = ({ namespace, name }: { readonly namespace?: string; readonly name: string }): string =>
   namespace === 'default' ? name : `${namespace}/${name}`;
+
+/** Never rounds a failure away. */
+export function percent(share: number): string {
+  const digits = [1, 2, 3].find((each) => Number((share * 100).toFixed(each)) < 100) ?? (share < 1 ? 4 : 0);
+  return `${Number((share * 100).toFixed(digits))}%`;
+}

@@ -20,6 +20,7 @@ import { displayName, toSeconds } from './result.ts';
 import type { ScenarioResult } from './result.ts';
 import { prepareNodes, settle } from './setup.ts';
 import { playTimeline } from './timeline.ts';
+import { startTraffic } from './traffic/measure.ts';
 
 export interface RunOptions {
   /** Overrides the scenario's seed. */
@@ -99,8 +100,12 @@ async function play(
   onReady();
   const originMs = cluster.nowMs();
   const measured = startMeasuring(cluster);
+  const traffic = scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs);
+  // Steps and controllers may still create what the traffic names.
+  if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
   const timeline = await playTimeline(cluster, scenario);
-  const measures = measured();
+  traffic?.checkNames();
+  const measures = { ...measured(), ...(traffic && { traffic: traffic.result(timeline.faults) }) };
   const verdicts = controllers.map((verdict) => verdict());
   const expectations = [
     ...judges.flatMap((judge) => judge(measures)),

@@ -64,12 +64,20 @@ export interface SimHostOptions {
   /** Replace the behaviour that a container's environment describes, and the drawn time of a pull. */
   readonly behaviourOf?: typeof behaviourOf;
   readonly exec?: SimFlowsOptions['exec'];
+  readonly load?: () => ContainerLoad | undefined;
   readonly pullMs?: (image: string, cached: boolean) => number;
   /**
    * For oracles: told of what happens to containers, whether or not any peer hears of it. `ip`: the address
    * of its sandbox, where it starts.
    */
   readonly observe?: (what: Observed, container: ContainerFact, ip: string) => void;
+}
+
+/** What requests add to the behaviour of containers. */
+export interface ContainerLoad {
+  /** Since the container started. */
+  cpuMs(container: string): number;
+  probeWaitMs(request: ProbeRequest): number;
 }
 
 /** `lost`: it vanished, and nothing on the machine tells any more that it was there. */
@@ -219,7 +227,8 @@ export function createSimHost(options: SimHostOptions): SimHost {
       case 'list': return answer({ done: { value: '', list: inspect() } });
       case 'usage': {
         const running = [...containers.values()].filter(({ state }) => state === 'running');
-        return answer({ done: { value: '', usage: usageOf(running, wallMs(), runtimeCall.detailed) } });
+        const usage = usageOf(running, wallMs(), runtimeCall.detailed, options.load?.()?.cpuMs);
+        return answer({ done: { value: '', usage } });
       }
       case 'update-container': return update(runtimeCall.id, runtimeCall.resources, answer);
       case 'list-images': return answer({ done: { value: '', images: imageFacts(images) } });
@@ -477,7 +486,8 @@ export function createSimHost(options: SimHostOptions): SimHost {
     },
     probe(request, done) {
       const from = deliver;
-      const { afterMs, result } = answerProbe(containers.get(request.container), request, wallMs(), up && hangs === 0);
+      const { afterMs, result } = answerProbe(containers.get(request.container), request, wallMs(), up && hangs === 0,
+        options.load?.()?.probeWaitMs(request));
       schedule(afterMs, () => { if (deliver === from) done(result); });
     },
     attach,

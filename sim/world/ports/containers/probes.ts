@@ -14,6 +14,7 @@ export function answerProbe(
   { action, timeoutMs }: ProbeRequest,
   wallMs: number,
   runtimeIsUp: boolean,
+  waitMs = 0,
 ): ProbeAnswer {
   const answer = (outcome: ProbeResult['outcome'], message = '', afterMs = 1): ProbeAnswer =>
     afterMs > timeoutMs
@@ -31,5 +32,5 @@ export function answerProbe(
   const ageMs = wallMs - container.startedAtMs;
   if (ageMs < servesAfterMs) return answer('failure', 'connection refused');
   const hangs = ageMs >= hangsAfterMs && ageMs < hangsAfterMs + hangsForMs;
-  return answer('success', '', hangs ? Infinity : 1);
+  return answer('success', '', hangs ? Infinity : 1 + waitMs);
 }

@@ -7,9 +7,12 @@ import type { SimContainer } from './host.ts';
 /** The machine's own: thousandths of a core, and bytes. */
 const ownCpuMilli = 50, ownMemoryBytes = 256 * 1024 * 1024;
 
-export function usageOf(running: readonly SimContainer[], nowMs: number, detailed = false): RuntimeUsage {
+export function usageOf(
+  running: readonly SimContainer[], nowMs: number, detailed = false, loadCpuMs = (_id: string): number => 0,
+): RuntimeUsage {
   const containers = running.map(({ id, startedAtMs, behaviour }) => ({
-    id, cpuUs: Math.max(0, nowMs - startedAtMs) * behaviour.cpuMilli, memoryBytes: behaviour.memoryBytes,
+    id, cpuUs: Math.max(0, nowMs - startedAtMs) * behaviour.cpuMilli + Math.round(loadCpuMs(id) * 1000),
+    memoryBytes: behaviour.memoryBytes,
     ...detailed && {
       details: { threads: 1, disks: [{ device: '/dev/sda', readBytes: 0, writtenBytes: behaviour.diskBytes }] },
     },

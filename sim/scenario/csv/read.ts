@@ -6,7 +6,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { CsvError, parse } from 'csv-parse/sync';
 import { decodeText } from '../../../cluster/objects/text.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { labLimits } from '../model/limits.ts';
+import { scenarioLimits } from '../limits.ts';
 import { parseDate, parseNumber } from './cells.ts';
 
 export interface TraceFormat<T> {
@@ -45,8 +45,12 @@ class EmptyCell extends Error {}
 
 export const sha256 = (data: Uint8Array | string): string => createHash('sha256').update(data).digest('hex');
 
-export function readTrace<T extends object>(file: string, format: TraceFormat<T>): Trace<T> {
-  const bytes = readBytes(file);
+export function readTrace<T extends object>(
+  file: string,
+  format: TraceFormat<T>,
+  ifMissing = 'pass the folder that holds the traces with --data',
+): Trace<T> {
+  const bytes = readBytes(file, ifMissing);
   const text = (decodeText(bytes) ?? new TextDecoder('windows-1252').decode(bytes)).replaceAll(/\r\n?/g, '\n');
   const layout = findLayout(file, text, format),
     items: T[] = [],
@@ -75,14 +79,14 @@ export function readTrace<T extends object>(file: string, format: TraceFormat<T>
 
 const lenient = { relax_column_count: true, relax_quotes: true, skip_records_with_empty_values: true };
 
-function readBytes(file: string): Uint8Array {
-  const { traceBytesMax } = labLimits;
+function readBytes(file: string, ifMissing: string): Uint8Array {
+  const { traceBytesMax } = scenarioLimits;
   try {
     if (statSync(file).size > traceBytesMax) throw new Error(`it is larger than ${traceBytesMax / 2 ** 20} MiB`);
     return readFileSync(file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const cause = code === 'ENOENT' ? 'no such file; pass the folder that holds the traces with --data' : message;
+    const cause = code === 'ENOENT' ? `no such file; ${ifMissing}` : message;
     throw new BadInput(`cannot read ${file}: ${cause}`);
   }
 }
@@ -101,7 +105,7 @@ function findLayout(file: string, text: string, format: TraceFormat<unknown>): L
   const { columns, optional = [], headerless } = format,
     known = [...columns, ...optional];
   let nearest = { line: 1, missing: columns };
-  for (const [at, line] of text.split('\n', labLimits.preambleLinesMax).entries()) {
+  for (const [at, line] of text.split('\n', scenarioLimits.preambleLinesMax).entries()) {
     for (const delimiter of [',', ';', '\t', '|']) {
       const [cells = []] = parse(line, { ...lenient, delimiter, skip_records_with_error: true });
       const missing = columns.filter((column) => !cells.some((cell) => plain(cell) === plain(column)));

@@ -1,0 +1,152 @@
+// Runs the traffic model beside the cluster. The model follows containers and Service rules, and the cluster sees its
+// CPU use and its slow probes.
+
+import type { ProbeRequest } from '../../../../cluster/ports/probes.ts';
+import { createRandom, hash32, hashText } from '../../../../cluster/random.ts';
+import { BadInput } from '../../../world/artefact.ts';
+import { Caller } from '../../../world/traffic/caller.ts';
+import type { Spread } from '../../../world/traffic/caller.ts';
+import { drawLatency } from '../../../world/traffic/latency.ts';
+import { stepModel } from '../../../world/traffic/model.ts';
+import type { Client, Source } from '../../../world/traffic/model.ts';
+import { tickMs } from '../../../world/traffic/retries.ts';
+import type { CallSpec, ClientSpec, Traffic } from '../../traffic.ts';
+import { isNamed, listApplications } from '../applications.ts';
+import type { Cluster } from '../cluster.ts';
+import { loadApplications } from './applications.ts';
+import type { LoadedApplication } from './applications.ts';
+import { waysTo } from './routing.ts';
+import type { Ways } from './routing.ts';
+
+export interface LoadedClient extends Client {
+  readonly spec: ClientSpec;
+}
+
+export interface Flow {
+  readonly clients: readonly LoadedClient[];
+  readonly applications: readonly LoadedApplication[];
+  /** Throws `BadInput` if the scenario names a Service or an application that has never existed. */
+  checkNames(): void;
+  /** Takes the step that ends at that time since the start, if it is still due. */
+  stepTo(elapsedMs: number): void;
+}
+
+/** Changes this close together are taken as one, so that a burst of them doesn't cost a step each. */
+const burstMs = 2;
+/** Some changes come without notice, such as a resize or a new path between nodes. */
+const refreshMs = 1_000;
+
+/** Calls `onStep` after each step, with its length and the time since the start. */
+export function startFlow(cluster: Cluster, traffic: Traffic, onStep: (ms: number, elapsedMs: number) => void): Flow {
+  const { world, events, spec } = cluster;
+  const originMs = cluster.nowMs();
+  const random = createRandom(hash32(spec.seed, hashText('traffic')));
+  const cores = new Map(spec.nodes.map(({ name, capacity }) => [name, capacity.cpuMilli / 1000]));
+  const links: { readonly call: CallSpec; readonly caller: Caller; readonly ways: Ways }[] = [];
+  const entrances = new Map<ClientSpec, () => void>();
+  const changedNodes = new Set<string>(cores.keys());
+  let steppedMs = 0;
+  let nextTickMs = 0;
+  let isRefreshDue = false;
+
+  function connect(call: CallSpec, namespace: string, isOutside = false): Source & { readonly ways: Ways } {
+    const link = { call, caller: new Caller(call), ways: waysTo(cluster, call.service, namespace, isOutside) };
+    links.push(link);
+    return { ...link, spreadFrom: link.ways.from };
+  }
+
+  const applications = loadApplications(cluster, traffic.applications, connect);
+  const clients = traffic.clients.map((client): LoadedClient => {
+    const { caller, ways } = connect(client, 'default', true);
+    let spread: Spread = new Map();
+    let step = -1;
+    entrances.set(client, () => {
+      spread = ways.fromOutside(client.nodes);
+    });
+    return {
+      spec: client,
+      caller,
+      spread: () => spread,
+      rateAt(nowMs) {
+        while ((client.rates[step + 1]?.atMs ?? Infinity) <= nowMs) step += 1;
+        return (client.rates[step]?.perSecond ?? 0) / 1000;
+      },
+    };
+  });
+  const model = { clients, applications: applications.all, coresOf: (node: string) => cores.get(node) ?? 0 };
+
+  function stepTo(elapsedMs: number): void {
+    const ms = elapsedMs - steppedMs;
+    if (ms <= 0) return;
+    stepModel(model, steppedMs, ms);
+    steppedMs = elapsedMs;
+    onStep(ms, elapsedMs);
+  }
+
+  function refresh(): void {
+    const ended = [...changedNodes].flatMap((node) => applications.refresh(node));
+    const cutOff = [...applications.instances.values()].flatMap(({ server }) =>
+      cluster.offline.has(server.node) ? server : [],
+    );
+    for (const { caller, ways } of links) {
+      for (const server of [...ended, ...cutOff]) caller.lose(server);
+      ways.refresh(applications.instances.values(), cluster.nowMs() - originMs);
+    }
+    for (const enter of entrances.values()) enter();
+    changedNodes.clear();
+    isRefreshDue = false;
+  }
+
+  /** Requests up to this moment go the old way. */
+  function changed(node?: string): void {
+    if (node !== undefined) changedNodes.add(node);
+    if (isRefreshDue) return;
+    isRefreshDue = true;
+    const elapsedMs = cluster.nowMs() - originMs;
+    if (elapsedMs - steppedMs >= burstMs && nextTickMs - elapsedMs >= burstMs) stepTo(elapsedMs);
+    world.heap.at(cluster.nowMs() + burstMs, refresh);
+  }
+
+  function tick(elapsedMs: number): void {
+    stepTo(elapsedMs);
+    if (elapsedMs % refreshMs === 0) {
+      for (const node of cores.keys()) changedNodes.add(node);
+      refresh();
+    }
+    nextTickMs = elapsedMs + tickMs;
+    world.heap.at(originMs + nextTickMs, () => tick(nextTickMs));
+  }
+
+  function probeWaitMs({ container, action, timeoutMs }: ProbeRequest): number {
+    const instance = applications.instances.get(container);
+    if (instance?.application.spec.probesWait !== true || (action.type !== 'http' && action.type !== 'grpc')) return 0;
+    const { refused, waiting, wait } = instance.server.answer;
+    const draw = (): number => (random.u32() + 0.5) / 2 ** 32;
+    const waitMs = draw() < refused ? Infinity : draw() < waiting ? drawLatency(wait, draw) : 0;
+    if (waitMs >= timeoutMs) applications.failedProbe(instance);
+    return waitMs;
+  }
+
+  cluster.programs.setLoad({ probeWaitMs, cpuMs: (id) => applications.instances.get(id)?.server.cpuMs ?? 0 });
+  for (const machine of world.machines) machine.traffic.watch(() => changed());
+  events.on('containers', (pod) => changed(pod.spec.nodeName));
+  events.on('reachability', () => changed());
+  tick(0);
+
+  return {
+    clients,
+    applications: applications.all,
+    stepTo,
+    checkNames() {
+      for (const { call, ways } of links) {
+        const mistake = ways.mistake();
+        if (mistake !== null) throw new BadInput(`${call.place}: ${mistake}`);
+      }
+      const workloads = [...listApplications(cluster.state()), ...applications.all.map(({ workload }) => workload)];
+      const unknown = traffic.applications.find(
+        ({ app }) => !workloads.some(({ kind, metadata }) => isNamed(app, { kind, ...metadata })),
+      );
+      if (unknown !== undefined) throw new BadInput(`${unknown.place}: there is no application "${unknown.app}"`);
+    },
+  };
+}
