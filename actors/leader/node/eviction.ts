@@ -32,6 +32,7 @@ import { countNotReady } from './failed-checks.ts';
 import { createFailover } from './failover.ts';
 import type { Failover } from './failover.ts';
 import { taintNotReady, taintUnreachable } from './lifecycle.ts';
+import { stopsEvictions, toleratedSeconds } from './eviction-rules.ts';
 
 export { tolerates };
 
@@ -149,13 +150,9 @@ export function evictionDueMs(
 ): number | null {
   let due: number | null = null;
   for (const taint of taints) {
-    const matching = (pod.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, taint));
-    if (matching.length === 0) return nowWallMs;
-    const seconds = matching.flatMap(({ tolerationSeconds }) =>
-      tolerationSeconds === undefined ? [] : [tolerationSeconds],
-    );
-    if (seconds.length === 0) continue;
-    const shortest = Math.max(0, seconds.reduce((a, b) => Math.min(a, b)));
+    const shortest = toleratedSeconds(pod.spec.tolerations, taint);
+    if (shortest === null) return nowWallMs;
+    if (shortest === Infinity) continue;
     // A taint without its time is being stamped by the node's own controller.
     const until = Math.max(parseTime(taint.timeAdded) ?? nowWallMs, cameMs) + shortest * 1000;
     due = due === null ? until : Math.min(due, until);
@@ -163,9 +160,7 @@ export function evictionDueMs(
   return due;
 }
 
-/** Too many nodes are down for their pods to find a place elsewhere. */
 function isDisrupted(state: State): boolean {
   const nodes = list<Node>(state, resources.nodes);
-  const down = countNotReady(nodes);
-  return down === nodes.length || (down > 2 && down * 100 >= nodes.length * limits.disruptedNodesPercent);
+  return stopsEvictions(countNotReady(nodes), nodes.length);
 }

@@ -14,6 +14,7 @@ import { timingsOf } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { createBudgetGuard } from './budget-guard.ts';
 import type { BudgetGuard } from './budget-guard.ts';
+import { evictionBatchSize } from './eviction-rules.ts';
 import { areMostNodesDown, checkGraceSeconds } from './failed-checks.ts';
 import { peerIdAnnotation, readyStatus } from './lifecycle.ts';
 
@@ -56,8 +57,7 @@ export function createFailover(services: PeerServices): Failover {
     if (admitted.get(node.metadata.name) === outage) return 0;
     const leftMs = batchStartMs + timingsOf(state).evictionIntervalSeconds * 1000 - services.nowMs();
     if (leftMs <= 0) startBatch();
-    const share = Math.ceil((list(state, resources.nodes).length * failoverLimits.evictionBatchPercent) / 100);
-    if (batchSize >= Math.max(failoverLimits.evictionBatchNodesMin, share)) return leftMs;
+    if (batchSize >= evictionBatchSize(list(state, resources.nodes).length)) return leftMs;
     batchSize += 1;
     admitted.set(node.metadata.name, outage);
     return 0;

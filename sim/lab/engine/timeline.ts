@@ -2,6 +2,7 @@
 // after their toleration. Until then they are down at once if the node is off or cut off, and keep serving if only its
 // peer has stopped. The control plane is always available and takes no time.
 
+import { stopsEvictions, toleratedSeconds } from '../../../actors/leader/node/eviction-rules.ts';
 import { policyPlugin } from '../../../actors/leader/scheduler/profile.ts';
 import { filters } from '../../../actors/leader/scheduler/filters.ts';
 import { createFlapTracker } from '../../../actors/member/replication/flaps.ts';
@@ -9,8 +10,6 @@ import { Heap } from '../../../cluster/heap.ts';
 import { peerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
-import { tolerates } from '../../../cluster/objects/taints.ts';
-import type { Toleration } from '../../../cluster/objects/types.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { labLimits } from '../model/limits.ts';
@@ -392,7 +391,7 @@ export class Timeline {
     for (const slot of host.slots) {
       slot.listed = false;
       this.#refresh(slot, host);
-      this.#evictAfter(slot, host, tolerationMs(slot, seconds));
+      this.#evictAfter(slot, host, (ownSeconds(slot) ?? seconds) * 1000);
     }
   }
 
@@ -438,7 +437,7 @@ export class Timeline {
     }
     this.#deferred.delete(slot);
     const host = this.#host(slot.binding.node);
-    const isExplicit = ownTolerations(slot).length > 0;
+    const isExplicit = ownSeconds(slot) !== null;
     const waitMs = isExplicit || host.evictedIn === host.epoch ? 0 : this.#batchWaitMs(this.#nowMs);
     if (waitMs > 0) {
       this.#evictAfter(slot, host, waitMs);
@@ -459,8 +458,7 @@ export class Timeline {
   }
 }
 
-export const stopsEvictions = (down: number, all: number): boolean =>
-  down === all || (down > 2 && down * 100 >= all * limits.disruptedNodesPercent);
+export { stopsEvictions };
 
 const cutsOff = ({ action = 'kill' }: Outage): boolean => action === 'kill' || action === 'isolate';
 
@@ -471,14 +469,7 @@ function stop(slot: Slot): void {
   Object.assign(slot, { starting: null, started: false, listed: false });
 }
 
-const ownTolerations = ({ template }: Slot): readonly Toleration[] =>
-  (template.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, unreachable));
-
-function tolerationMs(slot: Slot, defaultSeconds: number): number {
-  const own = ownTolerations(slot);
-  if (own.length === 0) return defaultSeconds * 1000;
-  return Math.max(0, Math.min(...own.map(({ tolerationSeconds = Infinity }) => tolerationSeconds))) * 1000;
-}
+const ownSeconds = ({ template }: Slot): number | null => toleratedSeconds(template.spec.tolerations, unreachable);
 
 function timeUnitFor(durationMs: number): readonly [string, number] {
   if (durationMs > 72 * hourMs) return ['days', 24 * hourMs];

@@ -1,13 +1,17 @@
 // When the control plane notices dead nodes, and when it evicts their pods. Times are seconds since the failure.
 
+import {
+  evictionBatchSize,
+  isMostlyDown,
+  stopsEvictions,
+  toleratedSeconds,
+} from '../../../actors/leader/node/eviction-rules.ts';
 import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { gossipLimits } from '../../../cluster/limits/gossip.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
 import { isReplaceable } from '../../../cluster/objects/outages.ts';
 import { tolerates } from '../../../cluster/objects/taints.ts';
-import type { PodSpec, Toleration } from '../../../cluster/objects/types.ts';
 import { zoneOf } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import type { Snapshot } from '../copy/types.ts';
@@ -62,14 +66,11 @@ export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage 
     isPaused: (node) => !delays.has(node),
     evictedAt(member) {
       const delay = delays.get(member.pod.spec.nodeName ?? ''),
-        tolerated = toleratedSeconds(snapshot, member);
+        tolerated = staySeconds(snapshot, member);
       return delay === undefined || tolerated === Infinity || !hasQuorum ? null : detectedAt + delay + tolerated;
     },
   };
 }
-
-const isUnhealthy = (down: number, all: number): boolean =>
-  down > 2 && down * 100 >= all * limits.disruptedNodesPercent;
 
 /** How long each failed node waits for its turn. Nodes that never get one are left out. */
 function shoalDelays(
@@ -77,9 +78,8 @@ function shoalDelays(
   failed: readonly string[],
   dead: ReadonlySet<string>,
 ): Map<string, number> {
-  if (dead.size === nodes.length || isUnhealthy(dead.size, nodes.length)) return new Map();
-  const { evictionBatchNodesMin, evictionBatchPercent } = failoverLimits;
-  const size = Math.max(evictionBatchNodesMin, Math.ceil((nodes.length * evictionBatchPercent) / 100));
+  if (stopsEvictions(dead.size, nodes.length)) return new Map();
+  const size = evictionBatchSize(nodes.length);
   return new Map(failed.map((name, i) => [name, Math.floor(i / size) * timings.evictionIntervalSeconds]));
 }
 
@@ -96,7 +96,7 @@ function kubernetesDelays(
     [...zones.values()].flatMap((zone) => {
       const counted = zone.filter(counts),
         down = counted.filter(({ name }) => dead.has(name)).length;
-      const isPartlyDown = down < counted.length && isUnhealthy(down, counted.length);
+      const isPartlyDown = down < counted.length && isMostlyDown(down, counted.length);
       if (isPartlyDown && counted.length <= kubernetesDefaults.smallZoneNodesMax) return [];
       const interval = isPartlyDown ? kubernetesDefaults.slowEvictionSeconds : timings.evictionIntervalSeconds;
       return zone.filter(({ name }) => failed.includes(name)).map(({ name }, i) => [name, i * interval] as const);
@@ -104,19 +104,18 @@ function kubernetesDelays(
   );
 }
 
-const ofOutage = (spec: PodSpec | undefined): Toleration[] =>
-  (spec?.tolerations ?? []).filter((toleration) =>
-    tolerates(toleration, { key: taintUnreachable, effect: 'NoExecute' }),
-  );
+const unreachable = { key: taintUnreachable, effect: 'NoExecute' } as const;
 
-function toleratedSeconds({ platform, timings, overridesTolerations }: Snapshot, { pod, app }: Member): number {
-  const matching = ofOutage(pod.spec).map(({ tolerationSeconds = Infinity }) => Math.max(0, tolerationSeconds));
+function staySeconds({ platform, timings, overridesTolerations }: Snapshot, { pod, app }: Member): number {
+  const matching = (pod.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, unreachable));
   // Kubernetes goes by the first toleration that matches.
-  const own = matching.length === 0 ? 0 : Math.min(...(platform === 'shoal' ? matching : matching.slice(0, 1)));
+  const own = toleratedSeconds(platform === 'shoal' ? matching : matching.slice(0, 1), unreachable) ?? 0;
   const template = app.workload?.spec.template?.spec;
   const isDefault =
     own !== Infinity &&
-    (template === undefined ? own === limits.defaultTolerationSeconds : ofOutage(template).length === 0);
+    (template === undefined
+      ? own === limits.defaultTolerationSeconds
+      : toleratedSeconds(template.tolerations, unreachable) === null);
   if (!isDefault) return own;
   if (platform === 'kubernetes') return overridesTolerations ? timings.tolerationSeconds : own;
   if (!isReplaceable(pod)) return Math.max(timings.tolerationSeconds, limits.defaultTolerationSeconds);
