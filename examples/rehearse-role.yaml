@@ -10,7 +10,8 @@ rules:
   - apiGroups: ['']
     resources: [nodes, namespaces, pods, persistentvolumes, persistentvolumeclaims, limitranges, resourcequotas]
     verbs: [list]
-  - {apiGroups: [''], resources: [services, replicationcontrollers], verbs: [list]}
+  - {apiGroups: [''], resources: [services, serviceaccounts, replicationcontrollers], verbs: [list]}
+  - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list]}
   - {apiGroups: [apps], resources: [deployments, replicasets, statefulsets, daemonsets], verbs: [list]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
   - {apiGroups: [scheduling.k8s.io], resources: [priorityclasses], verbs: [list]}
@@ -20,7 +21,7 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     verbs: [list]
-  # With `list` on all ConfigMaps, dependencies are also inferred from them.
+  # With `list` on all ConfigMaps, dependencies are also inferred from them, and missing ones are noticed.
   - {apiGroups: [''], resources: [configmaps], resourceNames: [shoal-timings], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

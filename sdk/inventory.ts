@@ -33,9 +33,10 @@ const kindsByVersion = {
 
 /** A rehearsal goes on without these, and says what it can't judge then. */
 const optionalKindsByVersion = {
-  v1: ['Service', 'ConfigMap', 'ReplicationController'],
+  v1: ['Service', 'ConfigMap', 'ServiceAccount', 'ReplicationController'],
   'admissionregistration.k8s.io/v1': ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'],
+  'networking.k8s.io/v1': ['Ingress'],
   'node.k8s.io/v1': ['RuntimeClass'],
   'storage.k8s.io/v1': ['CSIDriver', 'CSINode'],
 };

@@ -1,6 +1,6 @@
 // What a rehearsal takes for granted, and what it can't judge at all.
 
-import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { at, textAt } from '../../cluster/objects/fields.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import { isReplicatedVolume } from '../../cluster/objects/replicated-class.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
@@ -12,6 +12,7 @@ import { patternOf } from '../scenario/runner/programs.ts';
 import { displayName } from '../scenario/runner/result.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { ownersAmong, workloadKinds } from './copy/owners.ts';
+import { prerequisitesOf } from './copy/prerequisites.ts';
 import { namespaceOf, ofKind, pathOf, shortPath } from './copy/types.ts';
 import { webhooksOf } from './model/webhooks.ts';
 import type { Settings, Snapshot } from './snapshot.ts';
@@ -79,7 +80,7 @@ export function assumptionsOf(
     ...(ofKind<PersistentVolume>(snapshot.objects.foundation, 'PersistentVolume').some(isReplicatedVolume)
       ? ['Every node can mount replicated volumes; `shoal doctor` checks that.']
       : []),
-    'Programs exit promptly on SIGTERM, and no autoscaler adds nodes.',
+    'Secrets and images still exist, programs exit promptly on SIGTERM, and no autoscaler adds nodes.',
   ];
 }
 
@@ -196,27 +197,11 @@ const podSpecsOf = (objects: readonly KubeObject[]): { namespace: string; spec: 
 /** The Secrets, ConfigMaps and claims that pods can't start without, and that the files lack. */
 function missingConfiguration(objects: readonly KubeObject[], specs: ReturnType<typeof podSpecsOf>): string[] {
   const known = new Set(objects.map(applicationId));
-  const paths = {
-    Secret: ['secret', 'secretRef', 'valueFrom.secretKeyRef'],
-    ConfigMap: ['configMap', 'configMapRef', 'valueFrom.configMapKeyRef'],
-    PersistentVolumeClaim: ['persistentVolumeClaim'],
-  };
-  return specs.flatMap(({ namespace, spec: { volumes = [], initContainers = [], containers } }) => {
-    const users = [
-      ...volumes.flatMap((volume) => [volume, ...listAt(volume, 'projected.sources')]),
-      ...[...initContainers, ...containers].flatMap(({ env = [], envFrom = [] }) => [...env, ...envFrom]),
-    ];
-    return Object.entries(paths).flatMap(([kind, own]) =>
-      own
-        .flatMap((path) => users.map((user) => at(user, path)))
-        .filter((reference) => reference !== undefined && at(reference, 'optional') !== true)
-        .map(
-          (reference) => textAt(reference, 'name') || textAt(reference, 'secretName') || textAt(reference, 'claimName'),
-        )
-        .filter((name) => name !== 'kube-root-ca.crt' && !known.has(`${namespace}/${kind}/${name}`))
-        .map((name) => `${kind} ${displayName({ namespace, name })}`),
-    );
-  });
+  return specs.flatMap(({ namespace, spec }) =>
+    prerequisitesOf(spec)
+      .filter(({ kind, name }) => kind !== 'ServiceAccount' && !known.has(`${namespace}/${kind}/${name}`))
+      .map(({ kind, name }) => `${kind} ${displayName({ namespace, name })}`),
+  );
 }
 
 export function unusedImageRules({ images, locate }: Scenario, objects: readonly KubeObject[]): string[] {

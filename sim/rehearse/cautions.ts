@@ -1,13 +1,14 @@
 // What to know before acting on a rehearsal: advice that can't be given as a patch, or that no trial shows.
 
+import { needsAnnotation } from './copy/applications.ts';
 import { localDataAnnotation } from './copy/local-data.ts';
 import { impactsOn, isWeakness } from './report.ts';
 import type { Findings } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
 export function cautionsOf({ traits, platform }: Snapshot, { applications, trials }: Findings): string[] {
-  return applications.flatMap(({ id, name, replicas, autoscaler }) => {
-    const { localData = [], isStateful = false } = traits[id] ?? {};
+  return applications.flatMap(({ id, name, replicas, autoscaler, needs }) => {
+    const { localData = [], isStateful = false, controller, tie, writesAlone, lacks } = traits[id] ?? {};
     const data = localData.find(({ isCertain }) => isCertain) ?? localData[0];
     const weaknesses = impactsOn(id, trials).filter(
       ({ outcome }) => isWeakness(outcome) && outcome.obstacle !== 'dependency',
@@ -33,6 +34,23 @@ export function cautionsOf({ traits, platform }: Snapshot, { applications, trial
         `${name} holds data. A second replica helps only if the program itself replicates to it.${onShoal}`,
       );
     }
+    if (weaknesses.length > 0 && cautions.length === 0) {
+      if (tie !== undefined) cautions.push(`${name} gets no fix, because another node may lack ${tie}.`);
+      else if (writesAlone !== undefined) {
+        cautions.push(
+          `${name} gets no patch, because a second pod, even during a rollout, would also write to its volume ${writesAlone}.`,
+        );
+      } else if (
+        (isStateful || controller === 'ordinals') &&
+        needs?.source === 'budget' &&
+        needs.replicas >= replicas
+      ) {
+        cautions.push(
+          `${name} has a budget that spares no replica. If it can lose one, say so with ${needsAnnotation}.`,
+        );
+      }
+    }
+    if (lacks !== undefined) cautions.push(`No new pod of ${name} can start: ${lacks}.`);
     if (autoscaler !== undefined && autoscaler.min < replicas) {
       cautions.push(
         `${name} is rehearsed with ${replicas} replicas, but its autoscaler may go down to ${autoscaler.min}.`,

@@ -9,12 +9,14 @@ import type { Json } from '../../cluster/objects/json.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
+import { loadPolicy } from '../world/policy/load.ts';
 import { applicationId } from '../scenario/runner/applications.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { controlPlaneOf, spreadVoters } from './copy/membership.ts';
-import { ownersAmong } from './copy/owners.ts';
+import { populate } from './model/populate.ts';
+import { rollOut } from './model/rollout.ts';
+import type { RolledOut } from './model/rollout.ts';
 import type { Snapshot } from './snapshot.ts';
-import { completed } from './sources.ts';
 import { asReplicated } from './volume-fixes.ts';
 
 export interface Fix {
@@ -36,10 +38,12 @@ interface Patch {
 
 export const quorumId = 'quorum';
 
-/** A changed template rolls out: its pods are placed anew. */
-export async function applyFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<Snapshot> {
-  const { objects, platform, down } = snapshot,
-    ownerOf = ownersAmong(objects.workloads);
+export const applyFixes = async (snapshot: Snapshot, fixes: readonly Fix[]): Promise<Snapshot> =>
+  (await rehearseFixes(snapshot, fixes)).snapshot;
+
+/** Adds the nodes, rolls out the changed templates, and places the pods that are missing then. */
+export async function rehearseFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<RolledOut> {
+  const { objects, platform, down } = snapshot;
   const nodes = [
     ...new Map(
       [...snapshot.nodes, ...fixes.flatMap((fix) => fix.nodes ?? [])].map((node) => [node.name, node]),
@@ -81,14 +85,19 @@ export async function applyFixes(snapshot: Snapshot, fixes: readonly Fix[]): Pro
           ? asReplicated(object as PersistentVolume)
           : object,
       ),
-      pods: objects.pods.filter((pod) => !rolled.has(ownerOf(pod).id)),
-      workloads: objects.workloads
-        .filter((each) => ownerOf(each).workload === each || !rolled.has(ownerOf(each).id))
-        .map(patched),
+      workloads: objects.workloads.map(patched),
       limits: objects.limits.map(patched),
     },
   };
-  return (await completed(changed, new Set([...rolled, ...scales.keys(), ...daemons.map(applicationId)]))).snapshot;
+  const { policy, close } = await loadPolicy(snapshot.scheduler, snapshot.baseDir);
+  try {
+    const { snapshot: updated, troubles } =
+      rolled.size === 0 ? { snapshot: changed, troubles: new Map() } : rollOut(changed, policy, rolled);
+    const fresh = new Set([...rolled, ...scales.keys(), ...daemons.map(applicationId)]);
+    return { snapshot: populate(updated, policy, fresh).snapshot, troubles };
+  } finally {
+    close();
+  }
 }
 
 function withPatch<T extends KubeObject>(object: T, { spec }: Patch): T {

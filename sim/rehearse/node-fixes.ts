@@ -11,7 +11,7 @@ import { quorumId } from './fix.ts';
 import type { Fix } from './fix.ts';
 import type { Failure, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
-import { unpin } from './workload-fixes.ts';
+import { mayMove, unpin } from './workload-fixes.ts';
 import type { Weakness } from './workload-fixes.ts';
 
 export function quorumFixes(snapshot: Snapshot, trials: readonly Trial[]): Fix[] {
@@ -54,7 +54,8 @@ export function capacityFixes(snapshot: Snapshot, weaknesses: readonly Weakness[
   const shortages = weaknesses.flatMap((weakness) =>
     weakness.impacts
       .filter(
-        ({ outcome: { obstacle } }) => obstacle === 'room' || (obstacle === 'pinned' && unpin(weakness).length === 0),
+        ({ outcome: { obstacle } }) =>
+          obstacle === 'room' || (obstacle === 'pinned' && mayMove(weakness) && unpin(weakness).length === 0),
       )
       .map(({ trial: { failure }, outcome }) => {
         const pods = weakness.ready - (outcome.timeline.at(-1)?.ready ?? 0);

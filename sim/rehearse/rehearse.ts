@@ -15,6 +15,7 @@ import { namespaceOf } from './copy/types.ts';
 import { commandOf } from './fix.ts';
 import { createPool } from './pool.ts';
 import { findRemedy } from './remedy.ts';
+import type { Attempt } from './remedy.ts';
 import { hasWeakness, isAlreadyDown, isSurvived } from './report.ts';
 import type { Findings, Rehearsal } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -82,15 +83,15 @@ export async function rehearse(
   }
 
   try {
-    const original = { fixes: [], snapshot, findings: await examine(snapshot) };
-    const { fixes, findings } = options.fixes === false ? original : await findRemedy(original, examine);
+    const original: Attempt = { fixes: [], snapshot, findings: await examine(snapshot) };
+    const { fixes, findings, withheld = [] } = options.fixes === false ? original : await findRemedy(original, examine);
     return {
       ...original.findings,
       platform: snapshot.platform,
       voters: snapshot.voters,
       ...(namespaces.length > 0 && { namespaces }),
       assumptions,
-      cautions: cautionsOf(snapshot, original.findings),
+      cautions: [...cautionsOf(snapshot, original.findings), ...withheld],
       fixes: fixes.map((fix) => ({ description: fix.description, command: commandOf(fix) })),
       afterFixes: fixes.length === 0 ? null : findings,
     };

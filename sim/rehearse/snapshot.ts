@@ -120,7 +120,7 @@ export function takeSnapshot(
       pods: pods.map(redact),
       workloads: workloads.map(redact),
       limits: copies('LimitRange', 'ResourceQuota', 'PodDisruptionBudget'),
-      routing: copies('Service', 'MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'),
+      routing: copies('Service', 'Ingress', 'MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'),
     },
   };
 }

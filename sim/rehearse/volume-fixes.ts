@@ -26,6 +26,7 @@ export function volumeFixes({ platform, objects, nodes, down }: Snapshot, weakne
     platform !== 'shoal' ||
     !isTied ||
     localData.length > 0 ||
+    (weakness.tie ?? weakness.lacks) !== undefined ||
     nodes.length - down.length < replicatedLimits.copiesDefault
   )
     return [];

@@ -1,12 +1,13 @@
 // Proposes changes to workloads and budgets for the weaknesses that trials found.
 
-import { textAt } from '../../cluster/objects/fields.ts';
+import { numberAt, textAt } from '../../cluster/objects/fields.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type { PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
 import type { Workload } from '../scenario/runner/applications.ts';
 import type { Budget } from '../scenario/runner/measure.ts';
-import { hostnameLabel, zoneLabel, zoneOf } from '../scenario/nodes.ts';
+import { hostnameLabel, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';
+import { usesNodeAddress } from './copy/ties.ts';
 import { ofKind } from './copy/types.ts';
 import type { Traits } from './copy/types.ts';
 import type { Fix } from './fix.ts';
@@ -29,9 +30,18 @@ export function workloadFixes(snapshot: Snapshot, weakness: Weakness): Fix[] {
   ];
 }
 
-/** A rollout or an eviction would erase what its pods keep locally, and an operator would undo a patch. */
-const mayChange = ({ localData = [], workload }: Weakness): boolean =>
-  localData.length === 0 && controllerOf(workload) === null;
+/**
+ * A new pod might lack the old one's data or device, or write beside it, or never start. An operator would undo a
+ * patch.
+ */
+const mayChange = ({ localData = [], tie, writesAlone, lacks, workload }: Weakness): boolean =>
+  localData.length === 0 && (tie ?? writesAlone ?? lacks) === undefined && controllerOf(workload) === null;
+
+/** Whether another node would do as well as its own. */
+export const mayMove = ({ localData = [], tie, workload }: Weakness): boolean =>
+  !localData.some(({ staysOnNode }) => staysOnNode) &&
+  tie === undefined &&
+  !(workload.spec.template !== undefined && usesNodeAddress(workload.spec.template.spec));
 
 const patching = ({ id, workload }: Weakness, description: string, spec: object): Fix[] => [
   { description, helps: [id], patch: { target: workload, spec } },
@@ -45,8 +55,10 @@ const outagesOf = ({ impacts, ready, needs }: Weakness): Impact[] =>
       outcome.timeline.some((sample) => sample.ready < Math.min(ready, needs?.replicas ?? 1)),
   );
 
+const isPinned = ({ impacts }: Weakness): boolean => impacts.some(({ outcome }) => outcome.obstacle === 'pinned');
+
 export function unpin(weakness: Weakness): Fix[] {
-  if (!mayChange(weakness) || !weakness.impacts.some(({ outcome }) => outcome.obstacle === 'pinned')) return [];
+  if (!mayChange(weakness) || !mayMove(weakness) || !isPinned(weakness)) return [];
   const { nodeName, nodeSelector = {} } = weakness.workload.spec.template?.spec ?? {};
   const remove = (what: string, spec: object): Fix[] =>
     patching(weakness, `Remove ${what} from ${weakness.name}`, { template: { spec } });
@@ -63,6 +75,7 @@ function scaleUp(snapshot: Snapshot, weakness: Weakness): Fix[] {
     outages = outagesOf(weakness);
   const replicas = (needs?.replicas ?? 1) + (outages.some(({ trial }) => trial.failure.kind === 'pair') ? 2 : 1);
   if (outages.length === 0 || weakness.replicas >= replicas || !mayRunTwice(snapshot, weakness)) return [];
+  if (isPinned(weakness) && !mayMove(weakness)) return [];
   if (autoscaler === undefined) return patching(weakness, `Run ${replicas} replicas of ${name}`, { replicas });
   if (autoscaler.kind !== 'HorizontalPodAutoscaler') return [];
   const target = {
@@ -99,13 +112,20 @@ function mayRunTwice({ objects }: Snapshot, { workload, isStateful }: Weakness):
   );
 }
 
+/** Whether the failure takes more replicas than it would if they were spread evenly. */
+function isCrowded({ nodes }: Snapshot, { ready }: Weakness, { trial: { failure }, outcome }: Impact): boolean {
+  const lost = ready - Math.min(...outcome.timeline.map((sample) => sample.ready));
+  if (failure.kind === 'zone') return lost > Math.ceil(ready / zonesOf(nodes).length);
+  return lost > Math.ceil(ready / nodes.length) * failure.nodes.length;
+}
+
 /** A single replica is only scaled up at first, because the scheduler usually spreads new ones by itself. */
 function spread(snapshot: Snapshot, weakness: Weakness): Fix[] {
   const {
     kind,
     spec: { selector, template },
   } = weakness.workload;
-  const outages = outagesOf(weakness);
+  const outages = outagesOf(weakness).filter((outage) => isCrowded(snapshot, weakness, outage));
   if (
     outages.length === 0 ||
     weakness.replicas < 2 ||
@@ -133,15 +153,20 @@ function spread(snapshot: Snapshot, weakness: Weakness): Fix[] {
 }
 
 function relaxBudgets({ objects }: Snapshot, weakness: Weakness): Fix[] {
-  const { id, name, workload, impacts, isStateful } = weakness;
-  // One of two members is no majority.
-  const spareFrom = isStateful ? 3 : 2;
-  if (!impacts.some(({ outcome }) => outcome.obstacle === 'budget') || weakness.replicas < spareFrom) return [];
+  const { id, name, workload, impacts, isStateful, needs, replicas } = weakness;
+  // A budget may be all that says how many members a database needs.
+  const hasSpare =
+    needs?.source === 'annotation'
+      ? needs.replicas < replicas
+      : replicas > 1 && !isStateful && workload.kind !== 'StatefulSet';
+  if (!hasSpare || !impacts.some(({ outcome }) => outcome.obstacle === 'budget')) return [];
   const budgets = objects.limits.filter(({ kind }) => kind === 'PodDisruptionBudget') as unknown as Budget[];
   return budgets
     .filter(
       ({ metadata, spec }) =>
         metadata.namespace === workload.metadata.namespace &&
+        // A number states a need, which only another replica meets.
+        (needs?.source === 'annotation' || numberAt(spec, 'minAvailable') === undefined) &&
         matchesSelector(spec.selector, workload.spec.template?.metadata?.labels),
     )
     .map((target) => ({

@@ -38,7 +38,7 @@ for (const [name, why, fix] of [
 }
 
 test('a pinned single replica and a strict budget are fixed together', async () => {
-  const manifests = [workload('solo', 1, on('node-2')), workload('web', 2), budget('web', { minAvailable: 2 })];
+  const manifests = [workload('solo', 1, on('node-2')), workload('web', 2), budget('web', { maxUnavailable: 0 })];
   const { fixes, afterFixes } = await rehearse({ nodes: [{ count: 3 }], manifests });
   const commands = fixes.map(({ command }) => command).join('\n');
   assert.match(commands, `kubectl -n default patch deployment/solo -p '{"spec":{"replicas":2}}'`);

@@ -9,10 +9,12 @@ import type { RehearsedApplication, Startup } from '../../../sdk/rehearsal.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
 import { displayName } from '../../scenario/runner/result.ts';
 import { dependencyFinder, dependsOnAnnotation } from './dependencies.ts';
-import { localDataAnnotation, localDataOf, runsDatabase } from './local-data.ts';
-import { isStaticPod, ownersAmong } from './owners.ts';
+import { localDataAnnotation, localDataOf, runsDatabase, runsQuorum } from './local-data.ts';
+import { isStaticPod, makersAmong, ownersAmong } from './owners.ts';
 import type { Owner } from './owners.ts';
 import { stopSecondsOf } from './pod-times.ts';
+import { lackFinder } from './prerequisites.ts';
+import { tieOf, writtenVolumeOf } from './ties.ts';
 import { ofKind, pathOf } from './types.ts';
 import type { Traits } from './types.ts';
 
@@ -47,6 +49,8 @@ const inlineDisks = [
 export function describeApplications({ objects, workloads, pods, startupOf }: Subjects): Described[] {
   const ownerOf = ownersAmong(workloads),
     findDependencies = dependencyFinder(objects);
+  const findLack = lackFinder(objects);
+  const makerOf = makersAmong(workloads);
   const autoscalers = autoscalersOf(objects),
     volumes = volumesByClaim(objects);
   const managed = pods.filter((pod) => !isStaticPod(pod));
@@ -87,8 +91,16 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
           needs: { replicas: needed === 'majority' ? quorum(replicas) : Number(needed), source: 'annotation' },
         }),
     };
+    // During a rollout, each ReplicaSet replaces its own pods.
+    const makers = new Set(own.filter(isReady).map(makerOf));
+    const next = [...makers].map((maker) => maker?.spec.template?.spec ?? spec);
+    const tie = controller === 'daemon' || controller === 'none' ? undefined : tieOf(spec, keeping === 'disposable');
     const traits: Traits = {
       controller,
+      tie,
+      lacks: (next.length > 0 ? next : [spec]).map((each) => findLack(namespace, each)).find(Boolean),
+      writesAlone: replicas === 1 ? writtenVolumeOf(spec) : undefined,
+      hasQuorum: replicas > 1 && controller !== 'replicas' && runsQuorum(spec),
       localData: keepsNothing ? [] : localDataOf(spec, keeping, (claim) => volumes.get(`${namespace}/${claim}`)),
       isStateful: runsDatabase(spec) || listAt(workload, 'spec.volumeClaimTemplates').length > 0,
       doubts: [

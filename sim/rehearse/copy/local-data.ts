@@ -39,6 +39,8 @@ const databases = new RegExp(
 );
 /** Used as caches as often as for data. */
 const stores = /^(redis(-stack.*)?|valkey|keydb)$/;
+const quorumPrograms =
+  /^(etcd|(cp-)?zookeeper|(cp-)?kafka|redpanda|rabbitmq|nats|consul|vault|openbao|cockroach|yugabyte|mongo(db)?(-community-server)?|elasticsearch|opensearch|cassandra|scylla|minio|.*galera|percona-xtradb-cluster|clickhouse-keeper|redis-(sentinel|cluster)|pd|tikv)$/;
 const dataWord =
   /^(.*data|datadir|db|database|storage|store|state|uploads?|media|repos?|backups?|wal|persistence|postgres(ql)?|mysql)$/;
 const scratchWord = new RegExp(
@@ -79,6 +81,15 @@ const wordsOf = (text: string): string[] => text.toLowerCase().split(/[^a-z]+/);
 export const runsDatabase = (spec: PodSpec): boolean =>
   spec.containers.map(programOf).some((program) => databases.test(program) || stores.test(program));
 
+export const runsQuorum = (spec: PodSpec): boolean =>
+  spec.containers.map(programOf).some((program) => quorumPrograms.test(program));
+
+/** Paths of the system itself, which say nothing about a particular node. */
+export const isOnEveryNode = (path: string): boolean =>
+  /^\/($|(proc|sys|run|tmp|dev\/shm|var\/(run|log|tmp|cache)|(usr\/)?lib\/modules|var\/lib\/(kubelet|docker|containerd)|(etc|opt)\/cni|etc\/(localtime|timezone|machine-id|ssl|pki)|usr\/share)(\/|$))/.test(
+    path,
+  );
+
 export function localDataOf(
   spec: PodSpec,
   declared: string | undefined,
@@ -101,7 +112,12 @@ export function localDataOf(
       const type = ['emptyDir', 'ephemeral', 'hostPath'].find((each) => at(volume, each) !== undefined);
       if (type === undefined) return [];
       const words = wordsOf(`${mount.name} ${mount.mountPath} ${volume?.hostPath?.path ?? ''}`);
-      const isScratch = words.some((word) => scratchWord.test(word));
+      // Someone chose a directory on the host so that it would last, whatever it is called.
+      const hostPath = volume?.hostPath?.path;
+      const isScratch =
+        hostPath === undefined
+          ? words.some((word) => scratchWord.test(word))
+          : isOnEveryNode(hostPath) || hostPath.startsWith('/dev');
       const isData = words.some((word) => dataWord.test(word)) || (isDatabase && !persists);
       if (
         declared !== 'important' &&
@@ -132,4 +148,5 @@ const transientTypes = [
   'image',
 ];
 
-const isPersistent = (volume: object): boolean => Object.keys(volume).some((type) => !transientTypes.includes(type));
+export const isPersistent = (volume: object): boolean =>
+  Object.keys(volume).some((type) => !transientTypes.includes(type));

@@ -57,3 +57,14 @@ export function ownersAmong(workloads: readonly Workload[]): (object: KubeObject
     );
   };
 }
+
+/** Returns a function that finds the workload from whose template a pod's replacement would be made. */
+export function makersAmong(workloads: readonly Workload[]): (pod: Pod) => Workload | undefined {
+  const byId = new Map(workloads.map((workload) => [applicationId(workload), workload]));
+  const ownerOf = ownersAmong(workloads);
+  return (pod) => {
+    const reference = controllerOf(pod);
+    const { workload, namespace } = ownerOf(pod);
+    return workload && (byId.get(`${namespace}/${reference?.kind}/${reference?.name}`) ?? workload);
+  };
+}

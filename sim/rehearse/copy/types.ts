@@ -30,7 +30,7 @@ export interface Snapshot extends ClusterSpec {
     readonly workloads: readonly Workload[];
     /** Limit ranges, quotas and disruption budgets. */
     readonly limits: readonly KubeObject[];
-    /** Services and webhook configurations. */
+    /** Services, Ingresses and webhook configurations. */
     readonly routing: readonly KubeObject[];
   };
 }
@@ -45,6 +45,16 @@ export interface Traits {
   readonly isStateful: boolean;
   /** Why it can't be told what becomes of a pod that it loses. */
   readonly doubts: readonly string[];
+  /** Why no new pod would start: `its ConfigMap web doesn't exist`. */
+  readonly lacks?: string | undefined;
+  /** What another node may not have: `the device /dev/ttyUSB0`. */
+  readonly tie?: string | undefined;
+  /** A volume that its only replica writes to, and that a second pod might corrupt. */
+  readonly writesAlone?: string | undefined;
+  /** It runs a program whose members need a quorum among themselves. */
+  readonly hasQuorum?: boolean;
+  /** Set if it is no workload but this Service, as `namespace/name`. */
+  readonly service?: string;
 }
 
 /** Files that don't follow a pod to its replacement. */

@@ -26,6 +26,7 @@ export class Health {
   readonly #endpoints = new Map<string, Map<App, number>>();
   readonly #healthyBefore: ReadonlyMap<Budget, number>;
   readonly #dependents: readonly App[];
+  readonly #openServices: readonly App[];
   /** The applications that have lost a pod, with the budgets and Services that had it. */
   readonly #touched = new Map<App, { readonly budgets: Set<Budget>; isServed: boolean }>();
   #conditions: Map<App, Condition> | null = null;
@@ -34,6 +35,7 @@ export class Health {
     this.#model = model;
     for (const member of model.members) if (isReady(member.pod)) this.count(member, 1);
     this.#healthyBefore = new Map(this.#healthy);
+    this.#openServices = model.apps.filter(({ service }) => service !== undefined);
     this.#dependents = model.apps.filter(({ dependsOn = [], ready }) => dependsOn.length > 0 && ready > 0);
   }
 
@@ -65,7 +67,7 @@ export class Health {
   record(at: number): void {
     const conditions = this.#current();
     for (const app of new Set([...this.readings.keys(), ...conditions.keys()])) {
-      const ready = this.#ready.get(app) ?? 0,
+      const ready = app.service === undefined ? (this.#ready.get(app) ?? 0) : this.#endpointCount(app.service),
         condition = conditions.get(app) ?? up;
       const readings = this.readings.get(app) ?? [],
         last = readings.at(-1);
@@ -90,7 +92,14 @@ export class Health {
         }
       }
     }
+    for (const app of this.#openServices) {
+      if (this.#levelOf(app.service ?? '', conditions) === 'down') conditions.set(app, { level: 'down' });
+    }
     return (this.#conditions = conditions);
+  }
+
+  #endpointCount(service: string): number {
+    return [...(this.#endpoints.get(service)?.values() ?? [])].reduce((sum, count) => sum + count, 0);
   }
 
   #ownCondition(app: App): Condition {

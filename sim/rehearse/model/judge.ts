@@ -34,6 +34,7 @@ export function judge(run: Run): Record<string, Outcome> {
 function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome | null {
   const readings = run.health.readings.get(app) ?? [],
     lines = linesOf(run, app);
+  if (app.service !== undefined) return serviceOutcome(run, app, readings);
   const isDaemon = app.controller === 'daemon';
   if (isDaemon && readings.every(({ level }) => level === 'up')) return null;
   const downSeconds = duration(readings, ({ level }) => level === 'down');
@@ -71,10 +72,32 @@ function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome 
     ...(doubts.length > 0 && { unknown: true }),
     obstacle: findings.find(([obstacle]) => obstacle !== 'dependency' || degradedSeconds === null)?.[0] ?? null,
     why: why.filter((part) => part !== null).join('; '),
-    timeline: [
-      { at: 0, ready: app.ready, desired: app.replicas },
-      ...readings.map(({ at, ready, desired }) => ({ at, ready, desired })),
-    ],
+    timeline: timelineOf(app, readings),
+  };
+}
+
+const timelineOf = (app: App, readings: readonly Reading[]): Outcome['timeline'] => [
+  { at: 0, ready: app.ready, desired: app.replicas },
+  ...readings.map(({ at, ready, desired }) => ({ at, ready, desired })),
+];
+
+/** If a program moves the Service's labels, the outage may be much shorter than the pod's. */
+function serviceOutcome({ model }: Run, app: App, readings: readonly Reading[]): Outcome {
+  const seconds = duration(readings, ({ level }) => level === 'down');
+  const pods = model.members
+    .filter(({ services }) => services.includes(app.service ?? ''))
+    .map(({ pod }) => pod.metadata.name);
+  const isUnknown = app.doubts.length > 0;
+  return {
+    downSeconds: isUnknown ? 0 : seconds,
+    degradedSeconds: seconds,
+    ...(isUnknown && { unknown: true }),
+    obstacle: 'dependency',
+    why: [
+      `it is open to the outside, and selects only ${pods.slice(0, 3).join(', ')}${pods.length > 3 ? ' and others' : ''}`,
+      ...app.doubts,
+    ].join('; '),
+    timeline: timelineOf(app, readings),
   };
 }
 
@@ -142,6 +165,9 @@ function exposure({ failure, outage }: Run, { before, lost }: Lines): string | n
   return `${hit.length} of ${before.length} replicas ${hit.length === 1 ? 'is' : 'are'} ${where}`;
 }
 
+const hasLeft = ({ pod, origin }: Replica): boolean =>
+  pod.spec.nodeName !== undefined && pod.spec.nodeName !== origin.pod.spec.nodeName;
+
 /** An application that states its need, and keeps it, is taken to hold its data on more than one replica. */
 function dataFate(
   run: Run,
@@ -149,8 +175,6 @@ function dataFate(
   { before, lost }: Lines,
   keptItsNeed: boolean,
 ): { loss: string | null; doubts: string[] } {
-  const hasLeft = ({ pod, origin }: Replica): boolean =>
-    pod.spec.nodeName !== undefined && pod.spec.nodeName !== origin.pod.spec.nodeName;
   // A fenced pod that merely stops keeps its files.
   const ended = lost.filter((replica) => run.outage.hasQuorum || replica.phase === 'lost');
   const gone = app.localData.filter(({ staysOnNode }) => (staysOnNode ? ended.some(hasLeft) : ended.length > 0));
@@ -182,7 +206,10 @@ function doubtsOf(run: Run, app: App, { lost }: Lines, stayedUp: boolean): strin
     );
   return [
     ...app.doubts,
-    ...(app.controller === 'operator' && app.needs === undefined && stayedUp
+    ...(app.tie !== undefined && app.localData.length === 0 && lost.some(hasLeft)
+      ? [`its new node may lack ${app.tie}`]
+      : []),
+    ...((app.controller === 'operator' || app.hasQuorum === true) && app.needs === undefined && stayedUp
       ? [`nothing says how many pods it needs: give it a disruption budget or ${needsAnnotation}`]
       : []),
     ...(mayReturn ? ['it tolerates the taints of a dead node, so a replacement may be placed there'] : []),

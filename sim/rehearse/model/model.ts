@@ -1,18 +1,20 @@
 // A snapshot, indexed once for all of its trials.
 
+import type { ReconcileContext } from '../../../actors/leader/controllers/controller.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
 import { matchesLabels } from '../../../cluster/objects/selector.ts';
 import type { Pod, Service } from '../../../cluster/objects/types.ts';
 import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
-import { ownersAmong } from '../copy/owners.ts';
+import { makersAmong, ownersAmong } from '../copy/owners.ts';
 import { ofKind, pathOf } from '../copy/types.ts';
 import type { Snapshot, Traits } from '../copy/types.ts';
 import { createAdmission } from './admission.ts';
 import type { Admit } from './admission.ts';
 import { budgetsOf, covers } from './budgets.ts';
 import type { Budget } from './budgets.ts';
+import { replacementOf } from './new-pods.ts';
 import { Placer } from './placer.ts';
 import { attachmentCheck } from './volumes.ts';
 import { applies, webhooksOf } from './webhooks.ts';
@@ -47,6 +49,7 @@ export interface Model {
   /** The claim whose disk keeps the pod from starting. */
   attachedElsewhere(pod: Pod): string | undefined;
   select(pod: Pod): Selection;
+  replace(pod: Pod, context: ReconcileContext): Pod;
 }
 
 export function createModel(snapshot: Snapshot, policy: SchedulingPolicy): Model {
@@ -73,6 +76,8 @@ export function createModel(snapshot: Snapshot, policy: SchedulingPolicy): Model
       service !== null &&
       (known.has(service) ? known.get(service)?.spec.selector !== undefined : snapshot.complete.includes('Service')),
   );
+  const makerOf = makersAmong(workloads);
+  const mayBeMutated = ofKind(routing, 'MutatingWebhookConfiguration').length > 0;
   const selections = new Map<string, Selection>();
 
   function select(pod: Pod): Selection {
@@ -96,6 +101,7 @@ export function createModel(snapshot: Snapshot, policy: SchedulingPolicy): Model
     placer,
     members,
     select,
+    replace: (pod, context) => replacementOf(pod, makerOf(pod), context, mayBeMutated),
     apps: [...apps.values()],
     served: new Set(members.filter(({ pod }) => isReady(pod)).flatMap((member) => member.services)),
     admit: createAdmission(snapshot),

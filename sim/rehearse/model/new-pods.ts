@@ -3,8 +3,10 @@
 import type { ReconcileContext } from '../../../actors/leader/controllers/controller.ts';
 import { podFromTemplate } from '../../../actors/leader/controllers/pod-template.ts';
 import { newStatefulPod, ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import type { Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
+import { compareQuantities } from '../../../cluster/objects/quantity.ts';
+import type { Container, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { revisionLabel } from '../../../cluster/objects/workloads.ts';
 import type { StatefulSet } from '../../../cluster/objects/workloads.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
@@ -17,10 +19,15 @@ export function namingContext(prefix: string): ReconcileContext {
 }
 
 /**
- * A copy of the pod, since that has what webhooks added to the template. Only a StatefulSet whose template has
- * changed since makes a different one.
+ * The pod that the workload's template gives, plus what webhooks have evidently added to the old pod. With
+ * `mayBeMutated`, a webhook may also be what raised the old pod's requests.
  */
-export function replacementOf(pod: Pod, workload: Workload | undefined, context: ReconcileContext): Pod {
+export function replacementOf(
+  pod: Pod,
+  workload: Workload | undefined,
+  context: ReconcileContext,
+  mayBeMutated = false,
+): Pod {
   const isStateful = workload?.kind === 'StatefulSet',
     latest = textAt(workload, 'status.updateRevision');
   if (isStateful && latest !== '' && pod.metadata.labels?.[revisionLabel] !== latest) {
@@ -29,13 +36,47 @@ export function replacementOf(pod: Pod, workload: Workload | undefined, context:
   }
   const { deletionTimestamp, ...metadata } = pod.metadata,
     { nodeName, ...spec } = pod.spec;
-  const pinned = workload?.spec.template?.spec.nodeName;
+  const template = workload?.spec.template?.spec;
   const name = isStateful ? metadata.name : `${metadata.generateName ?? `${metadata.name}-`}${context.suffix()}`;
   return {
     ...pod,
     metadata: { ...metadata, name, uid: context.newUid() },
-    spec: { ...spec, ...(pinned && { nodeName: pinned }) },
+    spec: template === undefined ? spec : fromTemplate(template, spec, mayBeMutated),
     status: { phase: 'Pending' },
+  };
+}
+
+function fromTemplate(template: PodSpec, old: PodSpec, mayBeMutated: boolean): PodSpec {
+  const added = <T extends { readonly name: string }>(given: readonly T[] = [], had: readonly T[] = []): T[] =>
+    had.filter(({ name }) => given.every((each) => each.name !== name));
+  const containers = (given: readonly Container[] = [], had: readonly Container[] = []): Container[] => [
+    ...given.map((container) => {
+      const before = had.find(({ name }) => name === container.name);
+      // In a pod, a limit without a request stands for both.
+      const requests = { ...container.resources?.limits, ...container.resources?.requests };
+      const isRaised = Object.entries(before?.resources?.requests ?? {}).some(
+        ([name, amount]) => (compareQuantities(amount, requests[name] ?? '0') ?? 0) > 0,
+      );
+      if (before !== undefined && mayBeMutated && isRaised) return before;
+      return { ...before, ...container, resources: { ...container.resources, requests } };
+    }),
+    ...added(given, had),
+  ];
+  const tolerations = (template.tolerations ?? []).filter(
+    (one) => !old.tolerations?.some((had) => sameContent(one, had)),
+  );
+  return {
+    ...old,
+    ...template,
+    containers: containers(template.containers, old.containers),
+    initContainers: containers(template.initContainers, old.initContainers),
+    // A StatefulSet's claims take the place of its template's volumes.
+    volumes: [...(old.volumes ?? []), ...added(old.volumes, template.volumes)],
+    tolerations: [...tolerations, ...(old.tolerations ?? [])],
+    nodeSelector: { ...old.nodeSelector, ...template.nodeSelector },
+    // Admission completes these two with the values of `matchLabelKeys`.
+    ...(old.affinity && { affinity: old.affinity }),
+    ...(old.topologySpreadConstraints && { topologySpreadConstraints: old.topologySpreadConstraints }),
   };
 }
 

@@ -53,6 +53,8 @@ export function holdFinding(hold: Hold): Finding {
     }
     case 'admission':
       return ['admission', `a new pod is refused: ${hold.detail}`];
+    case 'lack':
+      return ['admission', `a new pod can't start: ${hold.detail}`];
     case 'quota':
       return ['admission', hold.detail];
     case 'copies':
@@ -86,7 +88,7 @@ function barePod({ app }: Case): Finding | null {
 }
 
 function refused(subject: Case): Finding | null {
-  return heldBy(subject, 'webhook', 'admission', 'quota', 'copies');
+  return heldBy(subject, 'webhook', 'admission', 'quota', 'copies', 'lack');
 }
 
 function attached(subject: Case): Finding | null {

@@ -19,6 +19,7 @@ import { createAdmission } from './admission.ts';
 import { budgetsOf } from './budgets.ts';
 import { modelLimits } from './limits.ts';
 import { boundTo, firstReplica, namingContext, replacementOf, running } from './new-pods.ts';
+import { withOpenServices } from './open-services.ts';
 import { Placer } from './placer.ts';
 import { Provisioner } from './provisioning.ts';
 import { Quotas } from './quotas.ts';
@@ -158,7 +159,7 @@ export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: Re
       ({ id, name, ready, replicas }) =>
         `${name} had ${ready} of ${replicas} replicas ready before any fault: ${shortfalls.get(id)}`,
     );
-  return { snapshot: filled, assumptions: [...provisioner.assumptions, ...short] };
+  return { snapshot: withOpenServices(filled), assumptions: [...provisioner.assumptions, ...short] };
 }
 
 /** `unplacedDaemons` has an application's id once for each of its pods that found no room. */

@@ -19,7 +19,7 @@ import { leaseOf } from './fencing.ts';
 import { Health } from './health.ts';
 import { kubernetesDefaults, modelLimits } from './limits.ts';
 import type { App, Member, Model } from './model.ts';
-import { boundTo, namingContext, replacementOf, running } from './new-pods.ts';
+import { boundTo, namingContext, running } from './new-pods.ts';
 import { Quotas } from './quotas.ts';
 import { stallOf } from './replication.ts';
 import type { Gate, Webhook } from './webhooks.ts';
@@ -42,7 +42,7 @@ export interface Replica extends Member {
 export type Hold =
   | { readonly by: 'webhook'; readonly webhook: Webhook }
   | {
-      readonly by: 'admission' | 'quota' | 'scheduler' | 'attachment' | 'order' | 'budget' | 'copies';
+      readonly by: 'admission' | 'quota' | 'scheduler' | 'attachment' | 'order' | 'budget' | 'copies' | 'lack';
       readonly detail: string;
     };
 
@@ -195,7 +195,7 @@ export class Run {
   /** An operator's replacement takes up room, but nothing says if or when it serves. */
   #replace({ app, pod: old, origin, becomesReady }: Replica): void {
     if (app.controller === 'none' || app.controller === 'daemon') return;
-    const pod = replacementOf(old, app.workload, this.#context);
+    const pod = this.model.replace(old, this.#context);
     const replica: Replica = {
       ...this.model.select(pod),
       pod,
@@ -334,7 +334,11 @@ export class Run {
 
   #start(replica: Replica): void {
     const claim = this.model.attachedElsewhere(replica.pod),
-      { startup, workload } = replica.app;
+      { startup, workload, lacks } = replica.app;
+    if (lacks !== undefined) {
+      replica.hold = { by: 'lack', detail: lacks };
+      return;
+    }
     if (claim !== undefined) {
       replica.hold = { by: 'attachment', detail: claim };
       return;

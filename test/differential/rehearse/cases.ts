@@ -23,22 +23,31 @@ function createCase(name, size, zones) {
       },
     })),
   ];
-  /** `late` objects are created once the pods run. `apps` has what the verdict needs to know of each application. */
-  return { name, nodes, objects, late: [], apps: [] };
+  /** `late` objects are created and `drifts` are carried out once the pods run. `apps` has what the verdict needs to know of each application. */
+  return { name, nodes, objects, late: [], drifts: [], apps: [] };
 }
 
 function addApp(
   subject,
   name,
   replicas,
-  { kind = 'Deployment', cpu = 100, startSeconds = 1, stopSeconds = 0, pod = {}, spec = {}, annotations } = {},
+  {
+    kind = 'Deployment',
+    cpu = 100,
+    startSeconds = 1,
+    stopSeconds = 0,
+    pod = {},
+    spec = {},
+    container = {},
+    annotations,
+  } = {},
 ) {
   const labels = { app: name },
     lifecycle = stopSeconds === 0 ? undefined : { preStop: { sleep: { seconds: stopSeconds } } };
   const template = {
     metadata: { labels, annotations: { 'start-seconds': `${startSeconds}` } },
     spec: {
-      containers: [{ name, image: name, resources: { requests: { cpu: `${cpu}m` } }, lifecycle }],
+      containers: [{ name, image: name, resources: { requests: { cpu: `${cpu}m` } }, lifecycle, ...container }],
       ...pod,
       nodeSelector: { case: subject.name, ...pod.nodeSelector },
     },
@@ -218,6 +227,60 @@ const kinds = {
   },
 };
 
+const mounted = (volume) => ({
+  container: { volumeMounts: [{ name: 'config', mountPath: '/config' }] },
+  pod: { volumes: [{ name: 'config', ...volume }] },
+});
+
+/** What runs differs from what would be created, or the objects only hint at what the application needs. */
+const subtleKinds = {
+  pruned(subject, name, random) {
+    const kind = pick(random, ['ConfigMap', 'ServiceAccount']);
+    const needed = { apiVersion: 'v1', kind, metadata: { name, namespace: subject.name } };
+    subject.objects.push(needed);
+    const uses = kind === 'ConfigMap' ? mounted({ configMap: { name } }) : { pod: { serviceAccountName: name } };
+    addApp(subject, name, 3, uses).needsAtEnd = 3;
+    subject.drifts.push({ remove: needed });
+  },
+  resized(subject, name) {
+    addApp(subject, name, subject.nodes.length, { cpu: 3600 });
+    subject.drifts.push({ resize: name, cpu: '500m' });
+  },
+  primary(subject, name) {
+    addApp(subject, name, 3, { kind: 'StatefulSet' });
+    const selector = { 'statefulset.kubernetes.io/pod-name': `${name}-0` };
+    const metadata = { name: 'open', namespace: subject.name };
+    subject.objects.push({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata,
+      spec: { type: 'NodePort', selector, ports: [{ port: 80 }] },
+    });
+    subject.apps.at(-1).vitalPod = `${name}-0`;
+  },
+  quorum(subject, name) {
+    Object.assign(addApp(subject, name, 3, { kind: 'StatefulSet', container: { image: 'etcd:v3.5' } }), {
+      needs: 2,
+      needsAtEnd: 2,
+    });
+  },
+  tied(subject, name, random, target) {
+    const { container, pod } = mounted({ hostPath: { path: pick(random, ['/srv/home', '/dev/ttyUSB0']) } });
+    addApp(subject, name, 1, { container, pod: { ...pod, nodeSelector: { [hostLabel]: target.name } } }).home =
+      target.name;
+  },
+  writer(subject, name) {
+    addApp(subject, name, 1, mounted({ nfs: { server: 'localhost', path: '/' } })).podsMax = 1;
+  },
+  pinned(subject, name, random, target) {
+    const strategy = { type: pick(random, ['Recreate', 'RollingUpdate', 'RollingUpdate']) };
+    addApp(subject, name, 1 + random.below(2), {
+      pod: { nodeSelector: { [hostLabel]: target.name } },
+      spec: { strategy },
+    });
+  },
+};
+
 /** Two of these could ask for more than a cluster has. */
 const bulky = ['large', 'sandboxed', 'urgent', 'pooled'];
 
@@ -227,7 +290,7 @@ export function generateCase(seed) {
   const kind = pick(random, ['node', 'zone', 'zone', 'drain']),
     target = pick(random, subject.nodes),
     chosen = new Set();
-  while (chosen.size < 3) {
+  while (chosen.size < 2) {
     const next = pick(random, Object.keys(kinds));
     const isCrowded =
       bulky.includes(next) && [...chosen].some((other) => bulky.includes(other) && `${other}${next}` !== 'largeurgent');
@@ -238,8 +301,12 @@ export function generateCase(seed) {
     chosen.delete('large');
     addApp(subject, 'filler', subject.nodes.length - 2, { cpu: 2100 });
   }
-  for (const name of chosen) kinds[name](subject, name, random);
-  return withFailure(subject, kind, target);
+  // Resized pods need empty nodes at first.
+  const subtle = pick(random, Object.keys(subtleKinds));
+  if (subtle !== 'resized' || subject.apps.length === 0) subtleKinds[subtle](subject, subtle, random, target);
+  for (const name of subject.apps.some((app) => app.name === 'resized') ? [] : chosen)
+    kinds[name](subject, name, random);
+  return { ...withFailure(subject, kind, target), takesFixes: seed % 2 === 1 };
 }
 
 function withFailure(subject, kind, target) {

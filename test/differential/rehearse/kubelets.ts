@@ -14,7 +14,8 @@ const isReady = ({ status }) =>
 export function startKubelets(client, heartbeatMs, onChange) {
   const alive = new Set(),
     pods = new Map(),
-    handled = new Set();
+    handled = new Set(),
+    stuck = new Set();
   let isStopped = false;
 
   const beat = (node) =>
@@ -37,6 +38,11 @@ export function startKubelets(client, heartbeatMs, onChange) {
       return;
     }
     const startTime = now();
+    for (const { configMap } of spec.volumes ?? []) {
+      if (configMap === undefined) continue;
+      const found = await client.send('GET', `/api/v1/namespaces/${metadata.namespace}/configmaps/${configMap.name}`);
+      if (found.code === 404) return void stuck.add(metadata.uid);
+    }
     await sleep(1000 * Number(metadata.annotations?.['start-seconds'] ?? 1));
     const conditions = ['Initialized', 'ContainersReady', 'Ready'].map((type) => ({
       type,
@@ -80,10 +86,13 @@ export function startKubelets(client, heartbeatMs, onChange) {
       ({ metadata }) =>
         metadata.namespace === namespace && metadata.labels.app === app && metadata.deletionTimestamp === undefined,
     );
+  const serves = (pod) => isReady(pod) && alive.has(pod.spec.nodeName);
   return {
     podsOf,
-    serving: (namespace, app) =>
-      podsOf(namespace, app).filter((pod) => isReady(pod) && alive.has(pod.spec.nodeName)).length,
+    serves,
+    serving: (namespace, app) => podsOf(namespace, app).filter(serves).length,
+    /** It waits for a ConfigMap that doesn't exist. */
+    isStuck: ({ metadata }) => stuck.has(metadata.uid),
     async boot(node) {
       alive.add(node);
       await beat(node);

@@ -1,15 +1,17 @@
 // Rehearses generated clusters, then causes each one's failure on a real Kubernetes with fake nodes, and compares.
-// The real outcome is judged here, from pods alone. Exits with 1 on a false "survives", on false alarms in over 5 % of
+// The real outcome is judged here, from pods alone. Exits with 1 on a false "survives", on a fix that does harm, on false alarms in over 5 % of
 // the cases, or with `times` on an outage time that is off by over 10 %. Use a throwaway cluster without nodes.
 //
 //     npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]
 //
 // GRACE and TOLERATION are the cluster's --node-monitor-grace-period and default toleration, in seconds.
 
-import { execFile } from 'node:child_process';
+import { exec, execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { connect as connectLibrary } from '../../../runtime/client/connect.ts';
 import { readInventory } from '../../../sdk/inventory.ts';
+import { severity, weakFrom } from '../../../sdk/rehearsal.ts';
 import { rehearse } from '../../../sim/index.ts';
 import { connect } from '../client.ts';
 import { generateCase, timedCases } from './cases.ts';
@@ -43,7 +45,7 @@ async function until(what, isDone) {
   }
 }
 
-async function build({ name, objects, nodes, apps, late }) {
+async function build({ name, objects, nodes, apps, late, drifts }) {
   for (const object of objects) {
     if (object.kind === 'Pod')
       await until('pods can be created', () =>
@@ -59,12 +61,62 @@ async function build({ name, objects, nodes, apps, late }) {
     );
   }
   await until(`${name} runs`, () => apps.every((app) => kubelets.serving(name, app.name) === app.replicas));
+  for (const { remove: object, resize, cpu } of drifts) {
+    if (object !== undefined) await library.delete(object);
+    for (const { metadata } of kubelets.podsOf(name, resize)) {
+      const spec = { containers: [{ name: resize, resources: { requests: { cpu } } }] };
+      await patch(client, `/api/v1/namespaces/${name}/pods/${metadata.name}/resize`, { spec });
+    }
+  }
   for (const object of late) await library.create(object);
+}
+
+/** What is wrong with an application right now, besides its number of pods. */
+function misplacements(namespace, { name, home, podsMax = Infinity, vitalPod }) {
+  const serving = kubelets.podsOf(namespace, name).filter(kubelets.serves);
+  return [
+    ...(serving.some(({ spec }) => spec.nodeName !== (home ?? spec.nodeName)) ? [`${name} left its node`] : []),
+    ...(serving.length > podsMax ? [`${name} has two writers`] : []),
+    ...(vitalPod !== undefined && serving.every(({ metadata }) => metadata.name !== vitalPod)
+      ? [`${vitalPod} is down`]
+      : []),
+  ];
+}
+
+/** Runs the suggested commands as they are printed, and returns the harm that they did. */
+async function applyFixes(subject, commands) {
+  const { name, apps } = subject;
+  const harms = new Set();
+  const switchWebhook = webhookSwitch(subject);
+  let lastMs = Date.now();
+  await switchWebhook();
+  watched.set(name, () => {
+    lastMs = Date.now();
+    for (const app of apps) {
+      if (kubelets.serving(name, app.name) < app.needs) harms.add(`${app.name} fell below ${app.needs}`);
+      for (const harm of misplacements(name, app)) harms.add(harm);
+    }
+  });
+  for (const command of commands) await promisify(exec)(command, { env: { ...process.env, KUBECONFIG: kubeconfig } });
+  await until(`the fixes of ${name} have settled`, () => Date.now() - lastMs > quietMs);
+  watched.delete(name);
+  for (const app of apps) {
+    const pods = kubelets.podsOf(name, app.name);
+    if (!pods.every(kubelets.serves)) harms.add(`the rollout of ${app.name} is stuck`);
+    const budget = await library.get({
+      apiVersion: 'policy/v1',
+      kind: 'PodDisruptionBudget',
+      metadata: { namespace: name, name: app.name },
+    });
+    app.replicas = pods.length;
+    if (budget?.spec.maxUnavailable !== undefined) app.needsAtEnd = app.replicas - budget.spec.maxUnavailable;
+  }
+  return [...harms];
 }
 
 /** No webhook runs on a fake node, so calls are let through for as long as one of its pods would have answered. */
 function webhookSwitch({ name, webhookApp }) {
-  let current = 'Fail';
+  let current = webhookApp === undefined ? 'Fail' : undefined;
   return async () => {
     const failurePolicy = webhookApp === undefined || kubelets.serving(name, webhookApp) === 0 ? 'Fail' : 'Ignore';
     if (failurePolicy === current) return;
@@ -81,8 +133,10 @@ async function fail(subject) {
   const seen = apps.map((app) => ({ ...app, least: app.replicas, ready: app.replicas, downMs: 0 }));
   let lastMs = Date.now(),
     isDrained = failure.kind !== 'drain';
+  const misplaced = new Set();
   function look() {
     for (const app of seen) {
+      for (const harm of misplacements(name, app)) misplaced.add(harm);
       if (app.ready === 0) app.downMs += Date.now() - lastMs;
       app.ready = kubelets.serving(name, app.name);
       app.least = Math.min(app.least, app.ready);
@@ -102,12 +156,16 @@ async function fail(subject) {
     const args = ['--kubeconfig', kubeconfig, 'drain', failure.nodes[0], '--force', `--timeout=${drainSeconds}s`];
     isDrained = await new Promise((resolve) => execFile('kubectl', args, (error) => resolve(error === null)));
   }
-  const isDecided = ({ status }) =>
-    status.phase === 'Running' || status.conditions?.some(({ reason }) => reason === 'Unschedulable');
+  const isDecided = (pod) =>
+    pod.status.phase === 'Running' ||
+    kubelets.isStuck(pod) ||
+    pod.status.conditions?.some(({ reason }) => reason === 'Unschedulable');
   const hasReacted = async () =>
     (await library.list({ apiVersion: 'apps/v1', kind: 'ReplicaSet' }, { namespace: name })).items.every(
       ({ metadata, spec, status }) =>
-        kubelets.podsOf(name, metadata.labels.app).length === spec.replicas || status.conditions !== undefined,
+        spec.replicas === 0 ||
+        kubelets.podsOf(name, metadata.labels.app).length === spec.replicas ||
+        status.conditions !== undefined,
     );
   await until(
     `${name} has settled`,
@@ -124,7 +182,7 @@ async function fail(subject) {
     ...(app.ready < app.needsAtEnd ? [`${app.name} stays at ${app.ready}`] : []),
     ...(lacksRoom(app) ? [`${app.name} has no room`] : []),
   ]);
-  return { seen, harms: isDrained ? harms : [...harms, 'the drain is blocked'] };
+  return { seen, harms: [...harms, ...misplaced, ...(isDrained ? [] : ['the drain is blocked'])] };
 }
 
 async function remove({ name, objects, late, nodes }) {
@@ -134,9 +192,24 @@ async function remove({ name, objects, late, nodes }) {
   await client.send('DELETE', `/api/v1/namespaces/${name}/pods?gracePeriodSeconds=0`);
 }
 
-const totals = { cases: 0, harmful: 0, falseSurvives: 0, falseAlarms: 0, wrongCounts: 0, wrongTimes: 0 };
+const totals = {
+  cases: 0,
+  harmful: 0,
+  falseSurvives: 0,
+  falseAlarms: 0,
+  unknown: 0,
+  wrongCounts: 0,
+  wrongTimes: 0,
+  fixes: 0,
+  harmfulFixes: 0,
+};
 
-function compare({ name, failure, apps }, { survives, applications, trials: [{ outcomes }] }, { seen, harms }) {
+function compare(
+  { name, failure, apps },
+  { survives, result, applications, trials: [{ outcomes }] },
+  { seen, harms },
+  applied,
+) {
   const outcomeOf = (app) => outcomes[applications.find(({ id }) => id.endsWith(`/${app.name}`)).id];
   const notes = seen.flatMap((app) => {
     const predicted = outcomeOf(app)?.timeline.at(-1).ready ?? app.replicas;
@@ -145,7 +218,21 @@ function compare({ name, failure, apps }, { survives, applications, trials: [{ o
   totals.cases += 1;
   totals.wrongCounts += notes.length;
   if (harms.length > 0) totals.harmful += 1;
-  if (survives === harms.length > 0) {
+  if (applied !== undefined) {
+    // An application that suffers now must have been found weak before the fixes.
+    const worse = apps.filter(
+      (app) => harms.some((harm) => harm.startsWith(`${app.name} `)) && !applied.weak.includes(app.name),
+    );
+    const wrongs = [...applied.harms, ...worse.map((app) => `${app.name} is worse off`)];
+    totals.fixes += applied.fixes.length;
+    totals.harmfulFixes += Number(wrongs.length > 0);
+    notes.push(
+      ...applied.fixes.map(({ description }) => `applied: ${description}`),
+      ...wrongs.map((harm) => `HARMFUL FIX: ${harm}`),
+    );
+  }
+  if (result === 'unknown') totals.unknown += 1;
+  else if (survives === harms.length > 0) {
     totals[survives ? 'falseSurvives' : 'falseAlarms'] += 1;
     notes.push(survives ? 'FALSE SURVIVES' : 'FALSE ALARM', JSON.stringify(outcomes));
   }
@@ -175,15 +262,33 @@ for (let first = 0; first < cases.length; first += casesAtOnce) {
     rehearsals = [];
   try {
     await Promise.all(batch.map(build));
-    const inventory = await readInventory(library),
-      timings = grace === 50 ? undefined : `nodeGrace=${grace}s`;
-    for (const { name, failure } of batch) {
-      rehearsals.push(
-        await rehearse(inventory, { failures: [failure.flag], namespaces: [name], timings, fixes: false }),
-      );
-    }
+    const timings = grace === 50 ? undefined : `nodeGrace=${grace}s`;
+    const rehearseCase = (inventory, { name, failure }, fixes) =>
+      rehearse(inventory, { failures: [failure.flag], namespaces: [name], timings, fixes });
+    const before = await readInventory(library);
+    const applied = await Promise.all(
+      batch.map(async (subject) => {
+        if (!subject.takesFixes) return undefined;
+        const { fixes, trials } = await rehearseCase(before, subject, true);
+        // Nodes can't be added by a command, and the other fixes may rest on them.
+        if (fixes.length === 0 || fixes.some(({ command }) => command === null)) return undefined;
+        const weak = Object.entries(trials[0].outcomes).flatMap(([id, outcome]) =>
+          severity(outcome) >= weakFrom ? id.split('/')[2] : [],
+        );
+        return {
+          fixes,
+          weak,
+          harms: await applyFixes(
+            subject,
+            fixes.map(({ command }) => command),
+          ),
+        };
+      }),
+    );
+    const inventory = await readInventory(library);
+    for (const subject of batch) rehearsals.push(await rehearseCase(inventory, subject, false));
     const observed = await Promise.all(batch.map(fail));
-    batch.forEach((subject, i) => compare(subject, rehearsals[i], observed[i]));
+    batch.forEach((subject, i) => compare(subject, rehearsals[i], observed[i], applied[i]));
   } finally {
     await Promise.all(batch.map(remove));
   }
@@ -195,4 +300,8 @@ console.log(
     .map(([name, count]) => `${name}: ${count}`)
     .join(', '),
 );
-process.exit(totals.falseSurvives === 0 && totals.falseAlarms <= totals.cases / 20 && totals.wrongTimes === 0 ? 0 : 1);
+process.exit(
+  totals.falseSurvives + totals.harmfulFixes === 0 && totals.falseAlarms <= totals.cases / 20 && totals.wrongTimes === 0
+    ? 0
+    : 1,
+);
