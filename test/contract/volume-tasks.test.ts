@@ -18,7 +18,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { createVolumeTasks } from '../../runtime/storage/tasks.ts';
-import { runProgram, script } from '../../runtime/storage/tasks/programs.ts';
+import { runChecked, script } from '../../runtime/storage/tasks/programs.ts';
 import { saveSnapshot } from '../../runtime/storage/tasks/restic.ts';
 import { until } from '../e2e/cluster.ts';
 
@@ -146,7 +146,7 @@ asRoot('a sparse file comes back into a volume that is smaller than its length',
 );
 
 test('a program that hangs is interrupted, and its complaints are reported', async () => {
-  const hanging = runProgram(script('echo retrying >&2; exec sleep 600'), { timeoutMs: 2_000 });
+  const hanging = runChecked(script('echo retrying >&2; exec sleep 600'), { timeoutMs: 2_000 });
   assert.match(await hanging.catch(({ message }) => message), /^no answer within 2s\. retrying/);
 });
 

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { isPathRepository, resticMissing, withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
-import { MissingProgram, runProgram, script } from './programs.ts';
+import { MissingProgram } from '../../host/run-program.ts';
+import { runChecked, script } from './programs.ts';
 import type { ProgramOptions } from './programs.ts';
 
 /** Returns the repository's id. It is created if there is none and no id is expected. */
@@ -166,7 +167,7 @@ const restic = (...args: readonly string[]): string[] => ['restic', '--no-cache'
 
 async function run(repository: Repository, command: readonly string[], options: ProgramOptions): Promise<string> {
   try {
-    return await runProgram(command, { ...options, env: environmentOf(repository) });
+    return await runChecked(command, { ...options, env: environmentOf(repository) });
   } catch (error) {
     if (error instanceof MissingProgram && command[0] === 'restic') throw new Error(resticMissing);
     throw new Error(withoutCredentials((error as Error).message));

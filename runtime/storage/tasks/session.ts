@@ -17,7 +17,7 @@ import { requireStore } from '../replicated/store.ts';
 import type { SessionRequest } from '../tasks.ts';
 import { saveBlobs } from './image-blobs.ts';
 import { whilePaused } from './pause.ts';
-import { runProgram, script } from './programs.ts';
+import { runChecked, script } from './programs.ts';
 import { checkWritable, findRepository, openRepository, restoreSnapshot, saveSnapshot } from './restic.ts';
 import type { Source } from './restic.ts';
 import { snapshotStore } from './store-snapshot.ts';
@@ -43,7 +43,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   const scratch = join(dir, 'volumes', 'shoal-snapshot');
   let captured: Captured | null = null;
 
-  const close = async (): Promise<void> => void (await runProgram(['rm', '-rf', '--one-file-system', scratch]));
+  const close = async (): Promise<void> => void (await runChecked(['rm', '-rf', '--one-file-system', scratch]));
 
   async function emptyScratch(name: string): Promise<string> {
     await close();
@@ -81,7 +81,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
       { size } = statSync(requireStore(paths).file),
       image = `${root}.img`;
     requireRoom(size);
-    await runProgram(['fallocate', '--length', String(size), image], { signal });
+    await runChecked(['fallocate', '--length', String(size), image], { signal });
     await snapshotStore(paths, image, signal);
     return { ...known, consistency: 'point-in-time', source: { directory, image } };
   }
@@ -97,14 +97,14 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     if (pids.some((each) => each.length === 0))
       throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${advice}`);
     requireRoom(
-      Number.parseInt(await runProgram(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024,
+      Number.parseInt(await runChecked(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024,
       `; ${advice}`,
     );
     const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax),
       bounded = AbortSignal.any([signal, ...(limit ? [limit] : [])]);
     const startMs = performance.now();
     await whilePaused(pids.flat(), bounded, () =>
-      runProgram(['cp', '-a', '--reflink=auto', from, to], { signal: bounded }),
+      runChecked(['cp', '-a', '--reflink=auto', from, to], { signal: bounded }),
     ).catch((error: Error) => {
       if (limit?.aborted !== true) throw error;
       throw new Error(
@@ -132,7 +132,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
       mkdirSync(staged);
       requireRoom(snapshot.bytes, '; if it has sparse files, install restic 0.15 or newer');
       await restoreSnapshot(repository, snapshot, staged, signal);
-      await runProgram(script(copyScript, staged, directory, 'always'), { signal });
+      await runChecked(script(copyScript, staged, directory, 'always'), { signal });
     }
   }
 
@@ -148,7 +148,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     if (call.call === 'capture') captured = await capture(call, pids);
     else if (call.call === 'restore') await restore(call);
     else if (call.call === 'copy')
-      await runProgram(script(copyScript, localPath(call.handle), call.path, 'auto'), { signal });
+      await runChecked(script(copyScript, localPath(call.handle), call.path, 'auto'), { signal });
     else return { ok: true, saved: await (call.call === 'upload' ? upload(call) : useRepository(call)) };
     return { ok: true };
   }

@@ -1,8 +1,8 @@
 // Reads and changes the node's mount table.
 
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+import { runProgram } from '../../host/run-program.ts';
 import { ignoring } from './file-tree.ts';
 
 export const isWithin = (path: string, directory: string): boolean =>
@@ -39,12 +39,10 @@ export async function unmountWithin(directory: string): Promise<void> {
   }
 }
 
-function run(program: string, args: readonly string[]): Promise<void> {
-  return new Promise((resolve, reject) => {
-    execFile(program, args, { timeout: volumeLimits.mountTimeoutMs, killSignal: 'SIGKILL' }, (error, _, stderr) => {
-      if (error === null) return resolve();
-      const cause = error.killed ? 'timed out' : stderr.trim().replace(/\s+/g, ' ') || error.message;
-      reject(new Error(`${program} failed: ${cause}`));
-    });
-  });
+async function run(program: string, args: readonly string[]): Promise<void> {
+  const { code, errors, timedOut } = await runProgram([program, ...args], { timeoutMs: volumeLimits.mountTimeoutMs });
+  if (code === 0) return;
+  throw new Error(
+    `${program} failed: ${timedOut ? 'timed out' : errors.trim().replace(/\s+/g, ' ') || `exit code ${code}`}`,
+  );
 }
