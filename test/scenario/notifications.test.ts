@@ -218,7 +218,7 @@ test('a storm is one summary, and its end another', () => {
     messages.map(({ problems }) => problems.length),
     [14],
   );
-  assert.match(messages[0].text, /14 new, 0 resolved.*\n- CrashLoop of deployment\/default\/app-0, .* and 11 more\.$/);
+  assert.match(messages[0].text, /14 new, 0 resolved.*\n- deployment\/default\/app-0, .* and 11 more \(CrashLoop\)\.$/);
   assert.is(scene.problems().at(-1).message, '4 more applications have this problem. See `kubectl get pods -A`.');
   for (const name of names) accepted(scene.call(1, 'DELETE', `${deploymentsPath}/${name}`), 200);
   scene.pass(promiseMs);

@@ -122,8 +122,10 @@ async function troubleApplications() {
     writeFileSync(directory, 'a file where the folder should be');
     await ok(['backup', 'schedule', '--key-file', key, '--directory', directory, '--at', '@yearly']);
   });
+  // The container's back-off is not part of the two minutes.
+  writeFileSync(join(flags, 'fixed'), '');
+  await cluster.readyPods('app=web', 1);
   await expect(all('resolved'), async () => {
-    writeFileSync(join(flags, 'fixed'), '');
     await inFiles('rm /mnt/filler');
     rmSync(directory);
     await ok(['backup', 'schedule', '--now']);

@@ -46,7 +46,7 @@ function lineOf({ state, reason, subject, message = '' }: Notice, current: reado
   // A degraded volume that becomes unavailable has not recovered.
   const others = current.filter((each) => each.subject === subject && each.reason !== reason && subject !== 'cluster');
   const rest = others.length === 0 ? '' : ` It still has: ${others.map((each) => each.reason).join(', ')}.`;
-  return `Resolved: ${reason} of ${subject}.${rest}`;
+  return `Resolved: ${subject} (${reason}).${rest}`;
 }
 
 function summaryOf(notices: readonly Notice[], current: readonly Finding[]): string[] {
@@ -56,7 +56,7 @@ function summaryOf(notices: readonly Notice[], current: readonly Finding[]): str
     if (first === undefined || group.length === 1) return group.map((notice) => lineOf(notice, current));
     const named = group.slice(0, subjectsNamedMax).map(({ subject }) => subject);
     const more = group.length > named.length ? ` and ${group.length - named.length} more` : '';
-    return `${first.state === 'resolved' ? 'Resolved: ' : ''}${first.reason} of ${named.join(', ')}${more}.`;
+    return `${first.state === 'resolved' ? 'Resolved: ' : ''}${named.join(', ')}${more} (${first.reason}).`;
   });
   return [`Problems: ${started} new, ${notices.length - started} resolved. See \`shoal status\`.`, ...lines];
 }

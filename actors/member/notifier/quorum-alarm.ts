@@ -29,7 +29,7 @@ export function createQuorumAlarm(services: PeerServices, sources: QuorumSources
     if (members.find(({ liveness }) => liveness !== 'dead')?.name !== self) return null;
     const lost = members.filter(({ voter, liveness }) => voter && liveness === 'dead').map(({ name }) => name);
     const message =
-      `${self} can't reach a quorum, so it refuses writes and no failed pod is replaced from its side. ` +
+      `${self} can't reach a quorum and refuses writes. ` +
       (lost.length > 0 ? `Bring back ${lost.join(', ')}, or the network between them. ` : '') +
       'See `shoal status`.';
     return { ...identity, state: 'firing', since: rfc3339(last.wallMs), message };

@@ -14,13 +14,22 @@ export function NetworkPage({ view, route }: PageProps): VNode {
   const { services = [], ingresses = [] } = view.workloads;
   const shownServices = services.filter(({ name }) => matches(route, name));
   const shownIngresses = ingresses.filter(({ name }) => matches(route, name));
+  const { addresses = [], certificates = [] } = view.cluster ?? {};
+  const { namespace } = view.workloads;
+  /** `owner`: `namespace/name`, or null for the whole cluster. */
+  const isShown = (owner: string | null, names: readonly string[]): boolean =>
+    (namespace === '' || owner === null || owner.startsWith(`${namespace}/`)) &&
+    [owner ?? '', ...names].some((name) => matches(route, name));
   return (
     <>
       <Heading title="Network" tools={<Filters view={view} route={route} />}>
         How clients reach the pods.
       </Heading>
-      <Addresses addresses={view.cluster?.addresses ?? []} />
-      <Certificates certificates={view.cluster?.certificates ?? []} nowMs={view.nowMs} />
+      <Addresses addresses={addresses.filter(({ ip, service }) => isShown(service, [ip]))} />
+      <Certificates
+        certificates={certificates.filter(({ secret, names }) => isShown(secret, names))}
+        nowMs={view.nowMs}
+      />
       <Card title="Services">
         {shownServices.length === 0 ? (
           <NoneListed title="No Services" isFiltered={services.length > 0} />

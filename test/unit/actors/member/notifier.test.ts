@@ -55,7 +55,7 @@ test("the end of a problem names the subject's other problems", () => {
   const subject = 'claim/default/db';
   const end = { state: 'resolved', reason: 'VolumeDegraded', subject, since: '' };
   const { text } = messageOf('', [end], [{ reason: 'VolumeUnavailable', subject, message: '' }]);
-  assert.is(text, 'Shoal: Resolved: VolumeDegraded of claim/default/db. It still has: VolumeUnavailable.');
+  assert.is(text, 'Shoal: Resolved: claim/default/db (VolumeDegraded). It still has: VolumeUnavailable.');
 });
 
 test('a flood of one reason leaves room for the others', () => {
