@@ -9,6 +9,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -359,6 +360,26 @@ step('a copy that has shrunk is missing, and only its own id deletes it', async 
   assert.is((await a.call('open-store', { copy: 'a', sizeBytes, create: true })).reason, 'missing');
   await a.must('delete-copy', { copy: 'a' });
   assert.equal([existsSync(a.file), (await a.must('list')).volumes], [false, []]);
+});
+
+step('a copy is neither missing nor deleted while the links to its disk lead nowhere', async () => {
+  const node = nodeIn('linked'),
+    disk = join(root, 'disk');
+  mkdirSync(disk);
+  rmSync(join(node.dir, 'volumes'), { recursive: true });
+  symlinkSync('../shortcut/copies', join(node.dir, 'volumes'));
+  symlinkSync(join(disk, 'shoal'), join(root, 'shortcut'));
+  await run('mount', ['-t', 'tmpfs', 'tmpfs', disk]);
+  try {
+    mkdirSync(join(disk, 'shoal/copies'), { recursive: true });
+    await node.must('delete-copy', { copy: 'linked' });
+  } finally {
+    await run('umount', [disk]);
+  }
+  for (const call of ['open-store', 'delete-copy']) {
+    const { message } = await node.call(call, { copy: 'linked', sizeBytes, create: true });
+    assert.match(message, `the disk that belongs at ${disk} is not mounted`, call);
+  }
 });
 
 step('removing a peer leaves its copy, and no daemon, mount or loop device', async () => {

@@ -117,6 +117,30 @@ needingRestic('a copy replaces what the target held, and missing data is not cop
   }),
 );
 
+(process.platform === 'linux' ? test : test.skip)(
+  'a copy keeps holes, hard links, pipes, times and extended attributes, whichever cp the host has',
+  async () => {
+    const python = (cwd, code) => execFileSync('python3', ['-c', `import os; ${code}`], { cwd, encoding: 'utf8' });
+    const details = (cwd) =>
+      python(
+        cwd,
+        "s = os.stat('odd'); print(s.st_nlink, s.st_mtime_ns, s.st_blocks < 1000, os.getxattr('odd', 'user.note'))",
+      );
+    const { PATH } = process.env;
+    for (const hasOtherCp of [false, true]) {
+      await withNode(async ({ dir, volume, call }) => {
+        const make = 'truncate -s 8M odd; echo end >>odd; ln odd twin; chmod 4755 odd; mkfifo pipe';
+        execFileSync('sh', ['-ec', make], { cwd: volume('old') });
+        python(volume('old'), "os.setxattr('odd', 'user.note', b'kept')");
+        if (hasOtherCp) writeFileSync(join(dir, 'cp'), '#!/bin/sh\nexit 1', { mode: 0o755 });
+        process.env.PATH = `${dir}:${PATH}`;
+        assert.equal(await call({ call: 'copy', handle: 'old', path: volume('new') }), { ok: true });
+        for (const look of [listing, details]) assert.is(look(volume('new')), look(volume('old')));
+      }).finally(() => (process.env.PATH = PATH));
+    }
+  },
+);
+
 const asRoot = hasRestic && engineProblem() === null ? test : test.skip;
 
 asRoot('a sparse file comes back into a volume that is smaller than its length', () =>

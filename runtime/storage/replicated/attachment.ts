@@ -66,7 +66,7 @@ export async function mount(paths: VolumePaths, grow: boolean): Promise<void> {
 
 export async function syncMount(paths: VolumePaths): Promise<void> {
   const path = frontStatus(paths)?.path ?? null;
-  if (path !== null) await patientTool('sync', '--file-system', path);
+  if (path !== null) await patientTool('sync', '-f', path);
 }
 
 /** Writes out the file system first, unless the front has failed. Resolves to whether it has done so. */
@@ -101,7 +101,7 @@ export async function removeMountPoints({ root, mount: point, disk }: Attachment
   await releaseLoop(disk);
   await unmountWithin(disk);
   // Removing a mount point also unmounts it in the other mount namespaces.
-  await tool('rm', '--force', '--dir', point, disk, root);
+  await tool('sh', '-ec', 'rm -f "$0"; for each; do [ ! -e "$each" ] || rmdir "$each"; done', disk, point, root);
 }
 
 function requireDevice(paths: VolumePaths): Front & { readonly device: string } {

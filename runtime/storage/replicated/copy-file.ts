@@ -1,13 +1,13 @@
 // The file that holds a copy, and the record beside it. All of their space is reserved, so that a disk that fills up
 // later can't fail a write to either.
 
-import { dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Tick } from '../../../cluster/objects/replicated-volume.ts';
 import { runTool } from '../../host/command.ts';
 import { requireDisk } from '../volumes/disks.ts';
 import { EngineError } from './failure.ts';
-import { flushPaths, tool } from './tools.ts';
+import { flushPaths, mkdirCommand, tool } from './tools.ts';
 
 export interface CopyState {
   /** A file that is shorter than this has lost data. */
@@ -48,14 +48,10 @@ export async function addTickLine(file: string): Promise<void> {
 export async function saveBlock(source: string, target: string): Promise<void> {
   const vote = dirname(target),
     saved = dirname(vote);
-  await tool('mkdir', '--parents', '--mode=700', saved, vote);
+  await tool(...mkdirCommand(0o700, vote));
   const votes = (await tool('ls', '-t', saved)).split('\n').map((name) => join(saved, name));
-  await tool(
-    'rm',
-    '--force',
-    '--recursive',
-    ...votes.filter((each) => each !== vote).slice(volumeEngineLimits.savedVotesMax - 1),
-  );
+  const oldest = votes.filter((each) => each !== vote).slice(volumeEngineLimits.savedVotesMax - 1);
+  if (oldest.length > 0) await tool('rm', '-rf', ...oldest);
   await tool('cp', source, target);
   await flushPaths([target, vote, saved, dirname(saved)]);
 }
@@ -90,14 +86,14 @@ export async function writeState(file: string, { sizeBytes, lastSerial }: CopySt
 async function createCopy(file: string, sizeBytes: number): Promise<void> {
   const draft = `${file}~`;
   try {
-    await tool('mkdir', '--parents', '--mode=700', dirname(file));
-    await tool('install', '--mode=600', '/dev/null', draft);
+    await tool(...mkdirCommand(0o700, dirname(file)));
+    await tool('sh', '-c', 'umask 77 && : >"$0"', draft);
     await tool('fallocate', '--length', String(sizeBytes), draft);
     await writeState(file, { sizeBytes, lastSerial: 0 });
     await flushPaths([draft, dirname(file)]);
-    await tool('mv', '--no-clobber', draft, file);
+    await tool('mv', '-n', draft, file);
   } catch (error) {
-    await runTool('rm', ['--force', draft]);
+    await runTool('rm', ['-f', draft]);
     throw error;
   }
   await flushPaths([dirname(file), dirname(dirname(file))]);
@@ -111,16 +107,24 @@ export async function reserve(file: string, sizeBytes: number): Promise<void> {
 export async function deleteCopy(home: string, file: string): Promise<void> {
   // Otherwise the copy would count as deleted, and stay on the absent disk.
   await requireDiskOf(home, file);
-  await tool('rm', '--force', '--recursive', file, `${file}~`, stateFile(file), savedDirectory(file));
+  await tool('rm', '-rf', file, `${file}~`, stateFile(file), savedDirectory(file));
 }
 
 /** `volumes` may be a link to another disk. */
 async function requireDiskOf(home: string, file: string): Promise<void> {
-  await requireDisk({ dir: home }, await tool('realpath', '--canonicalize-missing', dirname(file)));
+  await requireDisk({ dir: home }, await followLinks(dirname(file)));
+}
+
+/** Also follows a link whose target is missing, which BusyBox's `realpath` can't. A loop of links fails in `sizeOf`. */
+async function followLinks(path: string): Promise<string> {
+  if ((await sizeOf(path)) !== null) return tool('realpath', path);
+  const parent = await followLinks(dirname(path)),
+    { ok, output } = await runTool('readlink', [path]);
+  return ok ? followLinks(resolve(parent, output)) : join(parent, basename(path));
 }
 
 async function sizeOf(path: string): Promise<number | null> {
-  const { ok, output, error } = await runTool('stat', ['--dereference', '--format=%s', path]);
+  const { ok, output, error } = await runTool('stat', ['-L', '-c', '%s', path]);
   if (ok) return Number(output);
   if (error.includes('No such file')) return null;
   throw new Error(`can't read ${path}: ${error}`);

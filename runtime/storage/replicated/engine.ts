@@ -61,7 +61,7 @@ export function openEngine(dir: string, host: () => string, changed: (volume: st
 }
 
 async function freeBytes(dir: string): Promise<number> {
-  const lines = await tool('stat', '--file-system', '--format=%i %S %b %a', join(dir, 'volumes'), dir);
+  const lines = await tool('stat', '-f', '-c', '%i %S %b %a', join(dir, 'volumes'), dir);
   const [[id, blockBytes, blocks, free] = [], [peersId] = []] = lines.split('\n').map((line) => line.split(' '));
   const kept = id === peersId ? Number(blocks) * volumeEngineLimits.sharedDiskFreeShareMin : 0;
   return Math.max(0, Math.floor(Number(free) - kept) * Number(blockBytes));

@@ -4,7 +4,7 @@ import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { launchNow } from '../../host/launcher.ts';
 import { poll } from './daemon.ts';
 import type { AttachmentPaths } from './paths.ts';
-import { flushPaths, patientTool, timerMsMax } from './tools.ts';
+import { flushPaths, mkdirCommand, patientTool, timerMsMax } from './tools.ts';
 
 /** The log allows this only before any pod has had the volume. Even then, a device with any signature is left alone. */
 export async function formatIfBlank(device: string): Promise<void> {
@@ -35,8 +35,8 @@ export async function mountFilesystem(device: string, { mount, data }: Attachmen
     await mountDevice(device, mount);
   }
   // Pods get a directory in it. That hides lost+found, which initdb refuses, and doesn't exist while nothing is mounted.
-  await patientTool('mkdir', '-p', '--mode=777', data);
-  await patientTool('sync', '--file-system', data);
+  await patientTool(...mkdirCommand(0o777, data));
+  await patientTool('sync', '-f', data);
 }
 
 async function mountDevice(device: string, mount: string): Promise<void> {
@@ -65,7 +65,7 @@ async function growOffline(device: string): Promise<void> {
 
 /** Afterwards the file system is clean and writes nothing more, even if another mount namespace still has it. */
 export async function writeOut(device: string, mount: string): Promise<void> {
-  await patientTool('sync', '--file-system', mount);
+  await patientTool('sync', '-f', mount);
   await patientTool('mount', '-o', 'remount,ro', mount);
   await flushPaths([device], timerMsMax);
 }

@@ -10,7 +10,7 @@ import type { ProcessIdentity } from '../../host/proc.ts';
 import { awaitMonitor, awaitStart, readRecord, readText, startDaemon, storageDaemon, updateRecord } from './daemon.ts';
 import { attachmentPaths, namesIn, runRoot } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
-import { patientTool, tool } from './tools.ts';
+import { mkdirCommand, patientTool, tool } from './tools.ts';
 import { writerSocket } from './writer.ts';
 
 export interface Front {
@@ -32,8 +32,8 @@ export async function startFront(paths: VolumePaths, attachment: string): Promis
     `driver=nbd,server.type=unix,server.path=${writerSocket(paths)},export=v,` +
     `reconnect-delay=${volumeEngineLimits.reconnectSeconds}`;
   const front: Front = { attachment, phase: 'starting', device: null, failure: null };
-  const { root, mount } = attachmentPaths(paths, attachment);
-  await tool('install', '--directory', '--mode=700', root, mount);
+  const { mount } = attachmentPaths(paths, attachment);
+  await tool(...mkdirCommand(0o700, mount));
   const device = (await connectNbd(paths, client, front)) ?? (await connectLoop(paths, client, front));
   updateRecord<Front>(frontDaemon(paths), { phase: 'started', device });
 }

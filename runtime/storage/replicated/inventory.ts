@@ -11,7 +11,7 @@ import { attachmentPaths, volumePaths } from './paths.ts';
 /** The directory exists only while the file system is mounted, so this never measures the disk below. */
 export async function measureMount(dir: string, volume: string, attachment: string): Promise<VolumeUse> {
   const { data } = attachmentPaths(volumePaths(dir, volume), attachment);
-  const { ok, output, error } = await runTool('stat', ['--file-system', '--format=%S %b %f %a %c %d', data]);
+  const { ok, output, error } = await runTool('stat', ['-f', '-c', '%S %b %f %a %c %d', data]);
   if (!ok) throw new Error(`can't measure ${data}: ${error}`);
   const [blockBytes = 0, blocks = 0, free = 0, available = 0, inodes = 0, inodesFree = 0] = output
     .split(' ')

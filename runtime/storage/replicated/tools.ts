@@ -48,6 +48,15 @@ export const tool = (program: string, ...args: string[]): Promise<string> =>
 export const patientTool = (program: string, ...args: string[]): Promise<string> =>
   toolWithin(timerMsMax, program, ...args);
 
+/** Also makes their parents. Some versions of `mkdir -m` would change the mode of a directory that exists. */
+export const mkdirCommand = (mode: number, ...paths: string[]): [string, ...string[]] => [
+  'sh',
+  '-c',
+  'umask "$0" && exec mkdir -p "$@"',
+  (0o777 & ~mode).toString(8),
+  ...paths,
+];
+
 export const timerMsMax = 2 ** 31 - 1;
 
 export async function toolWithin(timeoutMs: number, program: string, ...args: string[]): Promise<string> {

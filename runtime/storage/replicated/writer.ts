@@ -74,7 +74,7 @@ export async function startWriter(
     await removeWriter(daemon);
     writeKey(keys, key);
     const tickStores = stores.map((store) => ({ ...store, export: ticksExport(store.export) }));
-    await tool('mkfifo', '--mode=600', `${daemon}.events.in`);
+    await tool('mkfifo', '-m', '600', `${daemon}.events.in`);
     writeFileSync(`${daemon}.events.out`, '', { mode: 0o600 });
     startDaemon(
       daemon,

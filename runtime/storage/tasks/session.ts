@@ -32,8 +32,18 @@ interface Captured extends Omit<Saved, 'snapshot'> {
   readonly source: Source;
 }
 
+/**
+ * Copies the directory $1 into $2; $3 says when to leave holes. Only GNU's cp can be trusted with holes and extended
+ * attributes. It comes first because it can also clone files.
+ */
+const copyScript = `if cp --version 2>&1 | grep -q 'GNU coreutils'; then cp -a --reflink=auto --sparse="$3" "$1/." "$2"
+else
+  { tar -C "$1" --format=posix --sparse --xattrs --numeric-owner --warning=no-file-ignored -cf - . || kill $$; } |
+    tar -C "$2" --xattrs --xattrs-include='*' --numeric-owner --warning=no-timestamp -xpf -
+fi`;
+
 /** tar compares contents, sizes, owners, modes, times and links. It skips sockets. */
-const copyScript = `cd "$2"; find . -mindepth 1 -delete; cp -a --sparse="$3" "$1/." .; sync -f .
+const replaceScript = `cd "$2"; find . -mindepth 1 -delete; set -- "$1" . "$3"; ${copyScript}; sync -f .
 tar -C "$1" --numeric-owner --warning=no-file-ignored -cf - . | tar --numeric-owner -df -`;
 
 /** A snapshot leaves this share of the disk free, which keeps the node above its eviction threshold. */
@@ -43,7 +53,9 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   const scratch = join(dir, 'volumes', 'shoal-snapshot');
   let captured: Captured | null = null;
 
-  const close = async (): Promise<void> => void (await runChecked(['rm', '-rf', '--one-file-system', scratch]));
+  async function close(): Promise<void> {
+    if (existsSync(scratch)) await runChecked(['find', scratch, '-xdev', '-delete']);
+  }
 
   async function emptyScratch(name: string): Promise<string> {
     await close();
@@ -100,11 +112,12 @@ export function createSession(dir: string, signal: AbortSignal): Session {
       Number.parseInt(await runChecked(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024,
       `; ${advice}`,
     );
+    mkdirSync(to);
     const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax),
       bounded = AbortSignal.any([signal, ...(limit ? [limit] : [])]);
     const startMs = performance.now();
     await whilePaused(pids.flat(), bounded, () =>
-      runChecked(['cp', '-a', '--reflink=auto', from, to], { signal: bounded }),
+      runChecked(script(copyScript, from, to, 'auto'), { signal: bounded }),
     ).catch((error: Error) => {
       if (limit?.aborted !== true) throw error;
       throw new Error(
@@ -132,7 +145,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
       mkdirSync(staged);
       requireRoom(snapshot.bytes, '; if it has sparse files, install restic 0.15 or newer');
       await restoreSnapshot(repository, snapshot, staged, signal);
-      await runChecked(script(copyScript, staged, directory, 'always'), { signal });
+      await runChecked(script(replaceScript, staged, directory, 'always'), { signal });
     }
   }
 
@@ -148,7 +161,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     if (call.call === 'capture') captured = await capture(call, pids);
     else if (call.call === 'restore') await restore(call);
     else if (call.call === 'copy')
-      await runChecked(script(copyScript, localPath(call.handle), call.path, 'auto'), { signal });
+      await runChecked(script(replaceScript, localPath(call.handle), call.path, 'auto'), { signal });
     else return { ok: true, saved: await (call.call === 'upload' ? upload(call) : useRepository(call)) };
     return { ok: true };
   }
