@@ -13,6 +13,7 @@ import { createPodLogs } from '../engines/shared/pod-logs.ts';
 import { containerProcesses, createWatchdog } from '../engines/watchdog.ts';
 import { createClock } from '../host/clock.ts';
 import { openLogDirs } from '../host/kubelet-dirs.ts';
+import { withKubeletProcess } from '../host/kubelet-process.ts';
 import { atLevel } from '../host/logging.ts';
 import { createPressure } from '../host/pressure.ts';
 import { createRandomPort } from '../host/random.ts';
@@ -150,7 +151,7 @@ export async function openNodeHost({
       ...(paths && { paths }),
       clock,
       random: createRandomPort(),
-      containers,
+      containers: withKubeletProcess(containers, kubeletRoot.path),
       traffic,
       volumeTasks: createVolumeTasks({
         dir,
