@@ -18,6 +18,7 @@ import { label, podLabels } from './shared/labels.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
 import { dockerImages, load, repoDigestsOf } from './docker/images.ts';
+import { hostnameMounts, removeHostnameFile } from './docker/hostname-file.ts';
 import { openDockerLog } from './docker/logs.ts';
 import { confinement } from './docker/confinement.ts';
 import { ConfigProblem } from './shared/non-root.ts';
@@ -88,10 +89,10 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
-  const { owner, hostIP, podLogs, network = null } = options;
+  const { owner, hostIP, dir, podLogs, network = null } = options;
   const own = { store: dockerImages(docker), pulled: openPulledImages(options.dir) };
   const machine: Machine = {
-    docker, owner, hostIP, messages, network, podLogs, ...own, images: podImages(own, options.dir, options.images),
+    docker, owner, hostIP, dir, messages, network, podLogs, ...own, images: podImages(own, options.dir, options.images),
   };
   const watch = watchEngine(machine, (event) => {
     if (event.type === 'runtime-health') forgetFeatures(docker);
@@ -126,6 +127,7 @@ interface Machine extends OwnImages {
   readonly docker: Dockerode;
   readonly owner: string;
   readonly hostIP: string;
+  readonly dir: string;
   readonly messages: Messages;
   readonly images: PodImages;
   readonly network: SandboxNetwork | null;
@@ -156,15 +158,15 @@ async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal
 
 async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done> {
   await load(machine.docker, sandboxImage);
-  const sandbox = await startSandbox(machine, spec);
+  const sandbox = await startSandbox(machine, spec, machine.dir);
   return { value: sandbox.id, sandbox };
 }
 
-async function createContainer({ docker, owner, messages, pulled, images }: Machine, spec: ContainerSpec): Promise<Done> {
+async function createContainer({ docker, owner, dir, messages, pulled, images }: Machine, spec: ContainerSpec): Promise<Done> {
   const local = images.local(spec.image);
   const shared = `container:${spec.sandbox}`, name = containerName(spec.name, spec.pod, spec.attempt);
   const message = await messages.mount(name, spec);
-  const mounts = [...spec.mounts ?? [], ...message === null ? [] : [
+  const mounts = [...spec.mounts ?? [], ...hostnameMounts(dir, spec), ...message === null ? [] : [
     { source: message.Source, target: message.Target, readOnly: false, relabel: true } as const,
   ]];
   const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, local.name)]);
@@ -289,6 +291,7 @@ async function removeSandbox(machine: Machine, id: string): Promise<Done> {
     all: true, filters: { label: [`${label.owner}=${owner}`, `${label.sandbox}=${id}`] },
   });
   for (const { Id, Names: [name = ''] } of inside) await erase(machine, Id, name);
+  await removeHostnameFile(machine.dir, id);
   return remove(machine, id);
 }
 

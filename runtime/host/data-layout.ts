@@ -73,6 +73,7 @@ const runtimeLayout: Layout = [
   files('kubelet-dirs.json', 'devices.json', 'exchange'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
+  folder('hostnames', files('[0-9a-f]{64}')),
   folder('logs', trees('[\\w-]+_\\d+')),
   folder('disks', ...disksLayout),
   folder('csi', files('[0-9a-f]{64}.json')),

@@ -11,6 +11,8 @@ import * as assert from 'uvu/assert';
 import { parseSubnet } from '../../cluster/objects/ipv4.ts';
 import { createContainerdRuntime } from '../../runtime/engines/containerd.ts';
 import { checkContainerd } from '../../runtime/engines/containerd/check.ts';
+import { connectCri } from '../../runtime/engines/containerd/client.ts';
+import { containerdImages } from '../../runtime/engines/containerd/images.ts';
 import { architecture } from '../../runtime/engines/images/archive.ts';
 import { ensureBridge } from '../../runtime/network/podnetwork/bridge.ts';
 import { run } from '../../runtime/host/command.ts';
@@ -18,7 +20,7 @@ import { openLeases } from '../../runtime/network/podnetwork/leases.ts';
 import { createSandboxNetwork } from '../../runtime/network/podnetwork/sandboxes.ts';
 import { needingContainerd, startContainerd } from '../containerd.ts';
 import { containersContract } from './containers.ts';
-import { engineContract, engineHarness, engineTests, exited, launch, makePod } from './engine.ts';
+import { engineContract, engineHarness, engineTests, exited, exportContract, launch, makePod } from './engine.ts';
 import { podNetworkContract } from './pod-network.ts';
 import { pullContract } from './pulls.ts';
 
@@ -57,6 +59,7 @@ async function makeHarness() {
 containersContract(register, 'containerd', makeHarness);
 const it = engineTests(register, 'containerd', makeHarness);
 engineContract(it);
+exportContract(it, () => containerdImages(connectCri(daemon.socket)));
 pullContract(it);
 podNetworkContract(it);
 

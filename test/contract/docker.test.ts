@@ -1,6 +1,6 @@
 // The containers contract on a real Docker engine, and what only Docker has: registries, limits, labels.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Dockerode from 'dockerode';
@@ -9,6 +9,7 @@ import * as assert from 'uvu/assert';
 import { parseSubnet } from '../../cluster/objects/ipv4.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
 import { createDockerRuntime } from '../../runtime/engines/docker.ts';
+import { dockerImages } from '../../runtime/engines/docker/images.ts';
 import { isLinuxRoot, run } from '../../runtime/host/command.ts';
 import { ensureBridge } from '../../runtime/network/podnetwork/bridge.ts';
 import { openLeases } from '../../runtime/network/podnetwork/leases.ts';
@@ -17,7 +18,7 @@ import type { SandboxNetwork } from '../../runtime/network/podnetwork/sandboxes.
 import { busybox, containersOf, makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { containersContract } from './containers.ts';
-import { engineContract, engineHarness, engineTests, launch, makePod, nothing } from './engine.ts';
+import { engineContract, engineHarness, engineTests, exportContract, launch, makePod, nothing } from './engine.ts';
 import type { EngineHarness } from './engine.ts';
 import { podNetworkContract } from './pod-network.ts';
 import { pullContract } from './pulls.ts';
@@ -30,6 +31,7 @@ test.after(async () => { if (image !== null) await docker.getImage(busybox).remo
 containersContract(register, 'docker', () => onDocker());
 const onDockerOnly = engineTests(register, 'docker', onDocker);
 engineContract(onDockerOnly);
+exportContract(onDockerOnly, () => dockerImages(docker));
 pullContract(onDockerOnly);
 if (isLinuxRoot()) podNetworkContract(engineTests(register, 'docker', onPodNetwork));
 else console.log('SKIP the pod network needs root');
@@ -53,7 +55,7 @@ async function onDocker(network: SandboxNetwork | null = null): Promise<EngineHa
   image ??= makeBusybox(docker);
   await image;
   return engineHarness((options) => createDockerRuntime({ ...options, network }),
-    async ({ owner }) => (await containersOf(docker, owner)).map(({ Names }) => Names));
+    async ({ owner, dir }) => [...(await containersOf(docker, owner)).map(({ Names }) => Names), ...globSync(`${dir}/hostnames/*`)]);
 }
 
 onDockerOnly('CPU and memory limits reach the engine', async (harness) => {

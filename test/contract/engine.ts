@@ -1,6 +1,8 @@
 // The harness for Docker and containerd, and the tests of isolation that both must pass.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,6 +16,11 @@ import type {
   RuntimeFailure,
 } from '../../cluster/ports.ts';
 import { helloImage } from '../../runtime/engines/images/archive.ts';
+import type { EngineImages } from '../../runtime/engines/images/pod-images.ts';
+import { readArchive } from '../../runtime/engines/images/store/read-archive.ts';
+import { indexTar } from '../../runtime/engines/images/store/tar-file.ts';
+import { isLinuxRoot } from '../../runtime/host/command.ts';
+import { unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
 import { busybox } from '../docker.ts';
 import type { ContainersHarness } from './containers.ts';
 import { shellOf, shellWords, sleepers } from './programs.ts';
@@ -36,8 +43,8 @@ export function engineHarness(createRuntime, leftovers): EngineHarness {
     deliver = (event: ContainersEvent): void => {
       events.push(event);
     };
-  const open = () => createRuntime({ owner, hostIP, dir, deliver });
-  let port = open(),
+  const start = () => createRuntime({ owner, hostIP, dir, deliver });
+  let port = start(),
     calls = 0;
   const until = async (what: string, condition: () => boolean, ms = 60_000): Promise<void> => {
     const deadline = performance.now() + ms;
@@ -70,7 +77,7 @@ export function engineHarness(createRuntime, leftovers): EngineHarness {
     pass: (ms) => sleep(ms),
     killPeer: () => port.close(),
     async startPeer() {
-      port = open();
+      port = start();
     },
     program: (program) => ({
       image: busybox,
@@ -174,7 +181,40 @@ const restricted: ContainerSecurity = {
   capabilities: { add: [], drop: ['ALL'] },
 };
 
+/** `images` gives the engine's store, from which a node lends images to others. */
+export function exportContract(it, images: () => EngineImages) {
+  it('an exported image reaches a slow reader whole', async ({ dir }) => {
+    const store = images(),
+      { id } = await store.find(busybox);
+    await using file = await open(join(dir, 'export.tar'), 'w+');
+    for await (const chunk of store.save(id, AbortSignal.timeout(120_000))) {
+      await file.write(chunk);
+      await sleep(chunk.length / 2_000);
+    }
+    const [{ builds }] = (await readArchive(await indexTar(file))).images;
+    assert.ok(builds[0].digests.includes(id), `${id} is not among ${builds[0].digests}`);
+  });
+}
+
 export function engineContract(it) {
+  it('a read-only mount leaves the mounts below it writable', async (harness) => {
+    if (!isLinuxRoot()) return console.log('SKIP mounts below a volume need root');
+    const source = join(harness.dir, 'volume'),
+      below = join(source, 'below');
+    mkdirSync(below, { recursive: true });
+    execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', below]);
+    try {
+      for (const more of [{}, { propagation: 'HostToContainer' }]) {
+        if (more.propagation) execFileSync('mount', ['--rbind', '--make-rshared', source, source]);
+        const mounts = [{ source, target: '/v', readOnly: true, ...more }];
+        const id = await launch(harness, 'touch /v/file && exit 1; touch /v/below/file || exit 2', { mounts });
+        assert.is((await exited(harness, id)).exitCode, 0, '1: the volume is writable; 2: the mount below it is not');
+      }
+    } finally {
+      await unmountWithin(source);
+    }
+  });
+
   it('a program that outgrows its memory is reported as killed for it', async (harness) => {
     // An engine watches a container's memory only once it has started it.
     const source = mkdtempSync(join(harness.dir, 'signal-')),

@@ -1,9 +1,10 @@
 // What a pod's own network namespace must have on the pod network, on Docker and containerd alike.
 
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { exited, launch, makePod } from './engine.ts';
 import type { EngineHarness } from './engine.ts';
@@ -24,6 +25,22 @@ export function podNetworkContract(it: (what: string, body: (harness: EngineHarn
     assert.is(exitCode, 0, checks[exitCode - 1]);
     const refusal = await makePod(harness, { sysctls: { 'net.ipv4.conf.eth0.no_such': '1' } }).catch(String);
     assert.match(refusal, /CreatePodSandboxError.*no_such/);
+  });
+
+  it("/etc/hostname has the pod's host name, unless the container mounts its own", async (harness) => {
+    const place = await makePod(harness, { hostname: 'db-0' }),
+      source = join(harness.dir, 'own-hostname');
+    writeFileSync(source, 'own');
+    const read = async (name: string, spec: object): Promise<string> => {
+      const more = { ...spec, name, terminationMessagePath: '/dev/termination-log' };
+      return (await exited(harness, await launch(harness, 'cat /etc/hostname >/dev/termination-log', more, place)))
+        .message;
+    };
+    assert.is(await read('first', { security: { user: 1_000, readOnlyRoot: true } }), 'db-0\n');
+    await harness.killPeer();
+    await harness.startPeer();
+    assert.is(await read('later', {}), 'db-0\n');
+    assert.is(await read('own', { mounts: [{ source, target: '/etc/hostname', readOnly: true }] }), 'own');
   });
 
   it('a container on the pod network has its usage counted', async (harness) => {

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { limits } from '../../../cluster/limits.ts';
+import { runTool } from '../../host/command.ts';
 import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
@@ -37,7 +38,7 @@ export function containerdImages(cri: CriClient): EngineImages {
       return (await findImage(cri, name))?.id ?? '';
     },
     async *save(id, signal) {
-      const { child, failure } = runCtr(cri.socket, ['export', '-', id], signal);
+      const { child, failure } = runCtr(cri.socket, ['export', ...(await localFlag()), '-', id], signal);
       try {
         yield* child.stdout;
         const reason = await failure;
@@ -98,6 +99,11 @@ async function importImage(
   // An import can fail because another peer on this host has just done the same.
   if (await (reason === null ? settles(isPresent) : isPresent())) return;
   throw archive.errored ?? new Error(`can't import ${name} into containerd: ${reason ?? 'CRI does not list it'}`);
+}
+
+/** Without the flag, which 1.6 lacks, the `ctr` of containerd 2 may exit before it has written the archive's end. */
+async function localFlag(): Promise<string[]> {
+  return (await runTool('ctr', ['images', 'export', '--help'])).output.includes('--local') ? ['--local'] : [];
 }
 
 /** `failure` resolves with the reason, or with null on success. */

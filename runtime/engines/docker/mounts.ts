@@ -40,6 +40,11 @@ export function bindMount({
 }: ContainerMount): Dockerode.MountSettings {
   const mount: Dockerode.MountSettings = { Type: 'bind', Source: source, Target: target, ReadOnly: readOnly };
   if (recursiveReadOnly) return { ...mount, BindOptions: { ReadOnlyForceRecursive: true } as never };
-  // Docker refuses an explicit `rprivate` for a source that contains its own data directory, such as the host's root.
-  return propagation === undefined ? mount : { ...mount, BindOptions: { Propagation: propagations[propagation] } };
+  const options = {
+    // From API 1.44 on, Docker makes the mounts below a read-only one read-only too.
+    ...(readOnly && { ReadOnlyNonRecursive: true }),
+    // Docker refuses an explicit `rprivate` for a source that contains its own data directory, such as the host's root.
+    ...(propagation !== undefined && { Propagation: propagations[propagation] }),
+  };
+  return Object.keys(options).length === 0 ? mount : { ...mount, BindOptions: options as never };
 }

@@ -18,6 +18,7 @@ import { setNetworkSysctls, splitSysctls } from './sysctls.ts';
 import type { Sysctls } from './sysctls.ts';
 import { createPodCgroup, podCgroupPath } from '../shared/pod-cgroup.ts';
 import { featuresOf } from './features.ts';
+import { writeHostnameFile } from './hostname-file.ts';
 
 /** Holds the sysctls of eth0, so that a restarted peer can finish setting the sandbox up. */
 const sysctlsLabel = 'dev.shoal.interface-sysctls';
@@ -32,7 +33,7 @@ export interface SandboxHost {
 }
 
 /** The sandbox image must be loaded already. */
-export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promise<SandboxFact> {
+export async function startSandbox(host: SandboxHost, spec: SandboxSpec, dir: string): Promise<SandboxFact> {
   const name = containerName('POD', spec.pod, spec.attempt);
   if (spec.runtimeHandler !== undefined) await requireRuntime(host.docker, spec.runtimeHandler);
   if (spec.hostNetwork) await host.network?.settled();
@@ -43,6 +44,8 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
   const bindings = mode === 'bridge' ? portBindings(spec) : {};
   const { atStart, ofInterface } = splitSysctls(spec, mode === 'none');
   const cgroup = await podCgroup(host.docker, spec);
+  // Setting up even an empty network takes Docker half of the start. Without it, usage must come from the cgroups.
+  const isNetworkDisabled = mode === 'none' && spec.runtimeHandler === undefined && (await seesHostCgroups());
   const container = await createOrAdopt(host.docker, {
     name,
     Image: sandboxImage.name,
@@ -53,8 +56,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       ...(cgroup !== null && { [podCgroupLabel]: cgroup }),
       ...(Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) }),
     },
-    // Setting up even an empty network takes Docker half of the start. Without it, usage must come from the cgroups.
-    NetworkDisabled: mode === 'none' && spec.runtimeHandler === undefined && (await seesHostCgroups()),
+    NetworkDisabled: isNetworkDisabled,
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
       OomScoreAdj: allowedScore(sandboxScore),
@@ -67,6 +69,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       Sysctls: { ...atStart },
     },
   });
+  if (isNetworkDisabled) await writeHostnameFile(dir, container.id, spec.hostname);
   await startIfStopped(container);
   const info = await container.inspect();
   await attach(host, info);

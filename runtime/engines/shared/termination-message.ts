@@ -11,7 +11,7 @@ export const logBytesMax = 2_048,
 let lastWrite: Promise<unknown> = Promise.resolve();
 
 /** A stalled disk must hold neither the event loop nor more than one of its pool's threads. */
-function inTurn(write: () => Promise<void>): Promise<void> {
+export function inTurn(write: () => Promise<void>): Promise<void> {
   const done = lastWrite.then(write);
   lastWrite = done.catch(() => undefined);
   return done;
