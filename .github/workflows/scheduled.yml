@@ -1,4 +1,4 @@
-# What takes too long for every change: fresh seeds and the trials each night, and the mutants each week.
+# What takes too long for every change: fresh seeds, the trials and newer programs each night, the mutants each week.
 name: Scheduled
 
 on:
@@ -46,6 +46,21 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm run sim -- mutants --area ${{ matrix.area }} --workers 4
+
+  newer-programs:
+    if: github.event.schedule != '17 5 * * 0'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install what the tests need
+        run: |
+          sudo env "PATH=$PATH" .ci/run --install
+          sudo apt-get install -y debian-archive-keyring
+      - run: sudo env "PATH=$PATH" DEBIAN_MIRROR=https://deb.debian.org/debian npm run test:newer
 
   trials:
     if: github.event.schedule != '17 5 * * 0'

@@ -176,6 +176,7 @@ async function startEngine({ dir, docker, spawn: start }: Host, id: string): Pro
       'exec-root': join(dir, 'exec'),
       pidfile: join(dir, 'docker.pid'),
       'containerd-namespace': id,
+      features: { 'containerd-snapshotter': process.env['SHOAL_TEST_IMAGE_STORE'] === 'containerd' },
     }),
   );
   start(['dockerd', '--config-file', config], log);

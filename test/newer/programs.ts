@@ -1,0 +1,65 @@
+// Unpacks Docker, containerd, restic and the Rust coreutils from a newer release of Debian, without installing them.
+// Each program is then pointed at that release's libraries, so it runs here while all others keep this host's.
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+const packages = ['docker.io', 'containerd', 'runc', 'restic', 'rust-coreutils'];
+const programs = ['dockerd', 'docker-proxy', 'containerd', 'containerd-shim-runc-v2', 'ctr', 'runc', 'restic'];
+
+/** What it leaves in its directory. Each holds programs to put before the host's. */
+export type Folder = 'engines' | 'uutils' | 'busybox';
+
+const output = (program: string, ...args: string[]): string =>
+  execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim();
+
+export function unpackPrograms(dir: string, suite: string): void {
+  const root = join(dir, 'root');
+  for (const file of download(join(dir, 'apt'), suite)) output('dpkg-deb', '--extract', file, root);
+  const [loader] = globSync(`${root}/usr/lib/*-linux-gnu/ld-linux-*`);
+  if (loader === undefined) throw new Error(`the packages of ${suite} brought no dynamic loader`);
+
+  function adopt(name: string, folder: Folder): void {
+    const source = ['sbin', 'bin'].map((each) => join(root, 'usr', each, name)).find(existsSync),
+      path = join(dir, folder, name);
+    if (source === undefined) throw new Error(`the packages of ${suite} have no program ${name}`);
+    cpSync(source, path, { dereference: true });
+    // Unlike a RUNPATH, an RPATH also holds for the libraries' own libraries.
+    output('patchelf', '--set-interpreter', loader!, '--force-rpath', '--set-rpath', dirname(loader!), path);
+  }
+  for (const name of programs) adopt(name, 'engines');
+  adopt('coreutils', 'uutils');
+
+  const names = readdirSync(join(root, 'usr/lib/cargo/bin/coreutils')),
+    applets = output('busybox', '--list').split('\n');
+  mkdirSync(join(dir, 'busybox'));
+  for (const name of names) {
+    symlinkSync(join(dir, 'uutils/coreutils'), join(dir, 'uutils', name));
+    if (applets.includes(name)) symlinkSync('/bin/busybox', join(dir, 'busybox', name));
+  }
+}
+
+/** Returns the files of the packages and of all that they depend on. apt keeps its state in `dir`. */
+function download(dir: string, suite: string): string[] {
+  const [known] = output('apt-get', 'indextargets', '--format', '$(REPO_URI)', 'Label: Debian').split('\n'),
+    mirror = process.env['DEBIAN_MIRROR'] || known;
+  if (!mirror)
+    throw new Error("apt knows no mirror of Debian; run `apt-get update`, or set DEBIAN_MIRROR to one's URL");
+  for (const folder of ['lists', 'archives']) mkdirSync(join(dir, folder, 'partial'), { recursive: true });
+  const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
+  writeFileSync(join(dir, 'sources.list'), `deb [signed-by=${keyring}] ${mirror} ${suite} main\n`);
+  const settings = Object.entries({
+    'Dir::Etc::SourceList': join(dir, 'sources.list'),
+    'Dir::Etc::SourceParts': '-',
+    'Dir::State': dir,
+    'Dir::State::Status': '/dev/null',
+    'Dir::Cache': dir,
+    'APT::Update::Error-Mode': 'any',
+    'Acquire::Languages': 'none',
+    'Acquire::Retries': 3,
+  }).map(([name, value]) => `-o${name}=${value}`);
+  output('apt-get', '-qq', ...settings, 'update');
+  output('apt-get', '-qq', ...settings, '--download-only', '--no-install-recommends', 'install', ...packages);
+  return globSync(`${dir}/archives/*.deb`);
+}
