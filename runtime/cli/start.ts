@@ -218,6 +218,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (settings.membership === 'none' && settings.join === null && (settings.network?.virtualIP ?? settings.network?.loadBalancerRange)) {
     await (await import('../admin/floating-ip-settings.ts')).refuseUnusableAddresses(settings);
   }
+  if (grace !== null) void takeOverShutdown(log);
   const { startPeer } = await import('../peer/main.ts');
   const address = watchAddress(settings);
   let backups: BackupDuty | undefined;
@@ -225,7 +226,6 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     void reportLeftovers(running.id, atLevel(log, 'warn'));
   }
-  if (grace !== null) void takeOverShutdown(log);
   log(isWorker ? `peer ${running.id} is a worker` : `peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
   const unserved = running.serving.then(async () => {

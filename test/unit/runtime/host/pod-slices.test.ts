@@ -9,15 +9,15 @@ import { cgroupParents } from '../../../../runtime/engines/containerd/cgroups.ts
 import { podCgroupPath } from '../../../../runtime/engines/shared/pod-cgroup.ts';
 import { keepSlicesAtShutdown } from '../../../../runtime/host/pod-slices.ts';
 
-test('no slice of a pod stops by itself at a shutdown, and systemd reloads until that has worked once', async () => {
+test('no slice of a pod stops by itself at a shutdown, and systemd reloads only if it has to', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-slices-')),
     { PATH } = process.env;
   const answer = (script) => writeFileSync(join(dir, 'systemctl'), `#!/bin/sh\n${script}`, { mode: 0o755 });
   process.env.PATH = `${dir}:${PATH}`;
   try {
     answer('echo Access denied >&2; exit 1');
-    assert.is(await keepSlicesAtShutdown(dir).catch(({ message }) => message), 'Access denied');
-    answer(`echo "$@" >>${dir}/calls`);
+    assert.is(await keepSlicesAtShutdown(dir).catch(({ message }) => message), 'systemctl daemon-reload failed: Access denied');
+    answer(`cd ${dir}; if [ $1 != show ]; then echo "$@" >>calls; elif [ -e calls ]; then echo DefaultDependencies=no; fi`);
     await keepSlicesAtShutdown(dir);
     await keepSlicesAtShutdown(dir);
     assert.is(readFileSync(join(dir, 'calls'), 'utf8'), 'daemon-reload\n');
