@@ -30,21 +30,30 @@ export async function chooseClass(client: Client): Promise<ClassChoice> {
     (list) => list.nodes,
     (error: Error) => error.message,
   );
-  if (reports === undefined) return { whyNot: 'the peer is too old to say which nodes can hold copies', isOldRelease: true };
+  if (reports === undefined)
+    return { whyNot: 'the peer is too old to say which nodes can hold copies', isOldRelease: true };
   if (typeof reports === 'string') return { whyNot: reports };
   const { copiesDefault } = replicatedLimits,
     able = reports.filter(({ problem }) => problem === null).length;
   const nodes = (await listIfAllowed<Node>(client, nodeKind)) ?? [];
-  const silent = nodes.filter((node) => isReadyNode(node) && !reports.some(({ name }) => name === node.metadata.name)).length;
+  const silent = nodes.filter(
+    (node) => isReadyNode(node) && !reports.some(({ name }) => name === node.metadata.name),
+  ).length;
   if (able + silent >= copiesDefault) return { className: replicatedClassName, isTentative: able < copiesDefault };
   const unable = reports.find(({ problem }) => problem !== null);
   const example = unable === undefined ? '' : ` (${unable.name}: ${unable.problem})`;
-  return { whyNot: `that takes ${copiesDefault} nodes that can hold copies, and the cluster has ${able + silent}${example}` };
+  return {
+    whyNot: `that takes ${copiesDefault} nodes that can hold copies, and the cluster has ${able + silent}${example}`,
+  };
 }
 
 /** Nodes report once the cluster has a replicated claim. This one has no pod, so it never gets a volume. */
 export async function settleClass(client: Client, namespace: string): Promise<ClassChoice> {
-  const spec = { storageClassName: replicatedClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '16Mi' } } };
+  const spec = {
+    storageClassName: replicatedClassName,
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '16Mi' } },
+  };
   const probe = { ...kinds.claim, metadata: { name: `${manager}.probe`, namespace }, spec };
   await client.apply(probe);
   try {

@@ -22,7 +22,11 @@ export interface Reach {
   readonly webPort: number | undefined;
   readonly published: readonly Published[];
   /** Services find these by name, so that old pods keep serving while an update changes a number. */
-  readonly containerPorts: readonly { readonly name: string; readonly containerPort: number; readonly protocol: string }[];
+  readonly containerPorts: readonly {
+    readonly name: string;
+    readonly containerPort: number;
+    readonly protocol: string;
+  }[];
   /** The container's ports that the file names. */
   readonly ports: readonly PortNumber[];
 }
@@ -48,7 +52,8 @@ export function reachOf(context: ServiceContext): Reach {
     const { protocol } = each,
       containerPort = Number(each.targetPort);
     // A container's port can have only one name.
-    if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol)) return each;
+    if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol))
+      return each;
     containerPorts.push({ name: portName(each), containerPort, protocol });
     return { ...each, targetPort: portName(each) };
   });

@@ -16,8 +16,13 @@ test('no slice of a pod stops by itself at a shutdown, and systemd reloads only 
   process.env.PATH = `${dir}:${PATH}`;
   try {
     answer('echo Access denied >&2; exit 1');
-    assert.is(await keepSlicesAtShutdown(dir).catch(({ message }) => message), 'systemctl daemon-reload failed: Access denied');
-    answer(`cd ${dir}; if [ $1 != show ]; then echo "$@" >>calls; elif [ -e calls ]; then echo DefaultDependencies=no; fi`);
+    assert.is(
+      await keepSlicesAtShutdown(dir).catch(({ message }) => message),
+      'systemctl daemon-reload failed: Access denied',
+    );
+    answer(
+      `cd ${dir}; if [ $1 != show ]; then echo "$@" >>calls; elif [ -e calls ]; then echo DefaultDependencies=no; fi`,
+    );
     await keepSlicesAtShutdown(dir);
     await keepSlicesAtShutdown(dir);
     assert.is(readFileSync(join(dir, 'calls'), 'utf8'), 'daemon-reload\n');

@@ -48,7 +48,13 @@ test('a stateless service updates without a gap, behind its domains and ports', 
   assert.equal(resources, { limits: { cpu: '500m', memory: '134217728' }, requests: { cpu: '0m', memory: '0' } });
   assert.equal(
     [ports, find('Service', 'web-ingress').spec.ports],
-    [[{ name: 'web', containerPort: 8080, protocol: 'TCP' }, { name: 'udp-9090', containerPort: 9090, protocol: 'UDP' }], [{ port: 80, targetPort: 'web' }]],
+    [
+      [
+        { name: 'web', containerPort: 8080, protocol: 'TCP' },
+        { name: 'udp-9090', containerPort: 9090, protocol: 'UDP' },
+      ],
+      [{ port: 80, targetPort: 'web' }],
+    ],
   );
   const { metadata, spec } = find('Ingress', 'web');
   assert.equal(metadata.annotations, { 'shoal.dev/tls-acme': 'true' });
