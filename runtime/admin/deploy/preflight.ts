@@ -14,7 +14,7 @@ export async function preflight(client: Client, plan: Plan, installed: readonly 
   const namespace = await client.get(namespaceOf(plan));
   if (namespace?.metadata.deletionTimestamp !== undefined)
     return [`name: the namespace ${plan.namespace} is being deleted; try again later`];
-  const taken = await addressesInUse(client, plan),
+  const taken = await addressesInUse(client, plan.namespace),
     refusals: string[] = [];
   async function objectionTo(object: Manifest): Promise<string | undefined> {
     const existing = findIn(installed, object),
@@ -60,7 +60,7 @@ export const listIfAllowed = <T extends KubeObject>(client: Client, kind: Kind):
   );
 
 /** Other namespaces' domains, and their ports on the nodes. A load balancer with its own address takes none of those. */
-async function addressesInUse(client: Client, { namespace }: Plan): Promise<ReadonlyMap<string, string>> {
+export async function addressesInUse(client: Client, namespace: string): Promise<ReadonlyMap<string, string>> {
   const [nodes, services, ingresses] = await Promise.all([
     listIfAllowed<Node>(client, nodeKind),
     listIfAllowed(client, kinds.service),

@@ -9,13 +9,14 @@ import { openCompose } from '../../admin/deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
 import { begun, finished, readHistory, rollbackTarget, writeHistory } from '../../admin/deploy/history.ts';
 import { imageNameOf, pinImages } from '../../admin/deploy/images.ts';
-import { findIn, kinds, listInstalled, replicaSetKind } from '../../admin/deploy/installed.ts';
+import { findIn, listInstalled, replicaSetKind } from '../../admin/deploy/installed.ts';
 import { leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
-import { readLocal } from '../../admin/deploy/local-files.ts';
 import { preflight } from '../../admin/deploy/preflight.ts';
 import { rollOut } from '../../admin/deploy/rollout.ts';
-import { chooseClass, settleClass } from '../../admin/deploy/storage-class.ts';
+import { settleClass } from '../../admin/deploy/storage-class.ts';
 import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
+import { askCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
+import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
 import { manager, objectName } from '../../admin/deploy/translate/context.ts';
 import type { Surroundings } from '../../admin/deploy/translate/context.ts';
 import type { Project } from '../../admin/deploy/translate/project.ts';
@@ -47,9 +48,9 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     throw new Error('the project has no services; if they have profiles, name one with --profile');
   if (flags.print === true) return print(compose, project, flags);
   const client = clientFor(flags),
-    installed = await listInstalled(client, objectName(project.name));
-  const choice = await chooseClass(client),
-    surroundings = await surroundingsOf(compose, project, installed, choice);
+    facts = await askCluster(client, objectName(project.name));
+  const { installed, choice } = facts,
+    surroundings = await surroundingsOf(compose, project, facts);
   const draft = checkedPlan(project, surroundings);
   refuse(await preflight(client, draft, installed));
   if (flags.dryRun === true) {
@@ -76,44 +77,6 @@ export async function deploy(flags: DeployFlags): Promise<void> {
   await release(client, { plan, recorded: plan, installed }, flags, compose.allServices);
 }
 
-async function surroundingsOf(
-  compose: Compose,
-  project: Project,
-  installed: readonly KubeObject[],
-  choice: ClassChoice,
-): Promise<Surroundings> {
-  const variables = new Map<string, string | undefined>(),
-    files = new Map<string, ReturnType<typeof readLocal>>();
-  for (const { environment: name } of [project.secrets, project.configs].flatMap((sources) =>
-    Object.values(sources ?? {}),
-  ))
-    if (name !== undefined) variables.set(name, await compose.variable(name));
-  const claims = installed
-    .filter(({ kind }) => kind === kinds.claim.kind)
-    .map(
-      (claim) =>
-        [
-          claim.metadata.name,
-          { className: textAt(claim, 'spec.storageClassName'), size: textAt(claim, 'spec.resources.requests.storage') },
-        ] as const,
-    );
-  return {
-    imageOf: (service) => imageNameOf(project, service),
-    directory: compose.directory,
-    // What is deployed is what was checked, even if the build changes a file.
-    read: (path) => files.get(path) ?? files.set(path, readLocal(path, compose.directory)).get(path) ?? [],
-    variable: (name) => variables.get(name),
-    claims: new Map(claims),
-    headless: new Map(
-      installed
-        .filter(({ kind }) => kind === kinds.service.kind)
-        .map((each) => [each.metadata.name, textAt(each, 'spec.clusterIP') === 'None']),
-    ),
-    isPortable: choice.isOldRelease === true,
-    className: choice.className,
-  };
-}
-
 function checkedPlan(project: Project, surroundings: Surroundings): Plan {
   const { plan, refusals, warnings } = translate(project, surroundings);
   refuse(refusals);
@@ -129,31 +92,24 @@ function refuse(refusals: readonly string[]): void {
 function announceVolumes({ claims }: Plan, installed: readonly KubeObject[], choice: ClassChoice): void {
   for (const claim of claims.filter((each) => findIn(installed, each) === undefined)) {
     const className = textAt(claim, 'spec.storageClassName'),
-      key = `volumes.${claim.metadata.name}`;
-    if (className === '' && choice.whyNot !== undefined)
-      warn(`${key}: not replicated, so its data depends on one node: ${choice.whyNot}`);
-    else
-      console.error(
-        `${key}: new, ${className}${choice.isTentative === true ? ' if the nodes can hold copies' : ''}, ${textAt(claim, 'spec.resources.requests.storage')} (x-shoal.size sets that)`,
-      );
+      size = textAt(claim, 'spec.resources.requests.storage');
+    const key = `volumes.${claim.metadata.name}`,
+      condition = choice.isTentative === true && className === choice.className ? ' if the nodes can hold copies' : '';
+    if (className === '') warn(`${key}: not replicated, so its data depends on one node: ${choice.whyNot}`);
+    else console.error(`${key}: new, ${className}${condition}, ${size} (x-shoal.size sets that)`);
   }
 }
 
 /** Works without a cluster too. */
 async function print(compose: Compose, project: Project, flags: DeployFlags): Promise<void> {
-  const ask = async (client: Client): Promise<[KubeObject[], ClassChoice]> => [
-    await listInstalled(client, objectName(project.name)),
-    await chooseClass(client),
-  ];
-  const [installed, choice] = await Promise.resolve(flags)
-    .then(clientFor)
-    .then(ask)
-    .catch((error: Error): [KubeObject[], ClassChoice] => [[], { whyNot: error.message }]);
-  const plan = checkedPlan(project, {
-    ...(await surroundingsOf(compose, project, installed, choice)),
-    isPortable: true,
-  });
-  announceVolumes(plan, installed, choice);
+  const ask = async (): Promise<ClusterFacts> => askCluster(clientFor(flags), objectName(project.name));
+  const facts = await ask().catch((error: Error) => ({
+    installed: [],
+    choice: { whyNot: error.message },
+    ingressHasPort80: false,
+  }));
+  const plan = checkedPlan(project, { ...(await surroundingsOf(compose, project, facts)), isPortable: true });
+  announceVolumes(plan, facts.installed, facts.choice);
   for (const [name, { build, depends_on: dependencies }] of Object.entries(project.services)) {
     if (build !== undefined)
       warn(`services.${name}.build: build and push ${imageNameOf(project, name)} before you apply this`);

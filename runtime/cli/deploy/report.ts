@@ -31,7 +31,9 @@ export async function failureText(
   const details =
     pod === undefined
       ? []
-      : await detailsOf(flags, pod).catch((error: Error) => [`Can't read its log: ${error.message}`]);
+      : await detailsOf(flags, pod, verdict.state === 'failed').catch((error: Error) => [
+          `Can't read its log: ${error.message}`,
+        ]);
   const deployment = await client
     .json('GET', `/apis/apps/v1/namespaces/${namespace}/deployments/${service}`)
     .catch(() => null);
@@ -50,15 +52,21 @@ export async function failureText(
 }
 
 /** The pod's last warning, such as the output of its health check, and its last lines. */
-async function detailsOf(flags: ClientFlags, { metadata: { namespace, name, uid } }: Pod): Promise<string[]> {
+async function detailsOf(
+  flags: ClientFlags,
+  { metadata: { namespace, name, uid } }: Pod,
+  hasExited: boolean,
+): Promise<string[]> {
   const client = openClient(flags),
     base = `/api/v1/namespaces/${namespace}`;
   const { items } = await client.json<{ items: KubeObject[] }>(
     'GET',
     `${base}/events?fieldSelector=type=Warning,involvedObject.uid=${uid}`,
   );
+  // A container that keeps exiting also fails its probes.
+  const noise = hasExited ? ['BackOff', 'Unhealthy', 'FailedPostStartHook'] : ['BackOff'];
   const warning = items
-    .filter((event) => textAt(event, 'reason') !== 'BackOff')
+    .filter((event) => !noise.includes(textAt(event, 'reason')))
     .sort((a, b) => textAt(a, 'lastTimestamp').localeCompare(textAt(b, 'lastTimestamp')))
     .at(-1);
   async function log(previous: boolean): Promise<string> {
@@ -79,9 +87,8 @@ export async function addressLines(client: Client, { units }: Plan): Promise<str
   const lines: string[] = [],
     width = Math.max(...units.map(({ name }) => name.length));
   for (const { name, network } of units) {
-    const domains = network.flatMap((object) =>
-      listAt(object, 'spec.rules').map((rule) => `https://${textAt(rule, 'host')}`),
-    );
+    const hosts = network.flatMap((object) => listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host')));
+    const domains = hosts.map((host) => (host === '' ? 'port 80 of every node' : `https://${host}`));
     const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
     const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
     lines.push(...[...domains, ...ports].map((address) => `${name.padEnd(width)}  ${address}`));

@@ -24,6 +24,8 @@ export interface Surroundings {
   readonly headless: ReadonlyMap<string, boolean>;
   /** The objects must work on any Kubernetes, which ignores Shoal's annotations on Services. */
   readonly isPortable: boolean;
+  /** The Ingress controller has port 80 of the nodes. */
+  readonly ingressHasPort80: boolean;
   /** The class of new claims. Undefined for the cluster's default. */
   readonly className: string | undefined;
 }

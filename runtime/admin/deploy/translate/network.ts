@@ -18,7 +18,7 @@ interface Published extends PortNumber {
 
 export interface Reach {
   readonly domains: readonly string[];
-  /** The container's port for its domains. */
+  /** The container's port for its domains. Without any, it gets the requests for all other domains. */
   readonly webPort: number | undefined;
   readonly published: readonly Published[];
   /** Services find these by name, so that old pods keep serving while an update changes a number. */
@@ -46,17 +46,23 @@ export function reachOf(context: ServiceContext): Reach {
   const distinct = [...new Map(named.map((each) => [portName(each), each])).values()];
   if (domains.length === 0 && port !== undefined)
     context.refuse('x-shoal.port', 'add the domain that leads to this port');
-  const webPort = domains.length === 0 ? undefined : webPortOf(context, port, distinct);
+  const wanted = publishedOf(context, domains.length > 0);
+  const viaIngress = wanted.find((each) => context.surroundings.ingressHasPort80 && portName(each) === 'tcp-80');
+  if (viaIngress !== undefined)
+    context.warn('ports', "80 is the Ingress controller's, which passes on the requests that match no domain");
+  const webPort = domains.length > 0 ? webPortOf(context, port, distinct) : viaIngress && Number(viaIngress.targetPort);
   const containerPorts = webPort === undefined ? [] : [{ name: webPortName, containerPort: webPort, protocol: 'TCP' }];
-  const published = publishedOf(context, domains.length > 0).map((each): Published => {
-    const { protocol } = each,
-      containerPort = Number(each.targetPort);
-    // A container's port can have only one name.
-    if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol))
-      return each;
-    containerPorts.push({ name: portName(each), containerPort, protocol });
-    return { ...each, targetPort: portName(each) };
-  });
+  const published = wanted
+    .filter((each) => each !== viaIngress)
+    .map((each): Published => {
+      const { protocol } = each,
+        containerPort = Number(each.targetPort);
+      // A container's port can have only one name.
+      if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol))
+        return each;
+      containerPorts.push({ name: portName(each), containerPort, protocol });
+      return { ...each, targetPort: portName(each) };
+    });
   return { domains, webPort, published, containerPorts, ports: distinct };
 }
 
@@ -89,7 +95,7 @@ function publishedOf(context: ServiceContext, hasDomain: boolean): Published[] {
 }
 
 export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifest[] {
-  const { domains, published } = reach;
+  const { domains, webPort, published } = reach;
   const service = (metadata: Manifest['metadata'], spec: object): Manifest => ({
     apiVersion: 'v1',
     kind: 'Service',
@@ -104,7 +110,7 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     const ports = published.map((each) => ({ name: portName(each), ...each }));
     objects.push(service(metadataOf(context, '-published'), { type: 'LoadBalancer', ports }));
   }
-  if (domains.length > 0) {
+  if (webPort !== undefined) {
     const backend = metadataOf(context, '-ingress');
     objects.push(
       service(backend, { ports: [{ port: 80, targetPort: webPortName }] }),
@@ -162,9 +168,10 @@ function namesOf(context: ServiceContext): string[] {
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
 function ingressOf(context: ServiceContext, domains: readonly string[], service: string): Manifest {
   const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { number: 80 } } } }];
+  const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' };
+  if (domains.length === 0) return { ...kind, metadata: metadataOf(context), spec: { rules: [{ http: { paths } }] } };
   return {
-    apiVersion: 'networking.k8s.io/v1',
-    kind: 'Ingress',
+    ...kind,
     metadata: { ...metadataOf(context), annotations: { [tlsAcmeAnnotation]: 'true' } },
     spec: {
       tls: domains.map((host) => ({ hosts: [host], secretName: `${host}-tls` })),

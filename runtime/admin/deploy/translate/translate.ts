@@ -72,7 +72,7 @@ export function originOf({ metadata }: Manifest): string {
 export function addressesTakenBy(object: object): string[] {
   const ports = textAt(object, 'spec.type') === 'LoadBalancer' ? listAt(object, 'spec.ports') : [];
   return [
-    ...listAt(object, 'spec.rules').map((rule) => `the domain ${textAt(rule, 'host')}`),
+    ...listAt(object, 'spec.rules').map((rule) => `the domain ${textAt(rule, 'host') || '* (port 80)'}`),
     ...ports.map((port) => `port ${numberAt(port, 'port')}/${textAt(port, 'protocol')}`),
   ];
 }

@@ -69,6 +69,15 @@ test('a stateless service updates without a gap, behind its domains and ports', 
   );
 });
 
+test('port 80 goes through the Ingress controller if that has it', () => {
+  const { find, container } = alone({ ports: [{ target: 8080, published: '80' }] }, {}, { ingressHasPort80: true });
+  assert.equal(
+    [Object.keys(find('Ingress', 'app').spec.rules[0]), find('Service', 'app-published')],
+    [['http'], undefined],
+  );
+  assert.equal(container('app').ports, [{ name: 'web', containerPort: 8080, protocol: 'TCP' }]);
+});
+
 test('whatever differs from Compose is said', () => {
   assert.equal(
     translated(shop).warnings.map((line) => line.split(/[,;]/)[0]),
