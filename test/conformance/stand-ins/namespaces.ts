@@ -149,9 +149,10 @@ standIn('[sig-auth] SubjectReview should support SubjectReview API operations', 
 const accountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** Finds the issuer's keys from inside the pod, by the token alone, and verifies the token with them. */
-const verifyToken = `
-  import fs from 'node:fs';
-  import { verify } from 'node:crypto';
+// `node -e` wraps a script that mentions crypto, which rules out `import` and top-level `await`.
+const verifyToken = `(async () => {
+  const fs = require('node:fs');
+  const { verify } = require('node:crypto');
   const read = (path) => fs.readFileSync(path, 'utf8');
   const [head, payload, signature] = read('/tokens/token').split('.');
   const [{ alg, kid }, claims] = [head, payload].map((part) => JSON.parse(Buffer.from(part, 'base64url')));
@@ -160,7 +161,8 @@ const verifyToken = `
   const key = (await get(jwks_uri)).keys.find((each) => each.kid === kid);
   const verified = verify('sha256', Buffer.from(head + '.' + payload),
     { key, format: 'jwk', dsaEncoding: 'ieee-p1363' }, Buffer.from(signature, 'base64url'));
-  console.log(alg, claims.aud.join(), issuer === claims.iss, verified);`;
+  console.log(alg, claims.aud.join(), issuer === claims.iss, verified);
+})()`;
 
 standIn(
   '[sig-auth] ServiceAccounts ServiceAccountIssuerDiscovery should support OIDC discovery of service account issuer',
