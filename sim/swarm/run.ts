@@ -2,6 +2,7 @@
 
 import { splitKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
+import { notificationRecordKey } from '../../cluster/objects/notifications.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
 import { unsettled } from '../world/check/convergence.ts';
@@ -142,7 +143,8 @@ export function awaitSilence(world: World, untilMs: number): void {
 
 /**
  * Events (the Kubernetes object) go when they are old, and fenced pods' Leases are renewed, whatever else happens.
- * A resize below the memory in use is retried, and reported, until the use falls.
+ * A resize below the memory in use is retried, and reported, until the use falls. A problem may outlast its
+ * cause by minutes, and its end is recorded when it is sent.
  */
 function writesSince(
   { checker: { history } }: World, index: number,
@@ -150,6 +152,7 @@ function writesSince(
   const changes = history.changes().filter(({ revision }) => revision > index);
   const routine = changes.filter(({ type, key, object }) =>
     (type === 'DELETED' && splitKey(key).resource === resources.events)
+    || key === notificationRecordKey
     || (type === 'MODIFIED' && 'reason' in object && object.reason === 'ResizeError')
     || (type === 'MODIFIED' && object.metadata.annotations?.[fencedPodAnnotation] !== undefined));
   const written = changes.filter((change) => !routine.includes(change))
