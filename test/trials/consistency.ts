@@ -136,6 +136,7 @@ function coverage(): Record<string, number> {
     'writes with an unknown outcome': count((fact) => fact.type === 'request' && isUnknown(fact.operation)),
     lists: count(({ type }) => type === 'list'),
     'watch events': count(isEvent),
+    bookmarks: count(({ type }) => type === 'BOOKMARK'),
     'moves of a watcher to another peer': watches.flatMap((events) =>
       events.filter(({ peer }, at) => at > 0 && peer !== events[at - 1]?.peer),
     ).length,

@@ -6,7 +6,7 @@ export const plantVariable = 'SHOAL_TRIAL_PLANT';
 
 const compaction = 'actors/member/replication/compaction.ts';
 
-/** A peer compacts and expires watches within seconds, and logs each snapshot. */
+/** A peer compacts, sends bookmarks and expires watches within seconds, and logs each snapshot. */
 export const smallLog: readonly Edit[] = [
   {
     file: 'runtime/peer/member.ts',
@@ -14,6 +14,7 @@ export const smallLog: readonly Edit[] = [
     replace:
       'staleReads: settings.staleReads, logBounds: { logEntriesBeforeSnapshot: 100, logEntriesKept: 20, changesKept: 150 },',
   },
+  { file: 'cluster/limits/api.ts', find: 'bookmarkIntervalMs: 60_000,', replace: 'bookmarkIntervalMs: 2_000,' },
   { file: compaction, find: 'saved(at) {', replace: "saved(at) { console.log('snapshot saved');" },
   { file: compaction, find: 'replaced(size) {', replace: "replaced(size) { console.log('snapshot received');" },
 ];

@@ -62,7 +62,7 @@ for (const [name, facts, expected] of [
 }
 
 test("the trial's patches fit the sources", () => {
-  for (const plant of Object.values(plants)) assert.is(patchedSources({ edits: [...smallLog, plant] }).size, 3);
+  for (const plant of Object.values(plants)) assert.is(patchedSources({ edits: [...smallLog, plant] }).size, 4);
 });
 
 test.run();
