@@ -23,6 +23,9 @@ export function remoteCommandSession(
 ): StreamSession {
   const wanted = new Set(['error', ...wantedStreams(streams, version)]);
   const found = new Map<string, SpdyStream>();
+  // Many Go programs ask for a TTY but open stderr in place of resize. The kubelet only counts streams, so that works.
+  const fills = (type: string): string => (type === 'stderr' && wanted.has('resize') ? 'resize' : type);
+  const missing = new Set(wanted);
   const early: (() => void)[] = [];
   const transport = open({ data: (data) => spdy.data(data), closed: over });
   const gate = createGate(() => transport);
@@ -36,9 +39,10 @@ export function remoteCommandSession(
   const spdy = createSpdySession(transport, {
     opened(stream) {
       const type = typeOf(stream);
-      if (!wanted.has(type) || found.has(type)) return false;
+      if (!wanted.has(fills(type)) || found.has(type)) return false;
       found.set(type, stream);
-      if (found.size < wanted.size) return true;
+      missing.delete(fills(type));
+      if (missing.size > 0) return true;
       clearTimeout(timer);
       // After the reply to this stream.
       setImmediate(() => { for (const work of early.splice(0)) work(); });
@@ -67,7 +71,7 @@ export function remoteCommandSession(
 
   /** Once all streams are there. */
   function whenReady(work: () => void): void {
-    if (found.size < wanted.size || early.length > 0) early.push(work);
+    if (missing.size > 0 || early.length > 0) early.push(work);
     else work();
   }
 

@@ -92,6 +92,26 @@ test('SPDY: the switch, the streams, what comes before them, the end', async (wo
   ]);
 });
 
+test('SPDY: a client that asks for a TTY may open stderr in place of resize', async (world) => {
+  world.onRequest = ({ id }) => {
+    world.clients.upgrade(id, streams({ stdin: false, tty: true }));
+    world.clients.flowOutput(id, 0, 'stdout', Buffer.from('out'));
+    world.clients.flowEnd(id, 0, { type: 'exited', code: 0 });
+  };
+  const client = createSpdyClient();
+  const one = raw(world, ['Upgrade: SPDY/3.1', 'X-Stream-Protocol-Version: v4.channel.k8s.io']);
+  await until('the switch', () => one.head() !== '');
+  for (const [at, streamtype] of ['error', 'stdout', 'stderr'].entries()) {
+    one.socket.write(await client.syn(2 * at + 1, { streamtype }));
+  }
+  await one.closed;
+  assert.equal((await spoken(one.rest())).filter((line) => !line.startsWith('window')), [
+    'reply 1 headers=0', 'reply 3 headers=0', 'reply 5 headers=0', 'data 3 "out"',
+    'data 1 "{\\"metadata\\":{},\\"status\\":\\"Success\\"}"', 'data 1 "" fin', 'data 3 "" fin',
+    'data 5 "" fin', 'goaway last=5',
+  ]);
+});
+
 interface Status { readonly code: number; readonly message: string; readonly kind: string }
 
 const key = 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==', version = 'Sec-WebSocket-Version: 13';
