@@ -1,5 +1,6 @@
 // One cluster on three hosts, each with its own Docker engine. Hosts 1 and 2 share a LAN and host 3 is behind a
-// router, so every test crosses both direct routes and VXLAN. Later tests use the pods of earlier ones.
+// router, so on the default pod network every test crosses both direct routes and WireGuard. Later tests use the pods
+// of earlier ones.
 
 import { test } from 'uvu';
 import { printLogs, startHostCluster } from './host-cluster.ts';
@@ -17,11 +18,7 @@ function clusterTest(name, body) {
   register(name, async () => {
     if (failed) throw new Error('not run, because an earlier test failed');
     failed = true;
-    const cluster = await (started ??= startHostCluster({
-      lans: [0, 0, 1],
-      inMemory: true,
-      flags: ['--pod-network', 'auto'],
-    }));
+    const cluster = await (started ??= startHostCluster({ lans: [0, 0, 1], inMemory: true }));
     const startMs = performance.now();
     try {
       await body(cluster);

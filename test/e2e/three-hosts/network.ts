@@ -49,30 +49,24 @@ export function podNetworkTests(test) {
     assert.is(new Set([...shop, ...payroll].map(({ ip }) => ip)).size, 5);
   });
 
-  test('pods reach each other without NAT, directly on one LAN and through VXLAN beyond', async (cluster) => {
+  test('pods reach each other without NAT, directly on one LAN and through WireGuard beyond', async (cluster) => {
     await expectFullMesh(cluster);
-    assert.match(await cluster.peer(1).ok(['ip', 'route', 'get', shop[1].ip]), 'via 10.88.0.2 dev eth0');
-    assert.match(await cluster.peer(1).ok(['ip', 'route', 'get', shop[2].ip]), 'dev shoalv');
-    assert.match(await shop[0].ok(['ip', 'link', 'show', 'eth0']), 'mtu 1450');
+    await expectRoutes(cluster, 'eth0', 'shoalw');
+    assert.match(await shop[0].ok(['ip', 'link', 'show', 'eth0']), 'mtu 1440');
     assert.is(await shop[0].ok(['sh', '-c', `busybox wget -qO- http://${shop[2].ip}:8080/large | wc -c`]), '1000000');
     // The router has no route to pods, so an answer proves masquerading.
     await shop[0].ok(['busybox', 'ping', '-c', '1', cluster.router.ip]);
   });
 
   test('the backend can be switched to VXLAN and back while pods run', async (cluster) => {
-    for (const [backend, device] of [
-      ['vxlan', 'shoalv'],
-      ['auto', 'eth0'],
+    for (const [backend, near, far] of [
+      ['vxlan', 'shoalv', 'shoalv'],
+      ['auto', 'eth0', 'shoalv'],
+      ['adaptive', 'eth0', 'shoalw'],
     ]) {
       const patch = JSON.stringify({ data: { backend } });
       await cluster.peer(1).kubectl('-n', 'kube-system', 'patch', 'configmap', 'shoal-network', '-p', patch);
-      for (const [n, { ip }] of [
-        [1, shop[1]],
-        [2, shop[0]],
-      ]) {
-        const usesDevice = async () => (await cluster.peer(n).ok(['ip', 'route', 'get', ip])).includes(device);
-        await eventually(`a route through ${device}`, usesDevice, true);
-      }
+      await expectRoutes(cluster, near, far);
       await expectFullMesh(cluster);
     }
   });
@@ -106,6 +100,20 @@ export function podNetworkTests(test) {
       await expectAnswers(cluster.peer(1), `127.0.0.1:${port}`, ['payroll-1']);
     }
   });
+}
+
+/** `near` is the device between the hosts of one LAN, and `far` the one to and from the third host. */
+async function expectRoutes(cluster, near, far) {
+  for (const [from, to, device] of [
+    [1, 2, near],
+    [2, 1, near],
+    [1, 3, far],
+    [3, 2, far],
+  ]) {
+    const route = () => cluster.peer(from).ok(['ip', 'route', 'get', shop[to - 1].ip]);
+    const used = async () => /dev (eth0|shoal\w)/.exec(await route())?.[1];
+    await eventually(`the route from host ${from} to host ${to}`, used, device);
+  }
 }
 
 async function expectFullMesh(cluster) {
@@ -346,7 +354,7 @@ export function networkFaultTests(test) {
     const first = cluster.peer(1);
     await first.ok(['nft', 'flush', 'ruleset']);
     await expectAnswers(shop[0], payrollIP, payrollNames);
-    for (const link of new Set((await first.ok(['ip', 'link'])).match(/shoal[bv]\w+/g))) {
+    for (const link of new Set((await first.ok(['ip', 'link'])).match(/shoal[bvw]\w+/g))) {
       await first.ok(['ip', 'link', 'delete', link]);
     }
     await expectAnswers(shop[0], shopIP, shopNames);
