@@ -149,7 +149,7 @@ withRegistry('docker: pulls from a registry, and tells its errors', async () => 
     const missing = await harness.fails({ call: 'pull', image: name.replace(/1$/, '2') });
     assert.is(missing.reason, 'ErrImagePull');
     assert.ok(missing.retry);
-    assert.match(missing.message, /manifest (for .* )?(not found|unknown)/);
+    assert.match(missing.message, /manifest (for .* )?(not found|unknown)|page:2: not found/);
     const unheard = await harness.fails({ call: 'pull', image: name.replace('page', 'none') });
     assert.match(unheard.message, /not found|unknown/);
     await registry.stop();

@@ -28,7 +28,7 @@ for (const [kind, register] of [
 
 test('process: a log is sent in large chunks, with turns of the event loop between them', () =>
   withRuntime('process', async ({ start, log }) => {
-    const id = await start(shell('seq -f %0100.0f 1 60000'));
+    const id = await start(shell(`awk 'BEGIN { for (i = 1; i <= 60000; i++) printf "%0100d\\n", i }'`));
     await log(id, { follow: true });
     const turns = [];
     let turn = 0;

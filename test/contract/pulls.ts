@@ -88,7 +88,10 @@ export function pullContract(it: (what: string, body: (harness: EngineHarness) =
     });
     const { list } = await harness.call({ call: 'list' });
     const refs = Object.fromEntries(list?.containers.map(({ name, imageRef }) => [name, imageRef]) ?? []);
-    assert.equal(refs, { main: `${registry.repository}@${registry.digest}`, local: undefined });
+    assert.is(refs.main, `${registry.repository}@${registry.digest}`);
+    // Docker's containerd image store knows a digest for every image.
+    if (process.env['SHOAL_TEST_IMAGE_STORE'] === 'containerd') assert.match(refs.local, 'shoal.test/busybox@sha256:');
+    else assert.is(refs.local, undefined);
     await harness.call({ call: 'remove-sandbox', id: sandbox });
     await harness.call({ call: 'remove-image', id });
   });

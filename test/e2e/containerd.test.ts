@@ -35,18 +35,18 @@ needingContainerd(test)(
         before.status.containerStatuses,
       );
 
+      const traces = () =>
+        globSync('{cni/*,cni-bin/shoal,root/*.cri/{containers,sandboxes}/*}', { cwd: join(peer.dir, 'cri') });
+      assert.is(traces().length, 4);
+
       // Longhorn looks for the kubelet's root directory in this way.
       const search = 'for each in /proc/[0-9]*; do tr "\\0" " " <$each/cmdline; echo; done | grep ^kubelet; echo done';
       const pod = webPod('search', 1, { command: ['sh', '-c', search] });
       await peer.apply({ ...pod, spec: { ...pod.spec, hostPID: true, restartPolicy: 'Never' } });
       await peer.kubectl('wait', '--for=jsonpath={.status.phase}=Succeeded', 'pod/search-1', '--timeout=120s');
       assert.match(await peer.kubectl('logs', 'search-1'), ` --root-dir=${peer.dir}/shoal/kubelet `);
-      await peer.kubectl('delete', 'pod', 'search-1');
 
       await peer.stop();
-      const traces = () =>
-        globSync('{cni/*,cni-bin/shoal,root/*.cri/{containers,sandboxes}/*}', { cwd: join(peer.dir, 'cri') });
-      assert.is(traces().length, 4);
       await peer.ok([...shoalCommand, 'reset', '--yes', '--dir', join(peer.dir, 'shoal')]);
       assert.equal(traces(), []);
     } finally {

@@ -58,7 +58,8 @@ export async function insidePod(cluster, pod) {
 export async function answers(client, url, { times = 1, seconds = 5 } = {}) {
   const script = 'for i in $(seq $1); do timeout $2 busybox wget -qO- "http://$0" 2>&1 || exit 0; done; echo done';
   const lines = (await client.ok(['sh', '-c', script, url, String(times), String(seconds)])).split('\n');
-  const found = lines.filter((line) => line !== '' && line !== 'done' && !line.startsWith('wget:'));
+  // The shell reports a program that BusyBox's `timeout` has ended.
+  const found = lines.filter((line) => !/^(|done|Terminated|wget:.*)$/.test(line));
   if (lines.at(-1) !== 'done') found.push(lines.at(-1).includes('refused') ? 'refused' : 'no answer');
   return [...new Set(found)].sort();
 }

@@ -360,7 +360,7 @@ withRuntime('a way into a program: who attaches is heard; it ends where it is fo
 
 withRuntime('a terminal: a shell prompts, knows its size, has jobs, and none outlives it', async (r) => {
   const env = [{ name: 'PS1', value: 'what next? ' }];
-  const id = await r.run('', { command: ['sh'], stdin: true, stdinOnce: true, tty: true, env });
+  const id = await r.run('', { command: ['/bin/sh'], stdin: true, stdinOnce: true, tty: true, env });
   const ways = { stdin: true, stdout: true, stderr: false, tty: true };
   r.runtime.openFlow('terminal', { kind: 'attach', container: id, ...ways }, 1e6);
   const seen = (): string => Buffer.concat(r.events.filter((event) => event.type === 'flow-output')
