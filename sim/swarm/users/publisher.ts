@@ -21,7 +21,7 @@ export function startPublisher(client: UserClient, options: UserOptions): void {
       selector: labels,
       ports: [{ name: 'web', port: 80 }],
     };
-    const status = { loadBalancer: { ingress: [{ ip: '198.51.100.1' }] } };
+    const status = { loadBalancer: { ingress: [{ ip: '192.0.2.80' }] } };
     const setup = [
       post(path('deployments', 'apps/v1'), {
         metadata,
