@@ -20,6 +20,8 @@ export const acmeLimits = {
   /** The pause after a failed order. Let's Encrypt suspends a name that fails more than once a day for long. */
   backoffMsMin: 15 * minuteMs,
   backoffMsMax: dayMs,
+  /** A member that dies while it answers a challenge fails the order, so a first such failure gets only this pause. */
+  quickRetryMs: 15_000,
   /** The longest pause that an authority can ask for. */
   retryAfterMsMax: 7 * dayMs,
   /** A change in DNS ends that pause only up to this many failures, since some names change their address all day. */

@@ -190,6 +190,18 @@ test("a user's own certificate is a problem only when it is about to expire", ()
   assert.match(problems()[0].message, /default\/old for old.example.com .* expires at 2026-01-30T.* Replace it/);
 });
 
+test('a challenge whose answer is lost once costs one more order, and no long pause', () => {
+  const { scene, acme, ask, issued } = cluster();
+  acme.dns.set('shop.example.com', '10.0.0.1');
+  ask();
+  scene.until('the validation', () => acme.calls.includes('accept'), 30_000);
+  acme.dns.set('shop.example.com', null);
+  scene.pass(2_000);
+  acme.dns.set('shop.example.com', '10.0.0.1');
+  issued();
+  assert.is(acme.orders.length, 2);
+});
+
 test('two Secrets for one host take turns, so neither order fails', () => {
   const { acme, ask, issued } = cluster();
   for (const name of ['shop', 'twin']) ask(name, { rules: [{ host: 'shop.example.com' }] });

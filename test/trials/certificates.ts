@@ -70,7 +70,9 @@ function problem(name, pattern) {
 }
 
 async function killAtEachStep(title, begin, old) {
-  const before = pebble.orders();
+  const failures = () => pebble.log().match(/order \S+ set INVALID/g)?.length ?? 0;
+  const before = pebble.orders(),
+    failedBefore = failures();
   for (const [at, [step, path]] of Object.entries(steps).entries()) {
     const late = sleep(lifetimeSeconds * 1_000, null, { ref: false });
     const [ip] = await Promise.all([Promise.race([gate.hold(path), late]), at === 0 && begin()]);
@@ -83,7 +85,8 @@ async function killAtEachStep(title, begin, old) {
   gate.open();
   const serial = await served('shop', [virtualIP, ...peers.map(({ ip }) => ip)], old);
   rows.push([title, Object.keys(steps).length, pebble.orders() - before]);
-  assert.is(pebble.orders() - before, 1, `orders of the ${title}`);
+  // The killed member may have been answering the challenge, and the authority doesn't ask twice.
+  assert.is(pebble.orders() - before, failures() > failedBefore ? 2 : 1, `orders of the ${title}`);
   return serial;
 }
 

@@ -9,6 +9,7 @@ import type { AcmeAccount, AcmeOrder, AcmeSettings } from '../../../../cluster/o
 import { whenLeft } from '../../../../cluster/objects/acme-secret.ts';
 import type { AcmeCall, AcmeReply, CheckCall, OrderStep } from '../../../../cluster/ports/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
+import { backoffMs } from '../../../core/backoff.ts';
 import { budgetObstacle } from './budget.ts';
 
 export interface Situation extends Standing {
@@ -39,7 +40,7 @@ export type Decision =
   | ({ readonly do: 'open' } & Pick<AcmeOrder, 'purpose' | 'foreignAddresses'>)
   | { readonly do: 'record-url'; readonly order: AcmeOrder; readonly url: string }
   | { readonly do: 'store'; readonly order: AcmeOrder; readonly certificate: Reply<'certificate'> }
-  | { readonly do: 'fail'; readonly order: AcmeOrder; readonly message: string; readonly atLeastMs: number };
+  | { readonly do: 'fail'; readonly order: AcmeOrder; readonly message: string; readonly pauseMs: number };
 
 export function decide(situation: Situation, reply: AcmeReply | null): Decision {
   const { order, settings } = situation;
@@ -82,7 +83,12 @@ function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | 
     call: { ...step, settings: situation.settings, accountKey: situation.account.key },
   });
   if (reply?.type === 'refused') {
-    return { do: 'fail', order, message: refusalMessage(situation, order, reply), atLeastMs: reply.retryAfterMs ?? 0 };
+    return {
+      do: 'fail',
+      order,
+      message: refusalMessage(situation, order, reply),
+      pauseMs: pauseAfter(situation, order, reply),
+    };
   }
   if (url === undefined) {
     return reply?.type === 'order' ? { do: 'record-url', order, url: reply.url } : call({ type: 'create', names });
@@ -101,6 +107,13 @@ function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | 
     default:
       return { do: 'wait', obstacle: `The authority has not finished the order ${url} yet.`, passing: reply.status };
   }
+}
+
+function pauseAfter({ record }: Situation, order: AcmeOrder, { of, retryAfterMs = 0 }: Reply<'refused'>): number {
+  const count = (record?.failure?.count ?? 0) + 1,
+    shouldHaveWorked = order.purpose === 'renewal' || order.foreignAddresses.length === 0;
+  if (count === 1 && of === 'challenge' && shouldHaveWorked) return acmeLimits.quickRetryMs;
+  return Math.max(retryAfterMs, backoffMs(count, acmeLimits.backoffMsMin, acmeLimits.backoffMsMax));
 }
 
 const seeTraefik = 'See `kubectl -n shoal-ingress get all`, and run `shoal ingress enable` again.';

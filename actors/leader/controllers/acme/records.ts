@@ -2,7 +2,6 @@
 
 import { newKeyPair } from '../../../../cluster/api/certificates/key-pair.ts';
 import { encodeBase64 } from '../../../../cluster/api/resources/base64.ts';
-import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import { acmeAccounts, acmeCertificates, acmeOrders } from '../../../../cluster/objects/acme.ts';
 import type { AcmeOrder, CertificateRecord } from '../../../../cluster/objects/acme.ts';
 import { issuedMark } from '../../../../cluster/objects/acme-secret.ts';
@@ -12,7 +11,6 @@ import type { Secret } from '../../../../cluster/objects/types.ts';
 import { recordName } from '../../../../cluster/state/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
-import { backoffMs } from '../../../core/backoff.ts';
 import type { Note, ReconcileContext, Step } from '../controller.ts';
 import type { Decision, Situation } from './order.ts';
 
@@ -111,9 +109,8 @@ function store(situation: Situation, { order, certificate }: Decided<'store'>, c
   };
 }
 
-function fail(situation: Situation, { order, message, atLeastMs }: Decided<'fail'>, context: ReconcileContext): Step {
+function fail(situation: Situation, { order, message, pauseMs }: Decided<'fail'>, context: ReconcileContext): Step {
   const count = (situation.record?.failure?.count ?? 0) + 1;
-  const pauseMs = Math.max(atLeastMs, backoffMs(count, acmeLimits.backoffMsMin, acmeLimits.backoffMsMax));
   const failure = {
     message,
     count,
