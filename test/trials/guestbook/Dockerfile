@@ -1,0 +1,3 @@
+FROM postgres
+COPY rows.sh /www/cgi-bin/rows
+ENTRYPOINT ["httpd", "-f", "-p", "8080", "-h", "/www"]

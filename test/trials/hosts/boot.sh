@@ -1,0 +1,38 @@
+#!/bin/sh
+# Makes a machine of a test host: boot.sh DIR NAME, as process 1 of new mount, PID and UTS namespaces. It sees this
+# computer's programs, and whatever it changes goes to DIR. DIR/files is copied over its root.
+set -eu
+[ $$ = 1 ] || { echo "boot.sh must run in namespaces of its own" >&2; exit 2; }
+dir=$1 name=$2 here=$(dirname "$0")
+
+# Copies of other programs' mounts would keep their devices busy.
+for path in $(awk '$2 ~ "^/(tmp|var|run)/" { print $2 }' /proc/mounts | sort -r); do
+  case $dir/ in "$path"/*) ;; *) umount -l "$path" || true ;; esac
+done
+for top in etc opt usr var; do
+  mkdir -p "$dir/upper/$top" "$dir/work/$top"
+  mount -t overlay overlay -o "lowerdir=/$top,upperdir=$dir/upper/$top,workdir=$dir/work/$top" "/$top"
+done
+mount -t tmpfs -o mode=755 tmpfs /run
+# An engine can't keep its layers on an overlay.
+for path in /var/lib/docker /var/lib/shoal /var/log; do
+  mkdir -p "$path" "$dir/data$path"
+  mount --bind "$dir/data$path" "$path"
+done
+mount --make-rshared /
+
+hostname "$name"
+rm -f /etc/resolv.conf /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/ssh/ssh_host_*
+mkdir -p /run/systemd/system /run/sshd /run/lock /etc/systemd/system
+cp -R "$dir/files/." /
+install "$here/systemctl.sh" /usr/local/bin/systemctl
+printf '#!/bin/sh\ntail -n 15 /var/log/shoal.log\n' >/usr/local/bin/journalctl
+chmod +x /usr/local/bin/journalctl
+
+useradd --create-home --home-dir /var/you --password '*' --groups docker you
+echo 'you ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/you
+ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
+/usr/sbin/sshd -f /dev/null -h /etc/ssh/ssh_host_ed25519_key -o AuthorizedKeysFile=/etc/ssh/authorized_keys -E /var/log/sshd.log
+dockerd --host unix:///run/docker.sock --host "unix://$dir/docker.sock" >/var/log/docker.log 2>&1 &
+# The shell reaps orphans while it waits.
+wait
