@@ -27,8 +27,12 @@ export function forgetMember({ path, cluster, saved }: SavedContexts, node: stri
     if (next === undefined) return;
     servers.set(cluster, next);
   }
-  saveCluster(path, cluster, { ca: saved.ca, servers, user: null });
-  console.error(`Removed the context "${cluster}/${node}" from ${path}.`);
+  try {
+    saveCluster(path, cluster, { ca: saved.ca, servers, user: null });
+    console.error(`Removed the context "${cluster}/${node}" from ${path}.`);
+  } catch (error) {
+    console.error(`The context "${cluster}/${node}" stays in ${path}: ${(error as Error).message}`);
+  }
 }
 
 export async function outdatedContexts(flags: ClientFlags, { members }: PeerStatus): Promise<string[]> {

@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { judgeDisk } from '../../../../runtime/admin/doctor/disk.ts';
 import { checkFirewall } from '../../../../runtime/admin/doctor/firewall.ts';
 import { checkWireguard } from '../../../../runtime/admin/doctor/pod-network.ts';
+import { checkReplicatedVolumes } from '../../../../runtime/admin/doctor/replicated-volumes.ts';
 import {
   checkCgroups,
   checkClock,
@@ -35,6 +36,16 @@ const table = (name, hook, policy, ...rules) =>
     '\t}',
     '}',
   ].join('\n');
+
+test('without nbd, replicated volumes need a QEMU that was built with FUSE', async () => {
+  const check = async (help) => {
+    const answers = { 'qemu-storage-daemon --version': 'version 9.1.0', 'qemu-storage-daemon --help': help };
+    const machine = host((command) => answers[command] ?? null, { '/dev/fuse': '', '/dev/loop-control': '' });
+    return (await checkReplicatedVolumes(tmpdir(), machine, null)).message;
+  };
+  assert.match(await check('--export [type=]fuse,id=<id>'), 'on FUSE');
+  assert.match(await check('--export [type=]nbd,id=<id>'), 'has no FUSE export');
+});
 
 test('a firewall gets a fix in its own terms, for only what it lacks', async () => {
   const open = ['tcp dport { 22, 6000-8000 } accept', 'udp dport 8472 accept'];
