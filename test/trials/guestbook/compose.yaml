@@ -18,3 +18,4 @@ services:
       interval: 10s
 volumes:
   data:
+    x-shoal: {size: 256Mi}
