@@ -14,8 +14,8 @@ for top in etc opt usr var; do
   mount -t overlay overlay -o "lowerdir=/$top,upperdir=$dir/upper/$top,workdir=$dir/work/$top" "/$top"
 done
 mount -t tmpfs -o mode=755 tmpfs /run
-# An engine can't keep its layers on an overlay.
-for path in /var/lib/docker /var/lib/shoal /var/log; do
+# These start empty, and an engine can't keep its layers on an overlay.
+for path in /var/lib/docker /var/lib/kubelet /var/lib/shoal /var/log; do
   mkdir -p "$path" "$dir/data$path"
   mount --bind "$dir/data$path" "$path"
 done
