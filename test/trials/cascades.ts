@@ -1,8 +1,8 @@
 // Holds the simulator's traffic model against a real service on three hosts, of which one is cut off and comes back.
 // It measures the service without faults, prints the predictions, and only then runs the faults: first for each
 // setting, then for loads around the highest safe one. Needs root, Docker, gcc and an idle machine.
-// `npm run trial cascades FILE.json` takes other settings, in the form of cascades/settings.ts. The first one with
-// retries gives the highest safe load.
+// `npm run trial cascades FILE.json` takes other settings, in the form of cascades/settings.ts. The first one that
+// ends in a retry storm gives the highest safe load.
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -35,7 +35,10 @@ try {
   for (const [i, setting] of settings.entries()) {
     predicted.push((await runScenario(scenario(setting, measured[i]))).traffic.clients[0]);
   }
-  const varied = settings.findIndex(({ retries }) => retries > 0);
+  const varied = Math.max(
+    0,
+    predicted.findIndex(({ staysDown }) => staysDown?.loop === 'retries'),
+  );
   const safeRate = (await findCapacity(scenario(settings[varied], measured[varied]))).rates[settings[varied].name];
   printTable(
     `Predictions. The highest safe load of ${settings[varied].name} is ${safeRate} requests a second.`,

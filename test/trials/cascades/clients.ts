@@ -50,7 +50,8 @@ async function run({ host, rate, timeoutMs, retries, backoffMs = 0, budget }) {
   }
 
   for (let dueMs = 0; dueMs < seconds * 1000; dueMs -= (1000 / rate) * Math.log(1 - Math.random())) {
-    if (dueMs > elapsedMs()) await sleep(dueMs - elapsedMs());
+    const waitMs = dueMs - elapsedMs();
+    if (waitMs > 0) await sleep(waitMs);
     const done = request().then(() => pending.delete(done));
     pending.add(done);
   }
