@@ -76,5 +76,5 @@ export function inert(text: string): string {
     .replaceAll('@', '(at)')
     .replace(/[&#~](?=\S)/g, '$& ')
     .replace(/:(?=[/\\])|(?<=mailto|tel|sms):(?=\S)/gi, '(:)')
-    .replace(/(?<=\S)[.。．｡](?=\p{L})|(?<=www)\./giu, '(.)');
+    .replace(/(?<=\S)[.\u3002\uff0e\uff61](?=\p{L})|(?<=www)\./giu, '(.)');
 }

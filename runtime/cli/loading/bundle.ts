@@ -36,7 +36,7 @@ export async function bundleProgram(root: string, entry: string): Promise<Bundle
     metafile: true,
   }).finally(stop);
   // One character beyond ASCII would double the script's size in memory. esbuild escapes those in strings.
-  const script = (outputFiles[0]?.text ?? '').replaceAll(/^ *(\/\/|\/?\*).*/gm, (line) =>
+  const script = (outputFiles[0]?.text ?? '').replaceAll(/(^ *(\/\/|\/?\*)| \/\/ ).*/gm, (line) =>
     line.replaceAll(/\P{ASCII}/gu, '?'),
   );
   return { script, inputs: Object.keys(metafile.inputs) };

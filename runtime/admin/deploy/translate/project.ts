@@ -128,7 +128,7 @@ const secondsPerUnit: Named<number> = { h: 3600, m: 60, s: 1, ms: 1e-3, µs: 1e-
 /** Reads a duration as Go prints it, such as `1m30s`, and rounds it up. */
 export function secondsOf(duration: string | undefined, fallback: number): number {
   if (duration === undefined) return fallback;
-  const parts = [...duration.matchAll(/([\d.]+)([a-zµ]+)/g)];
+  const parts = [...duration.matchAll(/([\d.]+)([a-z\u00b5]+)/g)];
   return Math.ceil(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (secondsPerUnit[unit] ?? 0), 0));
 }
 
