@@ -74,6 +74,10 @@ export function database({ node = 2, className, ...options } = {}) {
     ...workload(node),
     volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec(className) }],
   };
+  // Nodes report their engine once there is a claim. A pod that came with it would go to the first to report.
+  const metadata = { name: 'data-db-0', labels: spec.selector.matchLabels };
+  accepted(scene.call(1, 'POST', claims, { metadata, spec: claimSpec(className) }), 201);
+  scene.pass(1_000);
   accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
   if (options.starts !== false) scene.writes();
   return scene;

@@ -64,12 +64,9 @@ test('a bare pod is killed, and restarts in place when its node returns', () => 
 });
 
 test('an election does not kill the pod', () => {
-  const scene = database();
-  // The first claim goes to whichever node reports its engine first, and that may be the leader.
-  accepted(scene.call(1, 'DELETE', '/api/v1/namespaces/default/pods/db-0'), 200);
-  movesFrom(scene, scene.leader().number, 30_000);
-  scene.writes();
-  const before = scene.running();
+  const scene = database(),
+    before = scene.running();
+  assert.is.not(nodeOf(scene), scene.leader().number);
   scene.strike(cutOff(scene.leader().number));
   scene.pass(15_000);
   assert.equal(scene.running(), before);
