@@ -93,6 +93,8 @@ test('a rollout keeps the pods of a claim on one node', () => {
   const scene = cluster(),
     volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   accepted(scene.call(1, 'POST', claims, { metadata: { name: 'data' }, spec: claimSpec() }), 201);
+  // Until every node has reported its engine.
+  scene.pass(1_000);
   accepted(scene.call(1, 'POST', deploymentsPath, { metadata: { name: 'db' }, spec: workload(2, volumes) }), 201);
   scene.writes();
   const [
