@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { accepted, calmPlan, createScene, isReady } from './world.ts';
 
-const rounds = 40, lossMs = 500, patienceMs = 45_000, podsPath = '/api/v1/namespaces/default/pods';
+const rounds = 120, lossMs = 500, patienceMs = 45_000, podsPath = '/api/v1/namespaces/default/pods';
 const pod = {
   apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app' },
   spec: {
