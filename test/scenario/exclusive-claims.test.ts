@@ -22,6 +22,8 @@ function slowToStop(image = 'shoal/db:1', node = 2) {
 function withClaim(spec, options) {
   const scene = cluster(options);
   accepted(scene.call(1, 'POST', claims, { metadata: { name: 'data' }, spec }), 201);
+  // Until every member has reported its engine.
+  scene.pass(1_000);
   const writers = () => scene.world.checker.containers.live().filter(({ container }) => container.name === 'db');
   const alone = (what, condition, ms = 60_000) =>
     scene.until(
