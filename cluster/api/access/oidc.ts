@@ -13,15 +13,17 @@ export const openidPaths = ['/.well-known/openid-configuration', '/openid/v1/jwk
 
 /** Null where the path is neither of these. */
 export function openidPage(
-  parts: readonly string[], { method }: ApiRequest, state: State, context: ApiContext,
+  parts: readonly string[], { method, received }: ApiRequest, state: State, context: ApiContext,
 ): ApiResponse | Problem | null {
   const path = openidPaths.find((each) => each === `/${parts.join('/')}`);
   if (path === undefined) return null;
   if (method !== 'GET' && method !== 'HEAD') return methodNotAllowed();
+  // The caller may be unable to reach this peer's own address, as a pod is when the peers share a loopback.
+  const server = received?.[':authority'] ?? received?.['host'] ?? context.peer.serverAddress;
   switch (path) {
     case '/.well-known/openid-configuration':
       return page('application/json', {
-        issuer, jwks_uri: `https://${context.peer.serverAddress}/openid/v1/jwks`,
+        issuer, jwks_uri: `https://${String(server)}/openid/v1/jwks`,
         response_types_supported: ['id_token'], subject_types_supported: ['public'],
         id_token_signing_alg_values_supported: ['ES256'],
       });
