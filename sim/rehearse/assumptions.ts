@@ -92,7 +92,7 @@ function controlPlane(
   const names = voters.join(', ');
   if (platform === 'shoal') {
     if (members !== null || !isLive) return [`Rehearsed as Shoal. Voters: ${names}.`];
-    return [`Assumed voters: ${names}. Only an administrator of a Shoal cluster can read the real ones.`];
+    return [`Assumed voters: ${names}. This user may not read the real ones.`];
   }
   const toleration = overridesTolerations ? `by default ${timings.tolerationSeconds} s` : 'as their tolerations say';
   return [

@@ -76,7 +76,7 @@ step(
       trials.map(({ outcomes }) => outcomes[application.id].obstacle),
       ['quorum', 'room'],
     );
-    assert.match(assumptions.join(), 'Assumed voters: peer-1');
+    assert.match(assumptions.join(), 'Voters: peer-1');
     assert.equal(
       (await readInventory(admin)).members.map(({ name, voter }) => [name, voter]),
       [['peer-1', true]],

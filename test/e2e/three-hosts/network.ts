@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import * as assert from 'uvu/assert';
+import { vethName } from '../../../runtime/network/podnetwork/bridge.ts';
 import { until } from '../cluster.ts';
 import { answers, eventually, expectAnswers, gatewayOf, insidePod, resolve, service, webPod } from './fixtures.ts';
 import { preparePrimary } from './self-fencing.ts';
@@ -77,9 +78,9 @@ export function podNetworkTests(test) {
     const old = host.docker.getContainer((await sandboxes())[0].Id);
     // Sockets that are still closing hold a namespace just as this descriptor does.
     const namespace = await open(`/proc/${(await old.inspect()).State.Pid}/ns/net`);
-    const linkCount = async () =>
-      (await host.ok(['ip', '-oneline', 'link', 'show', 'type', 'veth'])).split('\n').length;
-    const before = await linkCount();
+    const linkIndexes = async (...filter) =>
+      JSON.parse(await host.ok(['ip', '-json', 'link', 'show', ...filter])).map(({ ifindex }) => ifindex);
+    const [oldLink] = await linkIndexes('dev', vethName(payroll[1].ip));
     await old.kill();
     await eventually(
       'the restart',
@@ -87,7 +88,7 @@ export function podNetworkTests(test) {
       '1',
     );
     payroll[1] = await insidePod(cluster, (await cluster.readyPods('app=payroll', 2))[1]);
-    assert.is(await linkCount(), before);
+    assert.not((await linkIndexes()).includes(oldLink), "the old sandbox's link is still there");
     await expectAnswers(shop[0], `${payroll[1].ip}:8080`, ['payroll-3']);
     await namespace.close();
   });
