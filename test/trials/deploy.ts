@@ -1,5 +1,5 @@
-// `shoal deploy` updates an application without failing a request, survives a bad version, and goes back. Needs root,
-// Docker and Docker Compose 2.
+// `shoal deploy` updates an application without failing a request, survives a bad version, and goes back. What it
+// prints runs too. Needs root, Docker and Docker Compose 2.
 
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -9,6 +9,7 @@ import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import type { Output } from '../e2e/cluster.ts';
 import { printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { eventually } from '../e2e/three-hosts/fixtures.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0, 0] });
 const first = cluster.peer(1),
@@ -84,6 +85,26 @@ const serves = async (version: string): Promise<void> =>
   assert.is(await page(), `${version} hello-${version} motd-${version}`);
 const kubectl = (...args: string[]): Promise<string> => first.kubectl('-n', 'notes', ...args);
 
+async function applyPrinted(): Promise<void> {
+  const serve = (port: number, page: string): string[] => [
+    'sh',
+    '-c',
+    `${page} > /tmp/index.html && exec httpd -f -p ${port} -h /tmp`,
+  ];
+  const services = {
+    front: { image: busybox, command: serve(80, 'wget -qO- back:7000'), expose: [80], restart: 'always' },
+    back: { image: busybox, command: serve(7000, 'cat /motd'), configs: ['motd'] },
+  };
+  writeFileSync(join(dir, 'compose.yaml'), JSON.stringify({ services, configs: { motd: { content: 'printed' } } }));
+  await first.ok(
+    ['kubectl', '--kubeconfig', first.kubeconfig, 'apply', '-f', '-'],
+    await deployed('--print', '--project-name', 'printed'),
+  );
+  const answer = (): Promise<string> =>
+    first.kubectl('-n', 'printed', 'exec', 'deployment/back', '--', 'wget', '-qO-', 'front');
+  await eventually('the answer of the printed project', answer, 'printed');
+}
+
 /** Sends requests from outside until its input ends. */
 const client = `let sent = 0, failed = 0, done = false;
   process.stdin.on('end', () => { done = true; }).resume();
@@ -128,6 +149,7 @@ try {
   const [totals] = await Promise.all([text(load.stdout ?? process.stdin), once(load, 'close')]);
   console.log(`requests: ${totals}`);
   assert.match(totals, /"sent":[1-9]\d+,"failed":0/);
+  await applyPrinted();
 } catch (error) {
   printLogs(cluster.peers);
   console.log(await kubectl('get', 'pods,events', '-o', 'wide').catch(String));
