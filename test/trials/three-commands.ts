@@ -26,7 +26,7 @@ const recoveryMsMax = 25_000,
   /** The application is back once it has failed no request for this long. */
   steadyMs = 15_000,
   requestEveryMs = 500,
-  patienceMs = 300_000;
+  patienceMs = 120_000;
 
 interface Answer {
   readonly body: string;
@@ -50,7 +50,7 @@ async function type(command: string): Promise<void> {
 }
 
 async function request(method: 'GET' | 'POST'): Promise<Answer> {
-  const curl = ['curl', '-sSf', '-m', '5', '--cacert', pebble.rootFile, '--resolve', `${domain}:443:${virtualIP}`];
+  const curl = ['curl', '-sS', '--fail-with-body', '-m', '5', '--cacert', pebble.rootFile, '--resolve', `${domain}:443:${virtualIP}`];
   const output = await router.ok([...curl, '-X', method, '-w', '|%{certs}', `https://${domain}/cgi-bin/rows`]);
   return {
     body: output.slice(0, output.indexOf('|')).trim(),

@@ -21,6 +21,8 @@ if [ ! -f "$PGDATA/PG_VERSION" ]; then
   echo "$POSTGRES_PASSWORD" >/tmp/password
   initdb --no-locale --pwfile /tmp/password
   echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+  # A machine is cut off before the kernel would write this out.
+  sync "$PGDATA/pg_hba.conf"
   echo 'create table rows (id serial primary key)' | postgres --single postgres
 fi
 exec postgres -h '*'
