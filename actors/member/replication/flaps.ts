@@ -16,7 +16,9 @@ export interface FlapTracker {
 interface Absence {
   readonly sinceMs: number;
   readonly isRepeat: boolean;
-  untilMs: number | null;
+  isOver: boolean;
+  /** When the member last came back from an outage, if that was brief. */
+  briefUntilMs: number;
 }
 
 export function createFlapTracker(): FlapTracker {
@@ -24,16 +26,16 @@ export function createFlapTracker(): FlapTracker {
   return {
     liveness(peer, status, nowMs) {
       const last = latest.get(peer);
-      if (status === 'alive') {
-        if (last !== undefined) last.untilMs ??= nowMs;
-        return;
+      if (status !== 'alive' && last?.isOver !== false) {
+        const briefUntilMs = last?.briefUntilMs ?? -Infinity,
+          isRepeat = nowMs - briefUntilMs <= failoverLimits.flapMemoryMs;
+        latest.set(peer, { sinceMs: nowMs, isRepeat, isOver: false, briefUntilMs });
+      } else if (status === 'alive' && last?.isOver === false) {
+        const awayMs = nowMs - last.sinceMs;
+        last.isOver = true;
+        if (awayMs >= failoverLimits.outageMsMin)
+          last.briefUntilMs = awayMs <= failoverLimits.briefOutageSeconds * 1000 ? nowMs : -Infinity;
       }
-      if (last?.untilMs === null) return;
-      const isRepeat =
-        last !== undefined &&
-        nowMs - last.untilMs <= failoverLimits.flapMemoryMs &&
-        last.untilMs - last.sinceMs <= failoverLimits.briefOutageSeconds * 1000;
-      latest.set(peer, { sinceMs: nowMs, isRepeat, untilMs: null });
     },
     retain(members) {
       const ids = new Set(members.map(({ id }) => id));
