@@ -27,6 +27,8 @@ export async function examine(dir: string, settings: Settings, member: string | 
       .filter((port) => port.protocol === protocol)
       .map(({ first }) => first);
   const podRange = await podRangeOf(dir, settings, member !== undefined);
+  // On a slow host, starting the other checks' programs would use up this one's time.
+  const reached = member === undefined ? [] : await checkMember(member);
   const network = isLinuxRoot()
     ? [
         checkTools(localHost),
@@ -45,7 +47,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
     checkCgroups(localHost),
     ...network,
     checkPorts(dir, settings),
-    member === undefined ? [] : checkMember(member),
+    reached,
     checkClock(localHost),
   ]);
   // The disk check blocks the event loop, so on a slow disk it would make the others time out.
