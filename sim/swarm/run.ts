@@ -31,6 +31,8 @@ const lookEveryMs = 500;
 const silenceMs = 30_000;
 /** Clean-up after the last desired thing came about: statuses, Events, removed sandboxes. */
 const windDownMs = 60_000;
+/** More of short-lived certificates would use up the leader's budget of orders. */
+const renewingMsMax = 480_000;
 /** A live peer that has not answered by then has forgotten the request. */
 const forgottenMs = 100_000;
 
@@ -53,6 +55,7 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   const world = createWorld(plan, options);
   const { heap, checker } = world;
   for (const { number } of world.machines) heap.at((number - 1) * startEveryMs, () => world.start(number));
+  world.acme.shortLivedUntilMs = Math.min(plan.healMs, renewingMsMax);
   injectFaults(world);
   scheduleCore(world);
   startRounds(world);
@@ -73,14 +76,15 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
 
 /** From the last fault to the end. `settledMs`: when all was as desired, null if it never was. */
 function heal(world: World, audited: Audited): { readonly settledMs: number | null; readonly undecided: number } {
-  const { heap, checker, plan } = world;
+  const { heap, checker, plan, acme } = world;
   const boundMs = plan.healMs + plan.boundMs;
   let settledMs = awaitDesired(world, boundMs, viewWithTolerations, plan.core === undefined ? audited : undefined);
   // Only the pods that wait out their toleration on a lost node, and what depends on them, get more time.
   if (settledMs !== null && plan.core !== undefined) {
     settledMs = awaitDesired(world, boundMs + limits.defaultTolerationSeconds * 1000, viewOf, audited);
   }
-  if (settledMs !== null) awaitSilence(world, heap.nowMs() + windDownMs);
+  const lastRenewalMs = acme.orders.length === 0 ? 0 : acme.shortLivedUntilMs + acme.lifetimeMs;
+  if (settledMs !== null) awaitSilence(world, Math.max(heap.nowMs() + windDownMs, lastRenewalMs));
   world.run(plan.minutes * 60_000);
   checkAnswered(world);
   return { settledMs, undecided: checker.clients.finish() };

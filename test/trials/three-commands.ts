@@ -50,7 +50,17 @@ async function type(command: string): Promise<void> {
 }
 
 async function request(method: 'GET' | 'POST'): Promise<Answer> {
-  const curl = ['curl', '-sS', '--fail-with-body', '-m', '5', '--cacert', pebble.rootFile, '--resolve', `${domain}:443:${virtualIP}`];
+  const curl = [
+    'curl',
+    '-sS',
+    '--fail-with-body',
+    '-m',
+    '5',
+    '--cacert',
+    pebble.rootFile,
+    '--resolve',
+    `${domain}:443:${virtualIP}`,
+  ];
   const output = await router.ok([...curl, '-X', method, '-w', '|%{certs}', `https://${domain}/cgi-bin/rows`]);
   return {
     body: output.slice(0, output.indexOf('|')).trim(),

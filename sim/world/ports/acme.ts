@@ -19,6 +19,8 @@ export interface SimAcme {
   /** Every call that has had its effect, oldest first. Its reply may still be on the way. */
   readonly calls: readonly AcmeCall['type'][];
   lifetimeMs: number;
+  /** Certificates that are issued later last 90 days instead, so that renewals come to an end. */
+  shortLivedUntilMs: number;
   /** What every call to the authority gets instead of its effect. */
   outage: AcmeReply | null;
 }
@@ -28,7 +30,7 @@ export interface SimOrder {
   readonly accountKey: string;
   status: OrderStatus | 'invalid';
   key?: string;
-  issuedAtMs?: number;
+  validity?: { readonly notBeforeMs: number; readonly notAfterMs: number };
 }
 
 /** What Traefik would serve. */
@@ -92,22 +94,22 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
     }
     if (call.type === 'finalize' && order.status === 'ready') {
       Object.assign(order, { status: 'processing', key: call.key });
-      later(workMs, () =>
-        Object.assign(order, { status: 'valid', issuedAtMs: worldEpochMs + Math.floor(scheduler.nowMs()) }),
-      );
+      later(workMs, () => issue(order));
     }
     if (order.status === 'invalid') return { type: 'refused', of: 'challenge', detail: 'connection refused' };
-    if (call.type !== 'download' || order.issuedAtMs === undefined)
+    if (call.type !== 'download' || order.validity === undefined)
       return { type: 'order', url: call.url, status: order.status };
     if (order.key !== call.key)
       return { type: 'refused', of: 'request', detail: 'it issued a certificate for another key' };
     const chain = `simulated certificate ${orders.indexOf(order)} for ${order.names.join(' ')}`;
-    return {
-      type: 'certificate',
-      chain,
-      notBeforeMs: order.issuedAtMs,
-      notAfterMs: order.issuedAtMs + acme.lifetimeMs,
-    };
+    return { type: 'certificate', chain, ...order.validity };
+  }
+
+  function issue(order: SimOrder): void {
+    const notBeforeMs = worldEpochMs + Math.floor(scheduler.nowMs()),
+      lifetimeMs = scheduler.nowMs() < acme.shortLivedUntilMs ? acme.lifetimeMs : 90 * 86_400_000;
+    order.status = 'valid';
+    order.validity = { notBeforeMs, notAfterMs: notBeforeMs + lifetimeMs };
   }
 
   const acme: SimAcme = {
@@ -115,6 +117,7 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
     calls,
     dns: new Map(),
     lifetimeMs: 180_000,
+    shortLivedUntilMs: Infinity,
     outage: null,
     open: (deliver) => ({
       call: (op, call) =>

@@ -27,7 +27,7 @@ export function auditCertificates({ report, acme, nowMs, hasTrueClocks }: AuditC
       return firstFinding(oracle, view.list(resourceName('networking.k8s.io/ingresses'), namespace), ({ metadata }) => {
         const { data } = view.get<Secret>(resources.secrets, namespace, `${metadata.name}-tls`) ?? {};
         const order = acme.orders.find(({ key }) => key !== undefined && btoa(key) === data?.['tls.key']);
-        const isValid = (order?.issuedAtMs ?? 0) + acme.lifetimeMs > worldEpochMs + nowMs();
+        const isValid = (order?.validity?.notAfterMs ?? 0) > worldEpochMs + nowMs();
         return isValid || data?.['tls.crt'] === ownCertificate
           ? null
           : `Ingress ${metadata.name} has no valid certificate`;
