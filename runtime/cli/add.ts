@@ -4,12 +4,14 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import type { Option } from 'commander';
+import { shellWord } from '../../cluster/shell-word.ts';
+import { addLimits } from '../../cluster/limits/add.ts';
+import { runProgram } from '../host/run-program.ts';
 import { addMachines } from '../admin/ssh/add.ts';
 import type { Added } from '../admin/ssh/add.ts';
-import { connect, parseDestination, quote } from '../admin/ssh/connection.ts';
+import { connect, parseDestination } from '../admin/ssh/connection.ts';
 import type { Connection } from '../admin/ssh/connection.ts';
 import { findReleases } from '../admin/ssh/releases.ts';
-import { runProgram } from '../admin/ssh/run-program.ts';
 import { kubeconfigPath } from '../admin/ssh/user-kubeconfig.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { WrongCall } from './arguments.ts';
@@ -112,13 +114,10 @@ async function confirm(): Promise<void> {
 }
 
 async function runLocally(args: readonly string[]): Promise<string> {
-  const { code, output, errors } = await runProgram(process.execPath, [
-    ...process.execArgv,
-    ...process.argv.slice(1, 2),
-    ...args,
-  ]);
-  if (code !== 0) throw new Error(errors.replace(/^shoal: /, ''));
-  return output;
+  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1, 2), ...args];
+  const { code, output, errors } = await runProgram(command, { outputCharsMax: addLimits.outputMax });
+  if (code !== 0) throw new Error(errors.trimEnd().replace(/^shoal: /, ''));
+  return output.trimEnd();
 }
 
 function printResult(cluster: string, kubeconfig: string, { status, isCurrentContext, unreachable }: Added): void {
@@ -138,7 +137,7 @@ function printResult(cluster: string, kubeconfig: string, { status, isCurrentCon
   console.log(
     [
       '',
-      ...(isFound ? [] : [`export KUBECONFIG=${quote(kubeconfig)}`]),
+      ...(isFound ? [] : [`export KUBECONFIG=${shellWord(kubeconfig)}`]),
       ...(isCurrentContext && (!isFound || searched.length === 1) ? [] : [`kubectl config use-context ${cluster}`]),
       'kubectl get nodes',
     ].join('\n  '),

@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, extname, join, resolve } from 'node:path';
+import { shellWord } from '../../cluster/shell-word.ts';
 import { BadInput } from '../world/artefact.ts';
 import { check } from '../scenario/file.ts';
 import { loadScenario } from '../scenario/load.ts';
@@ -15,7 +16,6 @@ import type { Finding } from '../operator/search.ts';
 import { stagesOf } from '../operator/stages.ts';
 import { findingText, summaryText } from '../operator/summary.ts';
 import { exitOnSignals } from '../serve/program.ts';
-import { shellWord } from '../serve/shell-word.ts';
 import { bar, createProgressLine } from './progress.ts';
 import { testDefaults } from './serve.ts';
 

@@ -1,5 +1,6 @@
 // A proposed change to a cluster, and how it is applied to a snapshot.
 
+import { shellWord } from '../../cluster/shell-word.ts';
 import { strategicPatch } from '../../cluster/api/patch/strategic.ts';
 import { isPatchRefusal } from '../../cluster/api/patch/json.ts';
 import { builtIn } from '../../cluster/api/routing/registry.ts';
@@ -37,9 +38,6 @@ interface Patch {
 }
 
 export const quorumId = 'quorum';
-
-export const applyFixes = async (snapshot: Snapshot, fixes: readonly Fix[]): Promise<Snapshot> =>
-  (await rehearseFixes(snapshot, fixes)).snapshot;
 
 /** Adds the nodes, rolls out the changed templates, and places the pods that are missing then. */
 export async function rehearseFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<RolledOut> {
@@ -118,6 +116,6 @@ export function commandOf({ patch, move }: Fix): string | null {
     spec,
   } = patch;
   return ['kubectl', '-n', namespace, 'patch', `${kind.toLowerCase()}/${name}`, '-p', JSON.stringify({ spec })]
-    .map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
+    .map(shellWord)
     .join(' ');
 }

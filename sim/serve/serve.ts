@@ -3,6 +3,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
+import { shellWord } from '../../cluster/shell-word.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';
 import { setupWarnings } from '../scenario/runner/run.ts';
@@ -15,7 +16,6 @@ import { controlPrefix, createControl } from './control.ts';
 import { createCredentials, saveKubeconfig, simulatedServerIn } from './credentials.ts';
 import { openGateway } from './gateway.ts';
 import { withLiveCluster } from './live.ts';
-import { shellWord } from './shell-word.ts';
 import { exitOnSignals, startProgram } from './program.ts';
 
 export interface ServeOptions {

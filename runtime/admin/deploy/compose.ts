@@ -3,8 +3,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { parse } from 'yaml';
+import { runProgram } from '../../host/run-program.ts';
+import type { ProgramOptions, ProgramResult } from '../../host/run-program.ts';
 import { unescaped } from './translate/project.ts';
 import type { Project } from './translate/project.ts';
 
@@ -39,25 +40,25 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     ...(flags.profile ?? []).map((profile) => `--profile=${profile}`),
     ...(flags.projectName === undefined ? [] : [`--project-name=${flags.projectName}`]),
   ];
-  const config = (...args: string[]): Promise<Output> => output([...program, ...options, 'config', ...args]);
+  const config = (...args: string[]): Promise<ProgramResult> => succeed([...program, ...options, 'config', ...args]);
   return {
     directory: resolve(dirname(flags.file?.[0] ?? '.')),
     async read() {
       // Its JSON leaves out the services' extension keys.
-      const { stdout, stderr } = await config().catch((error: Error) => {
+      const { output, errors } = await config().catch((error: Error) => {
         throw new Error(`Compose can't read the project: ${error.message}`);
       });
-      process.stderr.write(stderr);
-      return parse(unescaped(stdout)) as Project;
+      process.stderr.write(errors);
+      return parse(unescaped(output)) as Project;
     },
     allServices: async () =>
-      (await output([...program, ...options, '--profile=*', 'config', '--services'])).stdout
+      (await succeed([...program, ...options, '--profile=*', 'config', '--services'])).output
         .split(/\s+/)
         .filter(Boolean),
     async variable(name) {
       if (name in process.env) return process.env[name];
       // A value may have several lines, and the variables are sorted by name.
-      const entries = (await config('--environment')).stdout
+      const entries = (await config('--environment')).output
         .replace(/\n$/, '')
         .split(/\n(?=[A-Za-z_][\w.-]*=(?![=\n]*$))/);
       return entries.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
@@ -70,8 +71,11 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     },
     async digestOf(image) {
       const command = [...program, '--file=-', '--project-name=shoal', 'config', '--resolve-image-digests'];
-      const { stdout } = await output(command, JSON.stringify({ services: { image: { image } } }), registryTimeoutMs);
-      const digest = /@(sha256:[0-9a-f]{64})/.exec(stdout)?.[1];
+      const { output } = await succeed(command, {
+        input: [JSON.stringify({ services: { image: { image } } })],
+        timeoutMs: registryTimeoutMs,
+      });
+      const digest = /@(sha256:[0-9a-f]{64})/.exec(output)?.[1];
       if (digest === undefined) throw new Error('Compose gave no digest');
       return digest;
     },
@@ -82,25 +86,22 @@ const registryTimeoutMs = 30_000;
 
 async function findCompose(): Promise<readonly string[]> {
   for (const program of [['docker', 'compose'], ['docker-compose']]) {
-    const found = await output([...program, 'version', '--short']).catch(() => null);
-    if (found !== null && !/^v?1\./.test(found.stdout)) return program;
+    const found = await succeed([...program, 'version', '--short']).catch(() => null);
+    if (found !== null && !/^v?1\./.test(found.output)) return program;
   }
   throw new Error(
     'this needs Docker Compose 2 or later on this computer; see https://docs.docker.com/compose/install/',
   );
 }
 
-interface Output {
-  readonly stdout: string;
-  readonly stderr: string;
-}
+/** Far more than any project's configuration. */
+const outputCharsMax = 64 * 2 ** 20;
 
 /** Runs a program with the user's environment. Rejects with its complaint. */
-export async function output([command = '', ...args]: readonly string[], input = '', timeout = 0): Promise<Output> {
-  const child = spawn(command, args, { timeout });
-  child.stdin.on('error', () => undefined).end(input);
-  const [[code], stdout, stderr] = await Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)]);
-  if (code !== 0)
-    throw new Error(stderr.trim() || (code === null ? 'no answer in time' : `${command} exited with ${code}`));
-  return { stdout, stderr };
+export async function succeed(command: readonly string[], options: ProgramOptions = {}): Promise<ProgramResult> {
+  const result = await runProgram(command, { outputCharsMax, ...options });
+  if (result.timedOut) throw new Error('no answer in time');
+  if (result.code !== 0)
+    throw new Error(result.errors.trim() || `${command[0]} exited with ${result.code ?? 'a signal'}`);
+  return result;
 }

@@ -8,7 +8,7 @@ import { imageApi } from '../../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../../cluster/protocol/image-store.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { output } from './compose.ts';
+import { succeed } from './compose.ts';
 import type { Compose } from './compose.ts';
 import { listIfAllowed, nodeKind } from './preflight.ts';
 import type { ComposeService, Project } from './translate/project.ts';
@@ -87,9 +87,9 @@ export async function pin(
 }
 
 async function inspectLocal(image: string): ReturnType<ImageSources['local']> {
-  const found = await output(['docker', 'image', 'inspect', '--', image]).catch(() => null);
+  const found = await succeed(['docker', 'image', 'inspect', '--', image]).catch(() => null);
   if (found === null) return null;
-  const [facts] = JSON.parse(found.stdout) as { RepoDigests?: string[]; Metadata?: { LastTagTime?: string } }[];
+  const [facts] = JSON.parse(found.output) as { RepoDigests?: string[]; Metadata?: { LastTagTime?: string } }[];
   const repository = parseImageName(image)?.repository;
   return {
     isFromRegistry: facts?.RepoDigests?.some((each) => parseImageName(each)?.repository === repository) === true,

@@ -2,13 +2,13 @@
 // at a time. It keeps no record of its own. Each run starts from what the machines and the kubeconfig show, so a run
 // that was interrupted is simply repeated.
 
+import { shellWord } from '../../../cluster/shell-word.ts';
 import { addLimits } from '../../../cluster/limits/add.ts';
 import { humanDuration } from '../../../cluster/objects/time.ts';
 import { answers, chooseServers, parseMemberKubeconfig, sharesAuthority } from './api-servers.ts';
 import type { Member, MemberAccess } from './api-servers.ts';
 import { accessCluster } from './cluster-access.ts';
 import type { ClusterAccess, Route, Timing } from './cluster-access.ts';
-import { quote } from './connection.ts';
 import type { Connection } from './connection.ts';
 import { obstacleTo, problemOf } from './health.ts';
 import type { ClusterStatus } from './health.ts';
@@ -161,7 +161,7 @@ const remoteRoutes = (machines: readonly Machine[]): Route[] =>
     .map(
       ({ connection, survey: { shoal, dir } }) =>
         (args) =>
-          connection.run([shoal?.path ?? '', ...args, '--kubeconfig', `${dir}/kubeconfig`].map(quote).join(' ')),
+          connection.run([shoal?.path ?? '', ...args, '--kubeconfig', `${dir}/kubeconfig`].map(shellWord).join(' ')),
     );
 
 async function localRoutes(saved: SavedCluster | null, { kubeconfig, runLocally }: AddOptions): Promise<Route[]> {

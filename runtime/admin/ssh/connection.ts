@@ -5,10 +5,13 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
+import { shellWord } from '../../../cluster/shell-word.ts';
 import { addLimits } from '../../../cluster/limits/add.ts';
 import { eraseFolder } from '../../host/ownership.ts';
-import { runProgram } from './run-program.ts';
-import type { ProgramOptions, ProgramResult } from './run-program.ts';
+import { runProgram } from '../../host/run-program.ts';
+import type { ProgramOptions, ProgramResult } from '../../host/run-program.ts';
+
+type Streams = Pick<ProgramOptions, 'input' | 'onLine'>;
 
 export interface Connection {
   /** As the user typed it. */
@@ -16,7 +19,7 @@ export interface Connection {
   /** The name or address that ssh connects to. */
   readonly hostname: string;
   /** Resolves with the script's output, or rejects with its errors. It runs under `set -e`. */
-  run(script: string, options?: ProgramOptions): Promise<string>;
+  run(script: string, options?: Streams): Promise<string>;
   close(): void;
 }
 
@@ -29,9 +32,6 @@ export interface ConnectionOptions {
 /** A login shell may print things of its own before this line. */
 const marker = '-- shoal --';
 const sshFailed = 255;
-
-export const quote = (word: string): string =>
-  /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\"'\"'")}'`;
 
 /** Returns ssh's arguments for `[user@]host[:port]` or an ssh:// URL, or null if it is neither. */
 export function parseDestination(text: string): string[] | null {
@@ -67,8 +67,13 @@ export async function connect(
     'ServerAliveCountMax=8',
   ];
   const common = [...sshArguments, '-T', ...options.flatMap((option) => ['-o', option])];
-  const ssh = (command: string, given?: ProgramOptions): Promise<ProgramResult> =>
-    runProgram('ssh', [...common, ...target, command], given);
+  const ssh: Ssh = async (command, streams) => {
+    const result = await runProgram(['ssh', ...common, ...target, command], {
+      ...streams,
+      outputCharsMax: addLimits.outputMax,
+    });
+    return { ...result, output: tidy(result.output), errors: tidy(result.errors) };
+  };
   function close(): void {
     spawnSync('ssh', ['-o', `ControlPath=${join(folder, 'socket')}`, '-O', 'exit', ...(target ?? [])], {
       stdio: 'ignore',
@@ -84,7 +89,7 @@ export async function connect(
       throw new Error(
         `cannot log in; check that \`ssh ${[...sshArguments, ...target].filter((word) => word !== '--').join(' ')}\` works`,
       );
-    const hostname = /^hostname (.+)$/m.exec((await runProgram('ssh', [...common, '-G', ...target])).output)?.[1] ?? '';
+    const hostname = /^hostname (.+)$/m.exec((await runProgram(['ssh', ...common, '-G', ...target])).output)?.[1] ?? '';
     const root = await becomeRoot(ssh, (attempt) => sudoPassword(destination, attempt));
     return { destination, hostname, close, run: (script, given = {}) => runScript(ssh, root, script, given) };
   } catch (error) {
@@ -93,7 +98,10 @@ export async function connect(
   }
 }
 
-type Ssh = (command: string, options?: ProgramOptions) => Promise<ProgramResult>;
+/** ssh ends its own messages with CRLF. */
+const tidy = (text: string): string => text.replace(/\r\n?/g, '\n').trimEnd();
+
+type Ssh = (command: string, options?: Streams) => Promise<ProgramResult>;
 
 interface Root {
   /** Goes before a command. */
@@ -105,7 +113,7 @@ interface Root {
 async function becomeRoot(ssh: Ssh, passwordFor: (attempt: number) => Promise<string | null>): Promise<Root> {
   // With -k, sudo never relies on an earlier password. It would otherwise leave ours unread, for the script to find.
   const { output, errors } = await ssh(
-    `sh -c ${quote(
+    `sh -c ${shellWord(
       'if [ "$(id -u)" = 0 ]; then echo root; elif ! command -v sudo >/dev/null; ' +
         'then echo missing; elif sudo -kn sh -c true; then echo free; else echo password; fi',
     )}`,
@@ -131,15 +139,10 @@ async function becomeRoot(ssh: Ssh, passwordFor: (attempt: number) => Promise<st
   throw new Error(refusal);
 }
 
-async function runScript(
-  ssh: Ssh,
-  root: Root,
-  script: string,
-  { input = [], onLine }: ProgramOptions,
-): Promise<string> {
-  const whole = `echo ${quote(marker)}; set -e; cd /; export PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"\n${script}`;
+async function runScript(ssh: Ssh, root: Root, script: string, { input = [], onLine }: Streams): Promise<string> {
+  const whole = `echo ${shellWord(marker)}; set -e; cd /; export PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"\n${script}`;
   let hasBegun = false;
-  const { code, output, errors } = await ssh(`${root.prefix}sh -c ${quote(whole)}`, {
+  const { code, output, errors } = await ssh(`${root.prefix}sh -c ${shellWord(whole)}`, {
     input: (async function* () {
       yield root.password;
       yield* input;

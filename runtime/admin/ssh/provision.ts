@@ -1,9 +1,9 @@
 // Carries out the steps of a plan on one machine.
 
 import { basename } from 'node:path';
+import { shellWord } from '../../../cluster/shell-word.ts';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import { hostOf } from '../../replication/libp2p/addresses.ts';
-import { quote } from './connection.ts';
 import type { Connection } from './connection.ts';
 import type { ClusterStatus } from './health.ts';
 import type { Plan } from './plan.ts';
@@ -17,7 +17,7 @@ type Report = (line: string) => void;
 /** Each one that doesn't answer costs five seconds. */
 const joinCandidatesMax = 8;
 
-const locked = (script: string): string => `exec flock -o ${lockFile} sh -ec ${quote(script)}`;
+const locked = (script: string): string => `exec flock -o ${lockFile} sh -ec ${shellWord(script)}`;
 
 export async function installPackages(machine: Connection, { packages }: Plan, report: Report): Promise<void> {
   if (packages === null) return;
@@ -40,7 +40,7 @@ export async function installService(
   report: Report,
 ): Promise<void> {
   const words = [...command, ...(through === null ? [] : ['--token-file', '-', through.address])];
-  await machine.run(locked(words.map(quote).join(' ')), {
+  await machine.run(locked(words.map(shellWord).join(' ')), {
     input: through === null ? [] : [through.token],
     onLine: report,
   });
@@ -49,8 +49,8 @@ export async function installService(
 /** Returns a copy of a member's kubeconfig, with a new certificate that is tied to no member. It needs a quorum. */
 export function issueCredential(member: Connection, { shoal, dir }: Survey): Promise<string> {
   return member.run(`work=$(mktemp -d /run/shoal-add.XXXXXX); trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT PIPE TERM
-    cp ${quote(`${dir}/kubeconfig`)} "$work/copy"
-    ${quote(shoal?.path ?? 'shoal')} certs renew --kubeconfig "$work/copy" >/dev/null; cat "$work/copy"`);
+    cp ${shellWord(`${dir}/kubeconfig`)} "$work/copy"
+    ${shellWord(shoal?.path ?? 'shoal')} certs renew --kubeconfig "$work/copy" >/dev/null; cat "$work/copy"`);
 }
 
 /** A member's own addresses, then the one by which this computer knows it, which matters across networks. */
@@ -73,7 +73,7 @@ export function joinCandidates({ members, name: asked }: ClusterStatus, hosts: R
 
 /** The first that accepts a connection from the machine. */
 export async function chooseJoinAddress(machine: Connection, candidates: readonly string[]): Promise<string> {
-  const found = await machine.run(`for address in ${candidates.map(quote).join(' ')}; do
+  const found = await machine.run(`for address in ${candidates.map(shellWord).join(' ')}; do
     if timeout 5 bash -c ': </dev/tcp/$0/$1' "\${address%:*}" "\${address##*:}" 2>/dev/null; then echo "$address"; break; fi
   done`);
   if (candidates.includes(found)) return found;

@@ -1,6 +1,6 @@
 // What a machine needs installed, and the scripts that install it. Each can be cut off anywhere and run again.
 
-import { quote } from './connection.ts';
+import { shellWord } from '../../../cluster/shell-word.ts';
 
 export type Format = 'deb' | 'archive';
 
@@ -144,4 +144,4 @@ const finishDpkg = '[ -z "$(ls /var/lib/dpkg/updates)" ] || dpkg --configure -a 
 const logged = (commands: readonly string[], before = ''): string => `
 umask 022; work=$(mktemp -d /var/tmp/shoal-add.XXXXXX); trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT PIPE TERM; chmod 755 "$work"
 ${before}
-work=$work DEBIAN_FRONTEND=noninteractive sh -ec ${quote(commands.join('\n'))} </dev/null >"$work/log" 2>&1 || { tail -n 15 "$work/log" >&2; exit 1; }`;
+work=$work DEBIAN_FRONTEND=noninteractive sh -ec ${shellWord(commands.join('\n'))} </dev/null >"$work/log" 2>&1 || { tail -n 15 "$work/log" >&2; exit 1; }`;

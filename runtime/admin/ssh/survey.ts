@@ -1,10 +1,10 @@
 // Finds out what a machine is and what it already has, without changing it.
 
+import { shellWord } from '../../../cluster/shell-word.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { policyFolder } from '../firewall/firewalld.ts';
 import { ufwMark } from '../firewall/ufw.ts';
 import { servicePaths } from '../service-unit.ts';
-import { quote } from './connection.ts';
 import type { Connection } from './connection.ts';
 import { installPaths, programs } from './software.ts';
 
@@ -65,7 +65,7 @@ case $shoal in
 esac
 if [ -n "$version" ]; then say shoal "$shoal"; say version "$version"; fi
 dir=$(sed -n "s/^X-DataDirectory=//p" ${servicePaths.unit} 2>/dev/null || true)
-[ -n "$dir" ] || dir=${quote(dir ?? '/var/lib/shoal')}
+[ -n "$dir" ] || dir=${shellWord(dir ?? '/var/lib/shoal')}
 say dir "$dir"; say time "$(date +%s)"
 for file in settings.json kubeconfig; do [ ! -f "$dir/$file" ] || say $file "$(base64 -w0 "$dir/$file")"; done
 `;

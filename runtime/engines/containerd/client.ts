@@ -1,6 +1,7 @@
 // The gRPC connection to containerd.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../actors/core/backoff.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { eventEnvelope, imageService, runtimeService, subscription } from './messages.ts';
@@ -82,9 +83,9 @@ export async function nullIfGone<Reply>(call: Promise<Reply>): Promise<Reply | n
 export async function settles(hasSettled: () => Promise<boolean>): Promise<boolean> {
   const { settlePollMsMin, settlePollMsMax, settleTimeoutMs } = containerdLimits;
   const deadline = performance.now() + settleTimeoutMs;
-  for (let pollMs: number = settlePollMsMin; !(await hasSettled()); pollMs = Math.min(2 * pollMs, settlePollMsMax)) {
+  for (let polls = 1; !(await hasSettled()); polls++) {
     if (performance.now() > deadline) return false;
-    await sleep(pollMs);
+    await sleep(backoffMs(polls, settlePollMsMin, settlePollMsMax));
   }
   return true;
 }

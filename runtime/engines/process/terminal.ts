@@ -5,6 +5,7 @@
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { shellWord } from '../../../cluster/shell-word.ts';
 import type { Entry } from './container.ts';
 import { findTool } from './shim.ts';
 
@@ -29,7 +30,7 @@ export function tellTerminal(dir: string): string {
 }
 
 /** As one word of a shell's. */
-export const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
+export const quoted = shellWord;
 
 /** `device`: such as `/dev/pts/3`. Resolves when it has the size, or can't have it. */
 export function setSize(device: string, columns: number, rows: number): Promise<void> {

@@ -1,6 +1,5 @@
 // The credentials that `docker login` stored for the peer's user, in config.json or with a credential helper.
 
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +8,7 @@ import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { authsOf, credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
 import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
+import { runProgram } from '../../host/run-program.ts';
 import { messageOf, statusOf } from './errors.ts';
 
 export interface HostCredentials {
@@ -77,15 +77,10 @@ async function readConfig(): Promise<unknown> {
 
 async function askHelper(helper: string, server: string): Promise<RegistryCredential[]> {
   const program = `docker-credential-${helper}`;
-  const output = await new Promise<string>((resolve, reject) => {
-    const options = { timeout: volumeLimits.credentialHelperTimeoutMs, killSignal: 'SIGKILL' } as const;
-    const child = execFile(program, ['get'], options, (error, stdout) => {
-      if (error === null) resolve(stdout);
-      else if (stdout.includes('credentials not found')) resolve('');
-      else reject(new Error(`${program} ${error.killed ? 'timed out' : `failed (${error.code})`}`));
-    });
-    child.stdin?.on('error', () => {}).end(server);
-  });
+  const timeoutMs = volumeLimits.credentialHelperTimeoutMs;
+  const { code, output, timedOut } = await runProgram([program, 'get'], { input: [server], timeoutMs });
+  if (code !== 0 && output.includes('credentials not found')) return [];
+  if (code !== 0) throw new Error(`${program} ${timedOut ? 'timed out' : `failed (${code})`}`);
   const answer = parseSecretJson(output, `the output of ${program}`);
   const username = textAt(answer, 'Username');
   const secret = textAt(answer, 'Secret');

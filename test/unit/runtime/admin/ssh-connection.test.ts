@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, parseDestination, quote } from '../../../../runtime/admin/ssh/connection.ts';
+import { shellWord } from '../../../../cluster/shell-word.ts';
+import { connect, parseDestination } from '../../../../runtime/admin/ssh/connection.ts';
 import { installScript } from '../../../../runtime/admin/ssh/software.ts';
 
 const password = "it's a $ecret";
@@ -29,7 +30,7 @@ test.before(() => {
     `case $LOGIN:$1 in
       free:*) shift;;
       guest:-kS) echo "guest is not in the sudoers file." >&2; exit 1;;
-      *:-kS) shift 3; IFS= read -r given; [ "$given" = ${quote(password)} ] || { echo "Sorry, try again." >&2; exit 1; };;
+      *:-kS) shift 3; IFS= read -r given; [ "$given" = ${shellWord(password)} ] || { echo "Sorry, try again." >&2; exit 1; };;
       *) exit 1;;
     esac; exec "$@"`,
   );
@@ -110,7 +111,7 @@ test('any word survives two shells', () => {
   const words = Array.from({ length: 300 }, () =>
     Array.from({ length: next(8) }, () => alphabet[next(alphabet.length)]).join(''),
   );
-  const { stdout } = spawnSync('sh', ['-c', `sh -c ${quote(`printf '%s\\0' ${words.map(quote).join(' ')}`)}`], {
+  const { stdout } = spawnSync('sh', ['-c', `sh -c ${shellWord(`printf '%s\\0' ${words.map(shellWord).join(' ')}`)}`], {
     encoding: 'utf8',
   });
   assert.equal(stdout.split('\0').slice(0, -1), words);

@@ -1,4 +1,0 @@
-// Quotes a word for a command that the user may paste into a shell.
-
-export const shellWord = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
