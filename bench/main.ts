@@ -16,6 +16,7 @@ import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
 import { benchPrediction, benchRehearse } from './rehearse.ts';
+import { benchSeeds } from './seeds.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStartup } from './startup.ts';
 import { benchStates } from './states.ts';
@@ -49,7 +50,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: kubernetes, startup, ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: kubernetes, seeds, startup, ${Object.keys(all).join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -71,5 +72,6 @@ if (first === '--role') {
   roles[role]?.();
 }
 else if (first === 'kubernetes') await benchKubernetes(process.argv.slice(3));
+else if (first === 'seeds') await benchSeeds(process.argv.slice(3));
 else if (first === 'startup') await benchStartup(process.argv.slice(3));
 else await main(process.argv.slice(2));
