@@ -68,6 +68,8 @@ export interface World {
   /** In order of their numbers. */
   readonly machines: readonly Machine[];
   machine(number: number): Machine;
+  /** The machine that takes this one's requests. A worker has no API, so its users turn to a member. */
+  apiOf(number: number): Machine;
   /** Another machine is in this place from now on, not started yet; null: under a name of its own. */
   replace(number: number, name: string | null): Machine;
   /** The faults in force, and since when. */
@@ -173,7 +175,6 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     return found;
   }
 
-  /** A worker has no API, so its users turn to a member. */
   const apiOf = (number: number): Machine => machine(machine(number).isWorker ? number % (plan.peers - (plan.workers ?? 0)) + 1 : number);
 
   function deliver(to: Machine, run: number, event: PeerEvent): void {
@@ -258,7 +259,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, lan, acme, replication, throws, checker, trace, machines, machine, start, report, inForce,
+    plan, heap, network, paths, lan, acme, replication, throws, checker, trace, machines, machine, apiOf, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);

@@ -85,7 +85,7 @@ export function startElector(client: UserClient, world: World, options: UserOpti
     function look(): void {
       if (!isOpen) return;
       if (nowMs() >= untilMs) return stream.close();
-      if (behind === null || shown >= behind.version || world.machine(instance).life?.paused !== false) {
+      if (behind === null || shown >= behind.version || world.apiOf(instance).life?.paused !== false) {
         behind = { version: committedVersion(), sinceMs: nowMs() };
       }
       if (nowMs() - behind.sinceMs > watchLagMsMax) {
