@@ -23,8 +23,7 @@ export async function benchSeeds(others: readonly string[]): Promise<void> {
     minutes = sizeFrom('SHOAL_BENCH_MINUTES', 10);
   const { draw } = await importFrom<typeof Options>(folders.at(-1) ?? '', 'sim/cli/options.ts');
   const plans = Array.from({ length: seeds }, (_, at) => draw(at + 1, { peers: 5, minutes }));
-  const samples: Sample[] = [];
-  for (const folder of folders) samples.push(await measure(folder, plans));
+  const samples = await measure(folders, plans);
 
   const rows = samples.map(({ folder, cpuMs, outcomes }) => {
     const sum = (field: 'events' | 'simulatedMs'): number => outcomes.reduce((all, each) => all + each[field], 0);
@@ -44,24 +43,28 @@ export async function benchSeeds(others: readonly string[]): Promise<void> {
   );
 }
 
-async function measure(folder: string, plans: readonly FaultPlan[]): Promise<Sample> {
-  const before = childrenCpuMs(process.pid);
-  if (before === null) throw new Error('this benchmark reads CPU times from /proc, so it needs Linux');
-  const { startWorker } = await importFrom<typeof Workers>(
-    folder,
-    'sim/swarm/search/worker.ts',
-    'sim/search/worker.ts',
-  );
-  const worker = startWorker({ launch: { execArgv: ['--disable-warning=ExperimentalWarning'], env: process.env } });
-  const outcomes: Workers.Outcome[] = [];
-  try {
-    for (const plan of plans) outcomes.push(await worker.run({ plan, canary: null }));
-  } finally {
-    worker.stop();
+/** The checkouts take turns, so that both meet the same load. */
+async function measure(folders: readonly string[], plans: readonly FaultPlan[]): Promise<readonly Sample[]> {
+  if (childrenCpuMs(process.pid) === null) throw new Error('this benchmark reads CPU times from /proc, so it needs Linux');
+  const launch = { execArgv: ['--disable-warning=ExperimentalWarning'], env: process.env };
+  const sides = [];
+  for (const folder of folders) {
+    const { startWorker } = await importFrom<typeof Workers>(folder, 'sim/swarm/search/worker.ts', 'sim/search/worker.ts');
+    sides.push({ folder, worker: startWorker({ launch }), outcomes: [] as Workers.Outcome[], cpuMs: 0 });
   }
-  // The kernel adds the worker's time to ours once it has been reaped.
+  for (const plan of plans) {
+    for (const { worker, outcomes } of sides) outcomes.push(await worker.run({ plan, canary: null }));
+  }
+  for (const side of sides) side.cpuMs = await stop(side.worker);
+  return sides;
+}
+
+/** Returns the worker's CPU time, which the kernel adds to that of our children once it has been reaped. */
+async function stop(worker: Workers.Worker): Promise<number> {
+  const before = childrenCpuMs(process.pid) ?? 0;
+  worker.stop();
   while (childrenCpuMs(process.pid) === before) await sleep(10);
-  return { folder, outcomes, cpuMs: (childrenCpuMs(process.pid) ?? 0) - before };
+  return (childrenCpuMs(process.pid) ?? 0) - before;
 }
 
 /** `paths`: where the module has been over time. */
