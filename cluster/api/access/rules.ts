@@ -81,11 +81,10 @@ function* atomsOf(rule: PolicyRule): Generator<PolicyRule> {
 }
 
 function covers(rule: PolicyRule, atom: PolicyRule): boolean {
-  const [verb = ''] = atom.verbs;
-  if (!holds(rule.verbs, verb)) return false;
-  const [url] = atom.nonResourceURLs ?? nobody;
+  if (!holds(rule.verbs, atom.verbs[0] ?? '')) return false;
+  const url = atom.nonResourceURLs?.[0];
   if (url !== undefined) return (rule.nonResourceURLs ?? nobody).some((own) => pathCovers(own, url));
-  const [group = ''] = atom.apiGroups ?? nobody, [resource = ''] = atom.resources ?? nobody;
+  const group = atom.apiGroups?.[0] ?? '', resource = atom.resources?.[0] ?? '';
   if (!holds(rule.apiGroups ?? nobody, group)) return false;
   const own = rule.resources ?? nobody, cut = resource.indexOf('/');
   if (!holds(own, resource) && (cut < 0 || !own.includes(`*${resource.slice(cut)}`))) return false;
