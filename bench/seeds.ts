@@ -45,11 +45,16 @@ export async function benchSeeds(others: readonly string[]): Promise<void> {
 
 /** The checkouts take turns, so that both meet the same load. */
 async function measure(folders: readonly string[], plans: readonly FaultPlan[]): Promise<readonly Sample[]> {
-  if (childrenCpuMs(process.pid) === null) throw new Error('this benchmark reads CPU times from /proc, so it needs Linux');
+  if (childrenCpuMs(process.pid) === null)
+    throw new Error('this benchmark reads CPU times from /proc, so it needs Linux');
   const launch = { execArgv: ['--disable-warning=ExperimentalWarning'], env: process.env };
   const sides = [];
   for (const folder of folders) {
-    const { startWorker } = await importFrom<typeof Workers>(folder, 'sim/swarm/search/worker.ts', 'sim/search/worker.ts');
+    const { startWorker } = await importFrom<typeof Workers>(
+      folder,
+      'sim/swarm/search/worker.ts',
+      'sim/search/worker.ts',
+    );
     sides.push({ folder, worker: startWorker({ launch }), outcomes: [] as Workers.Outcome[], cpuMs: 0 });
   }
   for (const plan of plans) {
