@@ -23,17 +23,17 @@ export function spread(values: readonly number[], show: (value: number) => strin
   return `${show(median(values))} (${show(Math.min(...values))} to ${show(Math.max(...values))})`;
 }
 
-/** Prints a title and rows under a head, numbers to the right. */
+/** Prints a title and rows under a head as a Markdown table, numbers to the right. */
 export function printTable(
   title: string, head: readonly string[], rows: readonly (readonly string[])[],
 ): void {
   const widths = head.map((name, at) => Math.max(name.length, ...rows.map((row) => (row[at] ?? '').length)));
-  const line = (row: readonly string[]): string => row.map((cell, at) => {
-    const width = widths[at] ?? 0;
+  const line = (row: readonly string[]): string => `| ${widths.map((width, at) => {
+    const cell = row[at] ?? '';
     return /^[\d.,-]/.test(cell) || row === head && at > 0 ? cell.padStart(width) : cell.padEnd(width);
-  }).join('  ').trimEnd();
-  console.log(`\n${title}`);
-  for (const row of [head, ...rows]) console.log(`  ${line(row)}`);
+  }).join(' | ')} |`;
+  const rule = widths.map((width, at) => `${'-'.repeat(width + 1)}${at === 0 ? '-' : ':'}`);
+  console.log([`\n${title}\n`, line(head), `|${rule.join('|')}|`, ...rows.map(line)].join('\n'));
 }
 
 /** The size of a benchmark, which an environment variable may override. */

@@ -134,28 +134,22 @@ export type Field = readonly [name: number | string, value: string];
 export const names = { authority: 1, path: 4, accept: 19, contentLength: 28, contentType: 31 } as const;
 export const methods = { GET: 0x82, POST: 0x83 } as const, schemes = { http: 0x86, https: 0x87 } as const;
 
-export type Method = keyof typeof methods | 'PUT' | 'PATCH' | 'DELETE';
-const methodName = 2;
-
-export function headerBlock(method: Method, scheme: keyof typeof schemes, fields: readonly Field[]): Buffer {
-  const bytes = String.fromCharCode;
-  let block = method === 'GET' || method === 'POST' ? bytes(methods[method]) : bytes(methodName) + literal(method);
-  block += bytes(schemes[scheme]);
+export function headerBlock(
+  method: keyof typeof methods, scheme: keyof typeof schemes, fields: readonly Field[],
+): Buffer {
+  const parts: Buffer[] = [Buffer.from([methods[method], schemes[scheme]])];
   for (const [name, value] of fields) {
-    if (typeof name === 'string') block += bytes(0) + literal(name);
-    else block += name < 15 ? bytes(name) : bytes(15, name - 15);
-    block += literal(value);
+    if (typeof name === 'string') parts.push(Buffer.from([0]), literal(name));
+    else parts.push(Buffer.from(name < 15 ? [name] : [15, name - 15]));
+    parts.push(literal(value));
   }
-  return Buffer.from(block, 'latin1');
+  return Buffer.concat(parts);
 }
 
-/** The value after its length, an integer with a 7-bit prefix. */
-function literal(value: string): string {
-  if (value.length < 127) return String.fromCharCode(value.length) + value;
-  const length = [127];
-  let rest = value.length - 127;
-  for (; rest >= 128; rest >>= 7) length.push(rest % 128 + 128);
-  return String.fromCharCode(...length, rest) + value;
+function literal(value: string): Buffer<ArrayBuffer> {
+  const length = value.length < 127 ? [value.length] : [127, value.length - 127];
+  if (value.length >= 127 + 128) throw new Error('a header is too long for this client');
+  return Buffer.concat([Buffer.from(length), Buffer.from(value)]);
 }
 
 /** The static table's entries from 8 on. */

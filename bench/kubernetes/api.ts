@@ -1,15 +1,16 @@
-// A client for either side. It shares the cores with the servers, so calls go through the cheap HTTP/2 client.
+// A client for either side: Node's own HTTP/2 client, over a few connections that the calls share.
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
+import { connect } from 'node:http2';
+import type { ClientHttp2Session } from 'node:http2';
 import { request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
-import { connect } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import { headerBlock, names, openHttp2 } from '../http2.ts';
-import type { Field, Http2Connection, Method } from '../http2.ts';
+
+type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 export interface Api {
   /** Throws unless the status is 2xx, so failures can't pass for speed. PATCH sends a merge patch. */
@@ -22,7 +23,7 @@ export interface Api {
 }
 
 interface Lane {
-  readonly connection: Http2Connection;
+  readonly session: ClientHttp2Session;
   calls: number;
 }
 
@@ -36,24 +37,34 @@ export async function openApi(kubeconfig: string): Promise<Api> {
   const address = { host: url.hostname, port: Number(url.port || 443) };
   const lanes = await Promise.all(
     Array.from({ length: connectionCount }, async (): Promise<Lane> => {
-      const socket = connect({ ...address, ...tls, ALPNProtocols: ['h2'] }).setNoDelay();
-      await once(socket, 'secureConnect');
-      return { connection: openHttp2(socket), calls: 0 };
+      const session = connect(url.origin, tls);
+      await once(session, 'connect');
+      // The calls that are under way fail with the same error.
+      return { session: session.on('error', () => {}), calls: 0 };
     }),
   );
-  const common: Field[] = [[names.accept, 'application/json'], ['user-agent', userAgent], ...Object.entries(headers)];
+  const common = { accept: 'application/json', 'user-agent': userAgent, ...headers };
   // Kubernetes allows 100 streams on a connection, so each call takes the least busy one.
   const leastBusy = (): Lane => lanes.reduce((best, lane) => (lane.calls < best.calls ? lane : best));
-  async function send(method: Method, path: string, type: string, body?: object): Promise<Buffer> {
-    const fields: Field[] = [[names.authority, url.host], [names.path, prefix + path], ...common];
-    if (body !== undefined) fields.push([names.contentType, type]);
-    const bytes = body === undefined ? null : Buffer.from(JSON.stringify(body));
+  function send(method: Method, path: string, type: string, body?: object): Promise<Buffer> {
     const lane = leastBusy();
     lane.calls += 1;
-    const reply = await lane.connection.call(headerBlock(method, 'https', fields), bytes);
-    lane.calls -= 1;
-    if (reply.status >= 200 && reply.status < 300) return reply.body;
-    throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
+    return new Promise((resolve, reject) => {
+      const fields = { ':method': method, ':path': prefix + path, ...common, ...(body && { 'content-type': type }) };
+      const parts: Buffer[] = [];
+      let status = 0;
+      lane.session
+        .request(fields, { endStream: body === undefined })
+        .on('response', (reply) => (status = reply[':status'] ?? 0))
+        .on('data', (part: Buffer) => parts.push(part))
+        .on('error', reject)
+        .on('close', () => {
+          lane.calls -= 1;
+          if (status >= 200 && status < 300) resolve(Buffer.concat(parts));
+          else reject(new Error(`${method} ${path}: ${status} ${Buffer.concat(parts).toString()}`));
+        })
+        .end(body && JSON.stringify(body));
+    });
   }
   return {
     call: (method, path, body) =>
@@ -85,7 +96,7 @@ export async function openApi(kubeconfig: string): Promise<Api> {
       return { done: follow(await open('0'), '0') };
     },
     close() {
-      for (const { connection } of lanes) connection.close();
+      for (const { session } of lanes) session.destroy();
     },
   };
 }

@@ -41,5 +41,5 @@ async function run({ api, namespace }: Setup): Promise<Figure[]> {
   await inParallel(4 * deployments, clients, apply);
   const value = await inParallel(8 * deployments, clients, apply);
   await inParallel(deployments, clients, (n) => api.call('DELETE', `${path}/d${n}`));
-  return [{ row: `server-side applies/s, ${clients} clients`, value }];
+  return [{ row: `Server-side applies a second, ${clients} clients`, value }];
 }

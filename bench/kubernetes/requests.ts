@@ -21,11 +21,11 @@ async function run({ api, namespace }: Setup): Promise<Figure[]> {
 
   for (const warmUp of [create, get, patch]) await inParallel(1_000, 32, warmUp);
   const figures = [
-    { row: 'creates/s, 256 clients', value: await inParallel(6_000, 256, create) },
-    { row: 'creates/s, 32 clients', value: await inParallel(6_000, 32, create) },
-    { row: 'creates/s, 1 client', value: await inParallel(1_000, 1, create) },
-    { row: 'gets/s, 32 clients', value: await inParallel(15_000, 32, get) },
-    { row: 'patches/s, 32 clients', value: await inParallel(6_000, 32, patch) },
+    { row: 'Creates a second, 256 clients', value: await inParallel(3_000, 256, create) },
+    { row: 'Creates a second, 32 clients', value: await inParallel(3_000, 32, create) },
+    { row: 'Creates a second, 1 client', value: await inParallel(1_000, 1, create) },
+    { row: 'Gets a second, 32 clients', value: await inParallel(6_000, 32, get) },
+    { row: 'Patches a second, 32 clients', value: await inParallel(3_000, 32, patch) },
   ];
   await inParallel(created, 128, (n) => api.call('DELETE', `${path}/c${n}`));
   return figures;

@@ -37,7 +37,10 @@ export function scheduling(nodes: number, kinds: readonly Constraint[], rounds: 
       withFakeNodes(setup.api, nodes, async () => {
         const figures: Figure[] = [];
         for (const kind of kinds) {
-          figures.push({ row: `pods bound/s, ${count(nodes)} nodes, ${kind}`, value: await bindRate(setup, kind) });
+          figures.push({
+            row: `Pods created and bound a second, ${count(nodes)} nodes, ${kind}`,
+            value: await bindRate(setup, kind),
+          });
         }
         return figures;
       }),
