@@ -38,6 +38,8 @@ export const pathLimits = {
   reportsPerNodeMax: 3,
   /** How long the adapter waits before it checks or sets up its sockets again. */
   reopenMs: 5_000,
+  /** That wait doubles with each failure, up to this. */
+  reopenMsMax: 120_000,
   /** The peer closes each connection to its probe port at once, so few are ever open. */
   connectionsMax: 64,
 } as const;

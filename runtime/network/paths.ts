@@ -1,6 +1,7 @@
 // The adapter for the paths port. It opens its sockets when it is first used, and again whenever their place changes.
 
 import { randomInt } from 'node:crypto';
+import { backoffMs } from '../../actors/core/backoff.ts';
 import { pathLimits } from '../../cluster/limits/paths.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { pathProbePort, probeAddress } from '../../cluster/objects/node-network.ts';
@@ -38,7 +39,7 @@ export function createPaths(options: PathsOptions): Paths | null {
   if (isLoopback(hostIP)) return null;
   let open: { readonly site: Site; readonly prober: Prober; readonly place: string } | null = null;
   let round = randomInt(probePorts.count),
-    checkedAtMs = -Infinity,
+    nextCheckMs = -Infinity,
     failures = 0;
   let isClosed = false,
     isSilent = false;
@@ -55,8 +56,8 @@ export function createPaths(options: PathsOptions): Paths | null {
       place = JSON.stringify(bridge);
     if (open !== null && open.place !== place) return closeSite();
     const opener = onHost ? () => openHostSite(hostIP) : bridge && ip && (() => openProbePod(bridge, ip));
-    if (!opener || (open !== null && !isSilent) || performance.now() - checkedAtMs < pathLimits.reopenMs) return;
-    checkedAtMs = performance.now();
+    if (!opener || (open !== null && !isSilent) || performance.now() < nextCheckMs) return;
+    nextCheckMs = performance.now() + pathLimits.reopenMs;
     if (open !== null) return (await open.site.isIntact()) ? undefined : closeSite();
     try {
       const site = await opener();
@@ -64,8 +65,10 @@ export function createPaths(options: PathsOptions): Paths | null {
       failures = 0;
       if (isClosed) closeSite();
     } catch (error) {
+      // An attempt starts several programs, so on an overloaded host it must not follow the last at once.
+      nextCheckMs = performance.now() + backoffMs(++failures, pathLimits.reopenMs, pathLimits.reopenMsMax);
       // The first attempt can meet the link of the previous run, which the kernel is still removing.
-      if (++failures === 2)
+      if (failures === 2)
         warn(`can't probe the pod network: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
