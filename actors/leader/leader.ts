@@ -197,8 +197,7 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
       const woken: string[][] = [];
       for (const change of changes) {
         running.forEach(({ keysOf }, at) => {
-          const keys = keysOf(change);
-          if (keys.length > 0) for (const key of keys) (woken[at] ??= []).push(key);
+          for (const key of keysOf(change)) (woken[at] ??= []).push(key);
         });
       }
       woken.forEach((keys, at) => running[at]?.call((controller) => controller.wake(keys)));

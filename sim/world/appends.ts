@@ -1,7 +1,6 @@
 // Remembers when leaders appended each entry, and how much of the log they had applied shortly before. Controllers
 // submit what they decide in the same event, so that bounds the states on which a decision can rest.
 
-import type { LogDescription } from '../../cluster/log/log.ts';
 import type { Entry } from '../../cluster/protocol/log.ts';
 import type { Note } from './ports/trace.ts';
 import type { Life } from './machine.ts';
@@ -20,7 +19,7 @@ export interface Append extends Sample {
 }
 
 export interface Appends {
-  handled(name: string, life: Life, log: LogDescription): void;
+  handled(name: string, life: Life): void;
   noted(note: Note): void;
   take(entry: Entry): Append | undefined;
 }
@@ -42,9 +41,10 @@ export function createAppends(nowMs: () => number): Appends {
   /** By term and index. */
   const appends = new Map<string, Append>();
   return {
-    handled(name, { peer, clock }, { role, term, lastIndex }) {
+    handled(name, { peer, clock }) {
+      const { role, term, lastIndex } = peer.log(),
+        atMs = nowMs();
       if (role !== 'leader') return;
-      const atMs = nowMs();
       if (leaders.get(name)?.term !== term) {
         leaders.set(name, { term, lastIndex, samples: [{ atMs, wallMs: clock.wallMs(), revision: 0 }] });
       }

@@ -35,7 +35,7 @@ export function startAudits(world: World): () => Finding | null {
   const each = (tell: (audit: Audit) => void): void => audits.forEach(tell);
 
   world.observe({
-    handled: ({ name }, life, log) => appends.handled(name, life, log()),
+    handled: ({ name }, life) => appends.handled(name, life),
     noted: appends.noted,
     runtimeCall: (machine, call) => each((audit) => audit.runtimeCall?.(nodeOf(machine), call)),
     container: (machine, what, container) => each((audit) => audit.container?.(nodeOf(machine), what, container)),

@@ -8,7 +8,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/protocol/log.ts';
 import type { Ports } from '../../cluster/ports.ts';
 import { decodeCommand, decodeMessage, isRefusal } from '../../cluster/wire.ts';
-import { logHead, logTypes } from './check/facts/frames.ts';
+import { logNumbers, logTypes } from './check/facts/frames.ts';
 import type { FusePort } from './faults/plan.ts';
 
 export interface Fuse {
@@ -78,7 +78,7 @@ export function createFuse(self: PeerId): Fuse {
 }
 
 function entriesOf(frame: Uint8Array): readonly Entry[] {
-  if (logHead(frame).type !== logTypes.append) return [];
+  if (logNumbers(frame)[0] !== logTypes.append) return [];
   const message = decodeMessage(frame);
   if (isRefusal(message) || message.kind !== 'log' || message.message.type !== 'append') return [];
   return message.message.entries;

@@ -1,6 +1,5 @@
 // What the audits hear of a world's machines. An observer only looks.
 
-import type { LogDescription } from '../../cluster/log/log.ts';
 import type { ContainerFact, RuntimeCall } from '../../cluster/ports.ts';
 import type { ProbeRequest, ProbeResult } from '../../cluster/ports/probes.ts';
 import type { VolumeCall } from '../../cluster/ports/volumes.ts';
@@ -10,7 +9,7 @@ import type { Life, Machine } from './machine.ts';
 
 export interface Observer {
   /** The peer has handled an event. The checker has not seen the outcome yet. */
-  handled(machine: Machine, life: Life, log: () => LogDescription): void;
+  handled(machine: Machine, life: Life): void;
   noted(note: Note): void;
   runtimeCall(machine: Machine, call: RuntimeCall): void;
   container(machine: Machine, what: Observed, container: ContainerFact): void;

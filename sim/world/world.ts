@@ -3,7 +3,6 @@
 // that was delivered, so two runs with one hash were one run.
 
 import { assert } from '../../cluster/assert.ts';
-import type { LogDescription } from '../../cluster/log/log.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
@@ -196,11 +195,9 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   function carryThrough(at: Machine, life: Life, work: () => void): void {
     at.fuse.begin();
     guarded(at, work);
-    let described: LogDescription | undefined;
-    const log = (): LogDescription => described ??= life.peer.log();
-    observer?.handled(at, life, log);
+    observer?.handled(at, life);
     if (life.release !== undefined) levels.ran(at.id, life.release, life.member ? life.peer.state() : null);
-    const observed = { id: at.id, name: at.name, log, state: life.peer.state };
+    const observed = { id: at.id, name: at.name, log: life.peer.log, state: life.peer.state };
     if (at.fuse.blown) {
       if (!at.isWorker) checker.died(observed);
       return burnt(at);

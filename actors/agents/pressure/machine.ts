@@ -18,10 +18,7 @@ export const evictionMachine = setup({
     context: {} as { readonly loop: EvictionLoop; readonly victims: readonly Victim[] },
     events: {} as { readonly type: 'start' } | { readonly type: 'measured'; readonly victims: readonly Victim[] },
   },
-  guards: {
-    hasVictims: ({ event }) => event.type === 'measured' && event.victims.length > 0,
-    cleanedUp: ({ context }) => context.victims.every(context.loop.isCleanedUp),
-  },
+  guards: { cleanedUp: ({ context }) => context.victims.every(context.loop.isCleanedUp) },
   delays: { interval: pressureLimits.intervalMs, cleanupTimeout: pressureLimits.cleanupTimeoutMs },
   actions: {
     measure: ({ context }) => context.loop.measure(),
@@ -37,15 +34,7 @@ export const evictionMachine = setup({
   initial: 'idle',
   states: {
     idle: { on: { start: 'measuring' } },
-    measuring: {
-      entry: 'measure',
-      on: {
-        measured: [
-          { guard: 'hasVictims', target: 'evicting', actions: ['noteVictims', 'evict'] },
-          { target: 'waiting' },
-        ],
-      },
-    },
+    measuring: { entry: 'measure', on: { measured: { target: 'evicting', actions: ['noteVictims', 'evict'] } } },
     evicting: {
       always: { guard: 'cleanedUp', target: 'waiting' },
       after: { cleanupTimeout: 'measuring' },

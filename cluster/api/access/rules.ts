@@ -81,10 +81,11 @@ function* atomsOf(rule: PolicyRule): Generator<PolicyRule> {
 }
 
 function covers(rule: PolicyRule, atom: PolicyRule): boolean {
-  if (!holds(rule.verbs, atom.verbs[0] ?? '')) return false;
-  const url = atom.nonResourceURLs?.[0];
+  const [verb = ''] = atom.verbs;
+  if (!holds(rule.verbs, verb)) return false;
+  const [url] = atom.nonResourceURLs ?? nobody;
   if (url !== undefined) return (rule.nonResourceURLs ?? nobody).some((own) => pathCovers(own, url));
-  const group = atom.apiGroups?.[0] ?? '', resource = atom.resources?.[0] ?? '';
+  const [group = ''] = atom.apiGroups ?? nobody, [resource = ''] = atom.resources ?? nobody;
   if (!holds(rule.apiGroups ?? nobody, group)) return false;
   const own = rule.resources ?? nobody, cut = resource.indexOf('/');
   if (!holds(own, resource) && (cut < 0 || !own.includes(`*${resource.slice(cut)}`))) return false;

@@ -26,7 +26,7 @@ import type { ElectionOracle } from './log/election.ts';
 import { createEndingsOracle } from './pods/endings.ts';
 import { createEvictionsOracle } from './controllers/evictions.ts';
 import { createFieldsOracle } from './api/fields.ts';
-import { frameKinds, kindOf, logHead, logTypes } from './facts/frames.ts';
+import { frameKinds, kindOf, logNumbers, logTypes } from './facts/frames.ts';
 import { createFollowingOracle } from './log/following.ts';
 import { createGossipOracle } from './gossip/gossip.ts';
 import type { GossipOracle } from './gossip/gossip.ts';
@@ -376,7 +376,7 @@ export function createChecker(
       if (kind !== frameKinds.log) return;
       matching.sent(peer, to, frame);
       following.sent(peer, frame, seen.get(peer)?.voters ?? []);
-      const { type } = logHead(frame);
+      const [type] = logNumbers(frame);
       // Entries are large, and no promises.
       if (type === logTypes.append) return;
       const message = readMessage(frame);
@@ -397,7 +397,7 @@ export function createChecker(
       following.heard(peer, from, frame);
       lease.heard(peer, from, frame, seen.get(peer)?.term ?? 0);
       promises.asked(peer, from, frame);
-      if (logHead(frame).type !== logTypes['snapshot-reply']) return;
+      if (logNumbers(frame)[0] !== logTypes['snapshot-reply']) return;
       const message = readMessage(frame);
       if (!isRefusal(message) && message.kind === 'log') transfers.heard(peer, from, message.message);
     },

@@ -9,7 +9,7 @@ import type { PeerId } from '../../../cluster/ids.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../../cluster/ports.ts';
 import type { Applied, Change } from '../../../cluster/state/types.ts';
-import { frameKinds, isReadRefused, kindOf, logHead, logTypes } from './facts/frames.ts';
+import { frameKinds, isReadRefused, kindOf, logNumbers, logTypes } from './facts/frames.ts';
 import { markOfChange } from './marks/objects.ts';
 import { markOfNote } from './marks/notes.ts';
 import { marks } from './marks/names.ts';
@@ -64,7 +64,7 @@ export function createMarks(leaderOf: (term: number) => PeerId | null): Marks {
     },
     sent(frame) {
       if (isReadRefused(frame)) return reach('read-refused');
-      const { type, third } = logHead(frame);
+      const [type, , third] = logNumbers(frame);
       if (type === logTypes['timeout-now']) reach('leadership-transferred');
       else if (type === logTypes['append-reply'] && third === 0) reach('append-refused');
     },

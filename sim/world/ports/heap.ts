@@ -28,7 +28,7 @@ export interface SimHeap extends SimScheduler {
 interface Node extends SimTask { timeMs: number; sequence: number; run: (() => void) | null }
 
 /** Cancelled events stay until their time; beyond half of a heap this large they are swept out. */
-const sweepFrom = 64;
+const sweepFrom = 1_024;
 
 export function createHeap(): SimHeap {
   const nodes = new Heap<Node>(isBefore);

@@ -132,21 +132,6 @@ export function firstFinding<T>(
   return null;
 }
 
-/** Returns a function that repeats a check that has passed only once one of its inputs is another object. */
-export function skipUnchanged(): (
-  key: string,
-  inputs: readonly unknown[],
-  check: () => Finding | null,
-) => Finding | null {
-  const passed = new Map<string, readonly unknown[]>();
-  return (key, inputs, check) => {
-    if (passed.get(key)?.every((input, at) => input === inputs[at])) return null;
-    const finding = check();
-    if (finding === null) passed.set(key, inputs);
-    return finding;
-  };
-}
-
 export const lasting = (toleratedMs: number, finding: Finding | null): Drift | null =>
   finding && { ...finding, toleratedMs };
 
@@ -156,7 +141,6 @@ export function mismatch(
   pairs: Readonly<Record<string, readonly [found: unknown, wanted: unknown]>>,
 ): string | null {
   for (const [name, pair] of Object.entries(pairs)) {
-    if (pair[0] === pair[1]) continue;
     const [found, wanted] = pair.map((value) => JSON.stringify(value ?? null));
     if (found !== wanted) return `${subject}: expected ${name} to be ${wanted}, but found ${found}`;
   }

@@ -6,7 +6,7 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { AllowRule, NetworkPlan } from '../../../../cluster/ports/pod-network.ts';
 import { isOver } from '../facts/phases.ts';
-import { firstFinding, lasting, mismatch, skipUnchanged } from './audit.ts';
+import { firstFinding, lasting, mismatch } from './audit.ts';
 import type { Audit } from './audit.ts';
 import { addressOf, isInRange, nameOf, selects } from '../facts/objects.ts';
 import type { View } from '../facts/view.ts';
@@ -27,23 +27,26 @@ interface Connection {
 }
 
 export function auditNetworkPolicies(): Audit {
-  const ifChanged = skipUnchanged();
+  /** By node: the inputs of the last look that found nothing. */
+  const passed = new Map<string, readonly unknown[]>();
   return {
     drift(node, view) {
       const plan = node.networkPlan();
-      const lists = [resources.pods, resources.nodes, resources.namespaces, networkPolicies].map((each) =>
-        view.list(each),
-      );
-      const finding = ifChanged(node.name, [plan, ...lists], () => {
-        const pods = view
-          .list<Pod>(resources.pods)
-          .filter((pod) => pod.spec.nodeName === node.name && hasOwnAddress(pod));
-        return (
-          firstFinding(oracle, [plan], (own) =>
-            own === null ? 'the node has no network plan' : wrongNodes(view, own),
-          ) ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan))
-        );
-      });
+      const inputs = [
+        plan,
+        ...[resources.pods, resources.nodes, resources.namespaces, networkPolicies].map((resource) =>
+          view.list(resource),
+        ),
+      ];
+      if (passed.get(node.name)?.every((input, at) => input === inputs[at])) return null;
+      const pods = view
+        .list<Pod>(resources.pods)
+        .filter((pod) => pod.spec.nodeName === node.name && hasOwnAddress(pod));
+      const finding =
+        firstFinding(oracle, [plan], (own) =>
+          own === null ? 'the node has no network plan' : wrongNodes(view, own),
+        ) ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan));
+      if (finding === null) passed.set(node.name, inputs);
       return lasting(2_500, finding);
     },
   };
@@ -88,9 +91,8 @@ function wrongRules(view: View, pod: Pod, type: PolicyType, rules: readonly Allo
   const addressed = view.list<Pod>(resources.pods).filter(({ status }) => status?.podIP !== undefined);
   const byAddress = Map.groupBy(addressed, ({ status }) => status?.podIP ?? '');
   for (const ip of [...outsiders, ...byAddress.keys()]) {
-    const others = (byAddress.get(ip) ?? []).filter(hasOwnAddress);
     for (const { port, protocol } of samplePorts) {
-      const connection = { ip, others, port, protocol };
+      const connection = { ip, others: (byAddress.get(ip) ?? []).filter(hasOwnAddress), port, protocol };
       const isAllowed = policies.some((policy) => allows(view, policy, type, pod, connection));
       if (isAllowed === rules.some((rule) => passes(rule, connection))) continue;
       return (

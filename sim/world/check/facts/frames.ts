@@ -19,20 +19,10 @@ export function kindOf(frame: Uint8Array): number {
 /** More of them no oracle asks for. */
 const numbersMax = 5;
 const none: readonly number[] = [];
-
-/** `logNumbers` by name: taking an array apart allocates an iterator, and oracles look at every message. */
-type LogHead = Readonly<Record<'type' | 'term' | 'third' | 'fourth' | 'fifth', number | undefined>>;
-
 /** One oracle after the other looks at the same frame. */
-let last: { readonly frame: Uint8Array; readonly head: LogHead } | null = null;
-
-export function logHead(frame: Uint8Array): LogHead {
-  if (last?.frame !== frame) {
-    const all = logNumbers(frame);
-    last = { frame, head: { type: all[0], term: all[1], third: all[2], fourth: all[3], fifth: all[4] } };
-  }
-  return last.head;
-}
+let last: { readonly frame: Uint8Array; readonly numbers: readonly number[] } = {
+  frame: new Uint8Array(), numbers: none,
+};
 
 /**
  * The type of a message of the log and the fields after it, five in all, up to the first that is no number; a
@@ -40,7 +30,8 @@ export function logHead(frame: Uint8Array): LogHead {
  */
 export function logNumbers(frame: Uint8Array): readonly number[] {
   if (kindOf(frame) !== frameKinds.log || ((frame[2] ?? 0) & 0xf0) !== 0x90) return none;
-  return numbersFrom(frame, 3, numbersMax);
+  if (last.frame !== frame) last = { frame, numbers: numbersFrom(frame, 3, numbersMax) };
+  return last.numbers;
 }
 
 /** Whether a leader, or who was taken for one, answers that it can't give a read index. */

@@ -1,6 +1,5 @@
 // How the audits read objects: labels, owners, quantities and times. It shares no code with the product.
 
-import { memoize } from '../../../../cluster/memoize.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type {
   NodeSelector,
@@ -132,7 +131,7 @@ export function requestOf({ spec }: Pod, resource: string): number {
   return Math.max(peak, sidecars + sum(spec.containers.map(asked))) + milliOf(spec.overhead?.[resource]);
 }
 
-export const addressOf = memoize((ip) => ip.split('.').reduce((total, part) => total * 256 + Number(part), 0));
+export const addressOf = (ip: string): number => ip.split('.').reduce((total, part) => total * 256 + Number(part), 0);
 
 export function isInRange(ip: string, cidr: string): boolean {
   const [base = '', bits] = cidr.split('/'),

@@ -48,7 +48,7 @@ export function createChangesOracle(report: Report, log: LogOracle): ChangesOrac
       one.fresh.push(...configsIn(entries, one.fresh.at(-1) ?? one.configs.at(-1)));
     },
     after(peer, { role, term, voters, commit }, before) {
-      const one = known(peer), { fresh } = one, first = fresh[0];
+      const one = known(peer), { fresh } = one, [first] = fresh;
       if (first === undefined) return;
       const former = one.configs.at(-2), earlier = one.configs.at(-1);
       // Of those that are committed, only the last can matter.

@@ -5,7 +5,7 @@
 
 import type { PeerId } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
-import { logHead, logTypes } from '../facts/frames.ts';
+import { logNumbers, logTypes } from '../facts/frames.ts';
 import type { Report } from '../oracle.ts';
 
 export interface FollowingOracle {
@@ -34,7 +34,7 @@ export function createFollowingOracle(
   const leading = new Map<PeerId, Leading>();
   return {
     sent(peer, frame, voters) {
-      const { type, term = 0 } = logHead(frame), now = nowMs();
+      const [type, term = 0] = logNumbers(frame), now = nowMs();
       if (type !== logTypes.append) return;
       let one = leading.get(peer);
       if (one === undefined || one.term !== term) {
@@ -54,7 +54,7 @@ export function createFollowingOracle(
     heard(peer, from, frame) {
       const one = leading.get(peer);
       if (one === undefined) return;
-      const { type, term } = logHead(frame);
+      const [type, term] = logNumbers(frame);
       const answers = type === logTypes['append-reply'] || type === logTypes['snapshot-reply'];
       if (answers && term === one.term) one.answered.add(from);
     },

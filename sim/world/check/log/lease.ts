@@ -7,7 +7,7 @@ import { limits } from '../../../../cluster/limits.ts';
 import type { LogDescription } from '../../../../cluster/log/log.ts';
 import type { LogMessage } from '../../../../cluster/protocol/log.ts';
 import { driftPpmMax } from '../../ports/clock.ts';
-import { logHead, logTypes } from '../facts/frames.ts';
+import { logNumbers, logTypes } from '../facts/frames.ts';
 import type { Report } from '../oracle.ts';
 import type { ReadMessage } from '../gossip/words.ts';
 
@@ -52,7 +52,7 @@ export function createLeaseOracle(
       else leaders.delete(peer);
     },
     heard(peer, from, frame, term) {
-      const { type, term: of = 0 } = logHead(frame);
+      const [type, of = 0] = logNumbers(frame);
       before.set(peer, { from, known: leaders.get(peer) });
       if (type === logTypes.append && of >= term) leaders.set(peer, { atMs: nowMs(), term: of });
       if (type !== logTypes.vote) return;

@@ -20,14 +20,12 @@ export interface LevelCheck {
 const recentMs = 1.5 * upgradeLimits.confirmationMs;
 
 export function createLevelCheck(report: Report, nowMs: () => number): LevelCheck {
-  /** By peer and `maxLevel`. */
-  const lastRanMs = new Map<string, number[]>();
+  /** By `peer/maxLevel`. */
+  const lastRanMs = new Map<string, number>();
   const proposed = new Set<string>();
   return {
     ran(peer, { maxLevel }, state) {
-      let byLevel = lastRanMs.get(peer);
-      if (byLevel === undefined) lastRanMs.set(peer, (byLevel = []));
-      byLevel[maxLevel] = nowMs();
+      lastRanMs.set(`${peer}/${maxLevel}`, nowMs());
       if (state === null || levelOf(state) <= maxLevel) return;
       report(
         'level-is-supported',
@@ -40,7 +38,7 @@ export function createLevelCheck(report: Report, nowMs: () => number): LevelChec
         if (level === 0 || entry.index === 1 || proposed.has(`${entry.index}/${entry.term}`)) continue;
         proposed.add(`${entry.index}/${entry.term}`);
         for (const { id, name } of membersOf(entry)) {
-          if (nowMs() - (lastRanMs.get(id)?.[level] ?? -Infinity) <= recentMs) continue;
+          if (nowMs() - (lastRanMs.get(`${id}/${level}`) ?? -Infinity) <= recentMs) continue;
           report(
             'level-is-supported',
             `entry ${entry.index} turned on feature level ${level}, although ${name} can't ` +

@@ -7,7 +7,7 @@ import type { PeerId } from '../../../../cluster/ids.ts';
 import type { LogDescription } from '../../../../cluster/log/log.ts';
 import type { LogRecovery } from '../../../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../../../cluster/ports.ts';
-import { logHead, logTypes } from '../facts/frames.ts';
+import { logNumbers, logTypes } from '../facts/frames.ts';
 import type { DiskView, LogOracle } from './log.ts';
 import type { Report } from '../oracle.ts';
 
@@ -64,18 +64,18 @@ export function createMatchingOracle(
 
   return {
     sent(peer, to, frame) {
-      const { type, term = 0, third = 0 } = logHead(frame);
+      const [type, term = 0, third = 0] = logNumbers(frame);
       if (type === logTypes.append) {
         checkTerm(peer, term);
         checkMatch(peer, to, term, third);
       } else if (type === logTypes['append-reply'] && third === 1) {
-        promise(peer, logHead(frame).fifth ?? 0);
-      } else if (type === logTypes['snapshot-reply'] && logHead(frame).fifth === 1) {
+        promise(peer, logNumbers(frame)[4] ?? 0);
+      } else if (type === logTypes['snapshot-reply'] && logNumbers(frame)[4] === 1) {
         promise(peer, third);
       }
     },
     heard(peer, from, frame) {
-      const { type, term, third: ok, fifth: index = 0 } = logHead(frame);
+      const [type, term, ok, , index = 0] = logNumbers(frame);
       const known = leading.get(peer);
       if (type === logTypes['append-reply'] && ok !== 1 && forgetful.has(`${term}/${from}`) && known?.match.has(from)) {
         known.match.set(from, 0);

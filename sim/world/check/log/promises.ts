@@ -8,7 +8,7 @@ import type { PeerId } from '../../../../cluster/ids.ts';
 import type { LogMessage } from '../../../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../../../cluster/ports.ts';
 import type { MarkName } from '../marks/names.ts';
-import { logHead, logTypes } from '../facts/frames.ts';
+import { logNumbers, logTypes } from '../facts/frames.ts';
 import type { DiskView } from './log.ts';
 import type { Report } from '../oracle.ts';
 
@@ -65,7 +65,7 @@ export function createPromisesOracle(
 
   return {
     asked(peer, candidate, frame) {
-      const { type, term = 0, third: lastIndex = 0, fourth: lastTerm = 0 } = logHead(frame), disk = diskOf.get(peer);
+      const [type, term = 0, lastIndex = 0, lastTerm = 0] = logNumbers(frame), disk = diskOf.get(peer);
       if (disk === undefined || (type !== logTypes.vote && type !== logTypes['pre-vote'])) return;
       const { snapshot, entries } = disk.synced, own = entries.at(-1) ?? snapshot;
       if (own.term > lastTerm && lastIndex > own.index) reach('longer-log-is-older');
