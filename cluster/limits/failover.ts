@@ -9,7 +9,7 @@ export const failoverLimits = {
   failedCheckGraceSeconds: 30,
   /** A link that flaps is back within this time. Evictions that would break a disruption budget wait as long. */
   briefOutageSeconds: 20,
-  /** A shorter absence is a refuted suspicion, such as every member spreads about the others when it returns from a cut. */
+  /** A shorter absence is a refuted suspicion. A member that returns from a cut spreads those about all the others. */
   outageMsMin: 1_000,
   /** A node flaps if it fails again within this time of returning from a brief outage. */
   flapMemoryMs: 30_000,

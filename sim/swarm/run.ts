@@ -31,7 +31,7 @@ const lookEveryMs = 500;
 const silenceMs = 30_000;
 /** Clean-up after the last desired thing came about: statuses, Events, removed sandboxes. */
 const windDownMs = 60_000;
-/** More of short-lived certificates would use up the leader's budget of orders. */
+/** Renewing short-lived certificates for longer would use up the leader's budget of orders. */
 const renewingMsMax = 480_000;
 /** A live peer that has not answered by then has forgotten the request. */
 const forgottenMs = 100_000;

@@ -26,16 +26,19 @@ export function createFlapTracker(): FlapTracker {
   return {
     liveness(peer, status, nowMs) {
       const last = latest.get(peer);
-      if (status !== 'alive' && last?.isOver !== false) {
+      const isAway = last !== undefined && !last.isOver;
+      if (status !== 'alive') {
+        if (isAway) return;
         const briefUntilMs = last?.briefUntilMs ?? -Infinity,
           isRepeat = nowMs - briefUntilMs <= failoverLimits.flapMemoryMs;
         latest.set(peer, { sinceMs: nowMs, isRepeat, isOver: false, briefUntilMs });
-      } else if (status === 'alive' && last?.isOver === false) {
-        const awayMs = nowMs - last.sinceMs;
-        last.isOver = true;
-        if (awayMs >= failoverLimits.outageMsMin)
-          last.briefUntilMs = awayMs <= failoverLimits.briefOutageSeconds * 1000 ? nowMs : -Infinity;
+        return;
       }
+      if (!isAway) return;
+      last.isOver = true;
+      const awayMs = nowMs - last.sinceMs;
+      if (awayMs < failoverLimits.outageMsMin) return;
+      last.briefUntilMs = awayMs <= failoverLimits.briefOutageSeconds * 1000 ? nowMs : -Infinity;
     },
     retain(members) {
       const ids = new Set(members.map(({ id }) => id));
