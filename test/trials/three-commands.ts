@@ -102,17 +102,23 @@ async function recoveryMs(victim: Machine, certificate: string): Promise<number>
   const cutMs = performance.now() + 2_000,
     lastFailureMs = (): number =>
       Math.max(cutMs, ...calls.filter(({ answer }) => answer === null).map(({ startMs }) => startMs));
+  const reasons = new Map<string, number>();
   setTimeout(victim.cut, cutMs - performance.now());
   while (performance.now() < Math.min(lastFailureMs() + steadyMs, cutMs + patienceMs)) {
     const startMs = performance.now();
     running.push(
       request('POST')
-        .catch(() => null)
+        .catch((error: Error) => {
+          const reason = /curl: \(\d+\) \D*(\d{3}$)?/m.exec(error.message)?.[0] ?? error.message;
+          reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
+          return null;
+        })
         .then((answer) => calls.push({ startMs, endMs: performance.now(), answer })),
     );
     await sleep(requestEveryMs);
   }
   await Promise.all(running);
+  for (const [reason, count] of reasons) say(`${count} requests failed: ${reason}`);
   for (const answer of calls.flatMap((call) => call.answer ?? [])) {
     assert.is(answer.certificate, certificate, `the certificate without ${victim.name}`);
     acknowledged.push(answer.body);

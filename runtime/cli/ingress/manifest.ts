@@ -123,6 +123,8 @@ function container({ image, isDefault, extraArgs, acme }: ManifestOptions): obje
     ],
     ...(acme && { volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }] }),
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
+    // By default Go's client takes 45 s to notice that the member it watches has died, and misses new endpoints meanwhile.
+    env: ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOUT_SECONDS'].map((key) => ({ name: key, value: '3' })),
     readinessProbe: { httpGet, initialDelaySeconds: 2, periodSeconds: 2, timeoutSeconds: 2 },
     livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },
     // Keeps serving until the node's rules no longer lead to this pod.
