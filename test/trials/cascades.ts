@@ -52,8 +52,12 @@ try {
     ]),
   );
 
-  const outcomes = await cutAndHeal(settings);
-  await first.kubectl('delete', 'deployments,services', '--field-selector=metadata.name!=kubernetes');
+  const outcomes = [];
+  // All hosts share this machine's cores. Settings that compute run apart, so that the others' storms don't starve them.
+  for (const wave of Map.groupBy(settings, ({ cpuMs }) => cpuMs > 0).values()) {
+    await deploy(wave);
+    for (const [i, outcome] of (await cutAndHeal(wave)).entries()) outcomes[settings.indexOf(wave[i])] = outcome;
+  }
   const rungs = ladder.map((factor, i) => ({
     ...settings[varied],
     name: `rung-${i}`,
@@ -91,7 +95,9 @@ async function importService() {
   }
 }
 
+/** Replaces what was deployed before. */
 async function deploy(those) {
+  await first.kubectl('delete', 'deployments,services', '--field-selector=metadata.name!=kubernetes', '--cascade=foreground');
   await first.apply(...those.flatMap(manifests));
   await cluster.readyPods('app', those.length * 3);
 }
@@ -141,12 +147,13 @@ async function cutAndHeal(those) {
   });
   printTable(
     'On three hosts',
-    ['setting', 'requests a second', 'success', 'recovers'],
+    ['setting', 'requests a second', 'success', 'recovers', 'success by 5 s, in ninths'],
     those.map(({ name, rate }, i) => [
       name,
       String(rate),
       percent(outcomes[i].success),
       verdict(outcomes[i].recoverySeconds),
+      course(results[i].counts),
     ]),
   );
   return outcomes;
@@ -175,6 +182,10 @@ function sum(items, key) {
 
 function successOf(counts) {
   return sum(counts, 'succeeded') / sum(counts, 'requests');
+}
+
+function course(counts) {
+  return counts.flatMap((_, i) => (i % 5 === 0 ? Math.floor(9 * successOf(counts.slice(i, i + 5))) : [])).join('');
 }
 
 function percent(share) {
