@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, extname, join, resolve } from 'node:path';
+import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { shellWord } from '../../cluster/shell-word.ts';
 import { BadInput } from '../world/artefact.ts';
 import { check } from '../scenario/file.ts';
@@ -15,6 +16,7 @@ import { search } from '../operator/search.ts';
 import type { Finding } from '../operator/search.ts';
 import { stagesOf } from '../operator/stages.ts';
 import { findingText, summaryText } from '../operator/summary.ts';
+import { hasWebhook, withCertificate, withLocalWebhooks } from '../operator/webhooks.ts';
 import { exitOnSignals } from '../serve/program.ts';
 import { bar, createProgressLine } from './progress.ts';
 import { testDefaults } from './serve.ts';
@@ -24,6 +26,10 @@ export interface TestFlags {
   readonly settle: string;
   readonly repeat: number;
   readonly ignore: readonly string[];
+  readonly waive: readonly string[];
+  readonly parallel: number;
+  readonly webhookPort: number;
+  readonly serviceAccount?: string;
   readonly failFast?: boolean;
   readonly realTime?: boolean;
   readonly plan?: string;
@@ -73,6 +79,8 @@ export async function runOperatorTest(file: string, command: readonly string[], 
         ...(finding.fault === null ? ['--budget', '0'] : ['--plan', planFileOf(finding)]),
         ...(flags.settle === testDefaults.settle ? [] : ['--settle', flags.settle]),
         ...(flags.realTime ? ['--real-time'] : []),
+        ...(flags.serviceAccount === undefined ? [] : ['--service-account', flags.serviceAccount]),
+        ...(flags.webhookPort === testDefaults.webhookPort ? [] : ['--webhook-port', `${flags.webhookPort}`]),
         ...flags.ignore.flatMap((rule) => ['--ignore', rule]),
         ...(command.length === 0 ? [] : ['--', ...command]),
       ]
@@ -80,18 +88,26 @@ export async function runOperatorTest(file: string, command: readonly string[], 
         .join(' '),
     );
 
+  const credentials = await createCredentials();
+  const hasWebhooks = scenario.manifests.some(hasWebhook);
+  const manifests = scenario.manifests.map((each) => withLocalWebhooks(each, flags.webhookPort, credentials));
   const result = await search(
     {
-      scenario,
+      scenario: { ...scenario, manifests },
       stages,
-      program,
-      credentials: await createCredentials(),
-      kubeconfig: join(temporary, 'kubeconfig'),
+      program: hasWebhooks ? withCertificate(program, temporary, credentials) : program,
+      credentials,
+      folder: temporary,
+      user: flags.serviceAccount === undefined ? undefined : userOf(flags.serviceAccount),
       realTime: flags.realTime === true,
       ignore: flags.ignore,
     },
     {
       budgetMs,
+      triesCritical: flags.budget === testDefaults.budget,
+      // All runs would call the one operator that has the webhooks' port.
+      parallel: hasWebhooks ? 1 : flags.parallel,
+      waivers: flags.waive,
       settleMs,
       plan,
       out,
@@ -111,8 +127,14 @@ export async function runOperatorTest(file: string, command: readonly string[], 
     },
   ).finally(progress.end);
   writeFileSync(junitFile, junitXml(scenario.name, result.attempts, textOf));
-  console.log(`${summaryText(result, elapsed())}\nLogs are in ${out}, and JUnit XML in ${junitFile}.`);
-  return result.findings.length === 0 ? 0 : 1;
+  console.log(`Logs are in ${out}, and JUnit XML in ${junitFile}.\n${summaryText(result, elapsed())}`);
+  return result.findings.every(({ isWaived }) => isWaived) ? 0 : 1;
+}
+
+function userOf(account: string): UserInfo {
+  const [name, namespace = 'default'] = account.split('/').reverse();
+  const groups = ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'];
+  return { name: `system:serviceaccount:${namespace}:${name}`, groups };
 }
 
 /** Removes the files of an earlier test, and no others. */

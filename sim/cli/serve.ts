@@ -7,7 +7,7 @@ import { integer } from './options.ts';
 
 const defaultKubeconfig = 'shoal-sim.kubeconfig';
 
-export const testDefaults = { budget: '3m', settle: '5s', repeat: 3, ignore: [] } as const;
+export const testDefaults = { budget: '3m', settle: '5s', repeat: 3, ignore: [], waive: [], parallel: 3, webhookPort: 9443 } as const;
 
 export const serveCommands = [serveCommand, injectCommand, healCommand, skipCommand, testCommand];
 
@@ -93,6 +93,10 @@ function testCommand(): Command {
         .argParser(ignoreRule)
         .default([], 'nothing'),
     )
+    .addOption(new Option('--waive <text>', 'do not fail for findings whose headline contains this; may be repeated').argParser(waiver).default([], 'none'))
+    .option('--parallel <n>', 'runs at a time', integer(1, 32), testDefaults.parallel)
+    .option('--service-account <namespace/name>', "give the operator only this account's rights")
+    .option('--webhook-port <n>', "where the operator serves the scenario's webhooks", integer(1, 65_535), testDefaults.webhookPort)
     .option('--real-time', "never skip simulated time, so that the cluster's clock agrees with the operator's")
     .option('--out <dir>', 'the folder for plans, logs and junit.xml (default: SCENARIO-results)')
     .option('--junit <file>', 'write the JUnit XML here instead')
@@ -101,6 +105,11 @@ function testCommand(): Command {
       if (file === undefined) throw new BadInput('name a scenario before "--": sim test scenario.yaml -- ./operator');
       process.exit(await (await import('./operator-test.ts')).runOperatorTest(file, command, flags));
     });
+}
+
+function waiver(text: string, earlier: readonly string[]): string[] {
+  if (text.trim() !== '') return [...earlier, text];
+  throw new InvalidArgumentError('Expected a part of a headline.');
 }
 
 function ignoreRule(text: string, earlier: readonly string[]): string[] {

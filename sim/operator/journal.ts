@@ -23,8 +23,8 @@ export interface Journal {
   /** The locks that the operator has taken for leader election. */
   readonly locks: Map<ObjectKey, KubeObject>;
   beginStage(stage: number): void;
-  /** Records a change that the operator made. Null if it was only bookkeeping. */
-  wrote(change: Change, isStatus: boolean): Write | null;
+  /** Records a change that the operator made. Null if it was only bookkeeping, or is ignored. */
+  wrote(change: Change, isStatus: boolean, isReplace?: boolean): Write | null;
   /** The writes of a loop in which the operator only reacts to itself, if the last write is part of one. */
   hotLoop(): { readonly count: number; readonly ms: number } | null;
   checkpoint(): Checkpoint;
@@ -49,6 +49,14 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
           pathText(path),
         );
 
+  /** A change of only times counts as ignored if a rule names any field of the object. */
+  function isIgnored(change: Change): boolean {
+    if (change.type !== 'MODIFIED' || beginsDeletion(change)) return false;
+    const fields = changedFields(change);
+    const ofObjects = ignore.map((rule) => rule.replace(/:.*/, ''));
+    return fields.length === 0 ? matchesRule(ofObjects, change.object) : fields.every((field) => matchesRule(ignore, change.object, field));
+  }
+
   for (const { key } of everything(cluster.state())) run.keys.add(key);
   cluster.events.on('commit', (changes) => {
     for (const change of changes.filter(({ object }) => !isBookkeeping(object))) {
@@ -61,7 +69,7 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
     }
   });
 
-  function record(change: Change, isStatus: boolean, into: Write[]): Write {
+  function record(change: Change, isStatus: boolean, into: Write[], isReplace = false): Write {
     const { type, key, object } = change;
     const verb = type === 'ADDED' ? 'create' : beginsDeletion(change) ? 'delete' : 'update';
     const changed = verb === 'update' ? changedFields(change) : [];
@@ -70,7 +78,7 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
       type === 'DELETED' && verb === 'update'
         ? ['metadata.finalizers']
         : changed.filter((field) => !field.endsWith('observedGeneration'));
-    const write: Write = { stage, verb, key, object, fields, isStatus };
+    const write: Write = { stage, verb, key, object, fields, isStatus, isReplace };
     written.add(key);
     into.push(write);
     return write;
@@ -101,16 +109,16 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
       streaks.clear();
       writtenInStage.clear();
     },
-    wrote(change, isStatus) {
+    wrote(change, isStatus, isReplace) {
       if (isLock(change.object)) locks.set(change.key, change.object);
-      if (isBookkeeping(change.object)) return null;
+      if (isBookkeeping(change.object) || isIgnored(change)) return null;
       const id =
         change.type === 'ADDED' && change.object.metadata.generateName ? splitKey(change.key).resource : change.key;
       streak = streaks.get(id) ?? { count: 0, since: performance.now() };
       streak.count += 1;
       streaks.set(id, streak);
       writtenInStage.add(change.key);
-      return record(change, isStatus, run.writes);
+      return record(change, isStatus, run.writes, isReplace);
     },
     hotLoop() {
       const { hotWrites, hotMs, hotWritesPerSecond } = operatorLimits,

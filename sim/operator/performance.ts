@@ -11,6 +11,8 @@ import type { Stage } from './stages.ts';
 export interface Performance {
   /** Whether the action has finished. A deletion has once its objects are gone. */
   hasActed(): boolean;
+  /** Throws if the API has refused the action. */
+  check(): void;
   /** The step that has not finished, and why. */
   obstacle(): { readonly step: string; readonly reason: string } | null;
 }
@@ -26,6 +28,7 @@ export function createPerformer(cluster: Cluster): (stage: Stage) => Performance
     let reason = (): string | null => 'the cluster had not accepted it';
     const pending = [...waits];
     let hasActed = false;
+    let thrown: { readonly error: unknown } | null = null;
 
     async function act(): Promise<string | null> {
       if (action.type === 'fault') undos.set(action.fault, (await strike(cluster, inject, action.fault)).undo);
@@ -44,16 +47,23 @@ export function createPerformer(cluster: Cluster): (stage: Stage) => Performance
       if (!hasActed) return;
       while (pending[0] !== undefined && waitingReason(cluster.state(), pending[0].wait) === null) pending.shift();
     });
-    cluster.loop.spawn(
-      act().then((failure) => {
+    // The run itself must see an error, so that it ends the operator and the server.
+    act().then(
+      (failure) => {
         reason = () => failure;
         hasActed = failure === null;
         advance();
-      }),
+      },
+      (error: unknown) => {
+        thrown = { error };
+      },
     );
 
     return {
       hasActed: () => hasActed,
+      check() {
+        if (thrown !== null) throw thrown.error;
+      },
       obstacle() {
         if (!hasActed) return { step: title, reason: reason() ?? 'the cluster had not accepted it' };
         const [next] = pending;

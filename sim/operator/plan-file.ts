@@ -25,6 +25,15 @@ const planSchema = z.strictObject({
         nth: z.int().min(1),
       }),
       z.strictObject({
+        type: z.literal('refusal'),
+        stage,
+        verb: z.enum(['create', 'update', 'delete']),
+        resource: z.string(),
+        isStatus: z.boolean(),
+        code: z.literal([409, 429, 500]),
+      }),
+      z.strictObject({ type: z.literal('watch-lag'), stage, resource: z.string() }),
+      z.strictObject({
         type: z.literal('stale-view'),
         stage,
         resource: z.string(),

@@ -8,7 +8,7 @@ import type { OperatorFault, Run, Write } from './records.ts';
 
 interface Candidate {
   readonly fault: OperatorFault;
-  /** From 0 to 100. */
+  /** Up to about 100. */
   readonly score: number;
   /** Candidates of one family tend to exercise the same code. */
   readonly family: string;
@@ -18,20 +18,28 @@ interface Candidate {
 const familyPenalty = 20,
   typePenalty = 2;
 
-export function derivePlans(baseline: Baseline): OperatorFault[] {
+/** From this score on, a fault could expose a wrong deletion or a duplicate. */
+const criticalFrom = 80;
+
+export interface Plan {
+  readonly fault: OperatorFault;
+  readonly isCritical: boolean;
+}
+
+export function derivePlans(baseline: Baseline): Plan[] {
   const run = baseline.runs[0] as Run;
-  const all = [...afterWrites(baseline, run), ...staleViews(baseline, run), ...missedStates(run)];
+  const all = [...afterWrites(baseline, run), ...atWrites(baseline, run), ...staleViews(baseline, run), ...missedStates(run)];
   const distinct = new Map(all.sort((a, b) => a.score - b.score).map((each) => [JSON.stringify(each.fault), each]));
   const counts = new Map<string, number>();
   const countOf = (name: string): number => counts.set(name, (counts.get(name) ?? -1) + 1).get(name) ?? 0;
   const byScore = (a: Candidate, b: Candidate): number => b.score - a.score;
   return [...distinct.values()]
     .sort(byScore)
-    .map((each) => ({ ...each, score: each.score - familyPenalty * countOf(each.family) }))
+    .map((each) => ({ ...each, isCritical: each.score >= criticalFrom, score: each.score - familyPenalty * countOf(each.family) }))
     .sort(byScore)
     .map((each) => ({ ...each, score: each.score - typePenalty * countOf(each.fault.type) }))
-    .sort(byScore)
-    .map(({ fault }) => fault);
+    .sort((a, b) => Number(b.isCritical) - Number(a.isCritical) || byScore(a, b))
+    .map(({ fault, isCritical }) => ({ fault, isCritical }));
 }
 
 const resourceOf = (key: ObjectKey): string => splitKey(key).resource;
@@ -70,6 +78,27 @@ function* afterWrites(baseline: Baseline, run: Run): Generator<Candidate> {
   }
 }
 
+/** Refusals, and a watch that shows the operator's own writes late. */
+function* atWrites(baseline: Baseline, run: Run): Generator<Candidate> {
+  for (const [i, { stage, verb, key, isStatus, isReplace }] of run.writes.entries()) {
+    const resource = resourceOf(key);
+    const earlier = run.writes.slice(0, i).filter((write) => write.stage === stage);
+    const isRandom = (write: Pick<Write, 'verb' | 'key'>): boolean => write.verb === 'create' && baseline.idOf(write.key) !== write.key;
+    if ((run.watched as ReadonlySet<string>).has(resource)) {
+      const score = isRandom({ verb, key }) ? 100 : verb === 'update' ? 35 : 55;
+      yield { fault: { type: 'watch-lag', stage, resource }, score, family: `lag ${resource}` };
+    }
+    // The operator starts over, and may repeat a write that can't be repeated, or miss the rest of its work.
+    const risk = earlier.some(isRandom) ? 80 : earlier.some((write) => write.verb === 'delete') ? 70 : 50;
+    const refusal = { type: 'refusal', stage, verb, resource, isStatus } as const;
+    const family = `refuse ${verb} ${resource}`;
+    if (isReplace === true) yield { fault: { ...refusal, code: 409 }, score: risk, family };
+    yield { fault: { ...refusal, code: 500 }, score: risk - 5, family };
+    // Most clients repeat these by themselves, so one for each stage is enough.
+    if (earlier.length === 0) yield { fault: { ...refusal, code: 429 }, score: 30, family: 'throttle' };
+  }
+}
+
 function* staleViews(baseline: Baseline, run: Run): Generator<Candidate> {
   const cached = run.cached as ReadonlySet<string>;
   const destroys = (from: number, to: number): boolean =>
@@ -90,8 +119,10 @@ function* staleViews(baseline: Baseline, run: Run): Generator<Candidate> {
     const { stage, key, verb } = change,
       next = nextChange(run, change);
     yield view(resourceOf(key), stage, null, stage, verb === 'update' ? 65 : 45);
-    if (next !== undefined && baseline.idOf(key) === key)
-      yield view(resourceOf(key), stage, key, next.stage, verb === 'delete' ? 70 : 40);
+    if (next === undefined || baseline.idOf(key) !== key) continue;
+    const after = view(resourceOf(key), stage, key, next.stage, verb === 'delete' ? 70 : 40);
+    // This view asks for the same deletion again, after a later step has brought the objects back.
+    yield destroys(stage, stage) ? { ...after, score: 105, family: `undone ${stage}` } : after;
   }
   for (const { stage, key, verb } of run.writes.filter((write) => cached.has(resourceOf(write.key)))) {
     const isRandom = verb === 'create' && (baseline.idOf(key) !== key || baseline.varies(stage, key));

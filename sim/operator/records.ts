@@ -3,6 +3,7 @@
 import type { ObjectKey, ResourceName } from '../../cluster/ids.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { State } from '../../cluster/state/state.ts';
+import type { LoggedErrors } from './output.ts';
 
 /** A write that changed something. */
 export interface Write {
@@ -14,6 +15,8 @@ export interface Write {
   readonly fields: readonly string[];
   /** Whether it went to the status subresource. */
   readonly isStatus: boolean;
+  /** Whether it replaced the object, which a concurrent write makes fail. */
+  readonly isReplace?: boolean;
 }
 
 /** The cluster at the end of a stage. */
@@ -24,6 +27,8 @@ export interface Checkpoint {
   /** How many objects of each key anyone has deleted so far. */
   readonly deletions: ReadonlyMap<ObjectKey, number>;
 }
+
+export type RefusalCode = 409 | 429 | 500;
 
 /** Stages count from 0, the operator's start. An `object` is a key, with `*` for a name that is random. */
 export type OperatorFault =
@@ -36,6 +41,17 @@ export type OperatorFault =
       readonly isStatus: boolean;
       readonly nth: number;
     }
+  /** The first such write of the stage is refused with that status. For 409, someone else really writes just before. */
+  | {
+      readonly type: 'refusal';
+      readonly stage: number;
+      readonly verb: Write['verb'];
+      readonly resource: string;
+      readonly isStatus: boolean;
+      readonly code: RefusalCode;
+    }
+  /** From its first write to `resource` in the stage, its watches of that resource lag until it pauses. */
+  | { readonly type: 'watch-lag'; readonly stage: number; readonly resource: string }
   /**
    * Once `stage` has settled, the operator restarts and reads `resource` from a cache that stopped at the start of
    * `viewStage`, or just after that stage changed `viewAfter`.
@@ -77,6 +93,9 @@ export interface Run {
   /** The longest silence after which it went on writing. */
   longestPauseMs: number;
   readonly unscriptedExecs: Set<string>;
+  /** The messages with which the API refused its requests. */
+  readonly refusals: Set<string>;
+  errors: LoggedErrors;
   /** Null until the fault strikes. `writes` is the number that preceded it. */
   struck: { readonly stage: number; readonly writes: number; readonly state: State } | null;
   symptom: Symptom | null;
@@ -94,6 +113,8 @@ export const newRun = (): Run => ({
   cached: new Set(),
   longestPauseMs: 0,
   unscriptedExecs: new Set(),
+  refusals: new Set(),
+  errors: { count: 0, last: '' },
   struck: null,
   symptom: null,
   hasStalled: false,

@@ -7,12 +7,19 @@ import { createBaseline } from './baseline.ts';
 import type { Baseline } from './baseline.ts';
 import { derivePlans } from './plans.ts';
 import type { OperatorFault, Run, Symptom } from './records.ts';
-import { describeFault, storyOf } from './story.ts';
+import { describeFault, storyOf, troubleLines } from './story.ts';
 import { runTrial } from './trial.ts';
 import type { Bench, Trial } from './trial.ts';
+import { hasWebhook } from './webhooks.ts';
 
 export interface SearchOptions {
   readonly budgetMs: number;
+  /** Whether faults that could expose a wrong deletion or a duplicate are tried even beyond the budget. */
+  readonly triesCritical: boolean;
+  /** Runs at a time. */
+  readonly parallel: number;
+  /** Parts of the headlines of known findings. */
+  readonly waivers: readonly string[];
   readonly settleMs: number;
   readonly repeat: number;
   readonly failFast: boolean;
@@ -35,6 +42,7 @@ export interface Finding {
   /** In how many of `runs` runs of this fault the symptom appeared. */
   readonly seen: number;
   readonly runs: number;
+  readonly isWaived: boolean;
 }
 
 export interface Attempt {
@@ -43,6 +51,7 @@ export interface Attempt {
   /** `not-reached`: the operator didn't make the write or the read that the fault needs. */
   readonly outcome: 'passed' | 'failed' | 'not-reached' | 'not-tried';
   readonly ms: number;
+  readonly isCritical?: boolean;
   readonly finding?: Finding;
 }
 
@@ -51,12 +60,16 @@ export interface SearchResult {
   readonly attempts: readonly Attempt[];
   readonly findings: readonly Finding[];
   readonly notes: readonly string[];
+  /** Whether the operator was refused, or kept logging errors, in a run without faults. */
+  readonly isTroubled?: boolean;
 }
 
 type LoggedRun = Run & { readonly logFile: string };
 
 /** Two, with different seeds, tell random values from fixed ones. Later runs add to them until their fault strikes. */
 const cleanRunCount = 2;
+/** A few errors are usual, such as conflicts. */
+const usualErrorsMax = 4;
 
 export async function search(bench: Bench, options: SearchOptions): Promise<SearchResult> {
   const { scenario, stages } = bench,
@@ -66,7 +79,11 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     notes: string[] = [];
   /** The signatures of symptoms that appeared before any fault. */
   const unprovoked: string[] = [];
-  const controlled = new Set<number>();
+  /** By stage, whether a longer run without faults reached another state. */
+  const controls = new Map<number, Promise<boolean>>();
+  /** By signature. Null if it turned out to be usual. */
+  const confirmations = new Map<string, Promise<Finding | null>>();
+  let { parallel } = options;
   let baseline: Baseline | null = null,
     settleMs = options.settleMs,
     runCount = 0;
@@ -115,6 +132,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
       logFile: run.logFile,
       seen,
       runs,
+      isWaived: options.waivers.some((text) => run.symptom?.headline.includes(text)),
     };
     findings.push(finding);
     options.onFinding(finding);
@@ -131,17 +149,22 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
 
   /** Whether the operator also reaches this end state without a fault, if it is given as long. */
   async function isUsual({ symptom }: Run, checkAgain: () => Promise<Run>): Promise<boolean> {
-    if (symptom?.type !== 'end-state' || controlled.has(symptom.stage)) return false;
-    controlled.add(symptom.stage);
-    const before = baseline?.sampleCount(symptom.stage);
-    const control = await trial(null, { controlStage: symptom.stage, seed: scenario.seed + runCount });
+    if (symptom?.type !== 'end-state') return false;
+    const isNew = controls.get(symptom.stage) ?? runControl(symptom.stage);
+    controls.set(symptom.stage, isNew);
+    return (await isNew) && (await checkAgain()).symptom === null;
+  }
+
+  async function runControl(stage: number): Promise<boolean> {
+    const before = baseline?.sampleCount(stage);
+    const control = await trial(null, { controlStage: stage, seed: scenario.seed + runCount });
     adaptTo(control);
     if (control.longestPauseMs > options.settleMs) {
       notes.push(
         `The operator went on after ${Math.round(control.longestPauseMs / 1000)} s of silence. Give --settle more than that.`,
       );
     }
-    return baseline?.sampleCount(symptom.stage) !== before && (await checkAgain()).symptom === null;
+    return baseline?.sampleCount(stage) !== before;
   }
 
   async function attempt(
@@ -158,56 +181,88 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     if (earlier !== undefined) return { outcome: 'failed', finding: earlier };
     if (run.struck === null) return { outcome: 'failed', finding: reportUnprovoked(run) };
     progress(`checking that ${symptom.headline}`);
-    if (await isUsual(run, () => trial(fault))) return { outcome: 'passed' };
+    const confirmed = confirmations.get(symptom.signature) ?? confirm(fault, run, symptom, runs);
+    confirmations.set(symptom.signature, confirmed);
+    const finding = await confirmed;
+    if (finding === null) confirmations.delete(symptom.signature);
+    return finding === null ? { outcome: 'passed' } : { outcome: 'failed', finding };
+  }
+
+  async function confirm(fault: OperatorFault, run: LoggedRun, symptom: Symptom, runs: number): Promise<Finding | null> {
+    if (await isUsual(run, () => trial(fault))) return null;
     const known = new Set([symptom.signature]);
     let seen = 1;
-    for (; runs < options.repeat; runs += 1)
-      if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
-    return { outcome: 'failed', finding: report(fault, run, seen, runs) };
+    for (let i = runs; i < options.repeat; i += 1) if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
+    return report(fault, run, seen, Math.max(runs, options.repeat));
   }
 
-  const clean: Run[] = [],
-    title = 'no faults',
-    isCleanOnly = options.budgetMs === 0 && options.plan === null;
-  while (clean.length < (isCleanOnly ? 1 : cleanRunCount)) {
-    options.onProgress(0, 0, `run ${clean.length + 1} without faults`);
-    const run = await trial(null, { seed: scenario.seed + clean.length });
-    if (run.symptom !== null) {
-      const finding = reportUnprovoked(run);
-      const attempted = [
-        { fault: null, title, outcome: 'failed', ms: performance.now() - startedAt, finding } as const,
-      ];
-      return {
-        attempts: attempted,
-        findings,
-        notes: ['No faults were tried, because the operator fails without them.'],
-      };
+  /** Also finds out whether the operator can run beside itself. One that listens on a fixed port can't. */
+  async function runClean(count: number): Promise<LoggedRun[]> {
+    const seeds = Array.from({ length: count }, (_, i) => ({ seed: scenario.seed + i }));
+    if (parallel > 1 && count > 1) {
+      options.onProgress(0, 0, `${count} runs without faults`);
+      const settled = await Promise.allSettled(seeds.map((seed) => trialOnce(null, seed)));
+      const runs = settled.flatMap((each) => (each.status === 'fulfilled' && each.value.symptom === null ? each.value : []));
+      if (runs.length === count) return runs;
+      parallel = 1;
     }
-    if (run.writes.length === 0 && !isCleanOnly) {
-      throw new BadInput(
-        'the operator changed nothing, so there is nothing to test. Give it objects to work on in "manifests" or ' +
-          `"changes", or more time with --settle. Its output is in ${run.logFile}`,
-      );
+    const runs: LoggedRun[] = [];
+    for (const seed of seeds) {
+      options.onProgress(0, 0, `run ${runs.length + 1} without faults`);
+      const run = await trial(null, seed);
+      if (run.symptom !== null) return [run];
+      adaptTo(run);
+      runs.push(run);
     }
-    adaptTo(run);
-    clean.push(run);
+    if (parallel < options.parallel) notes.push('Faults ran one at a time, because the operator failed beside a second copy.');
+    return runs;
   }
+
+  const title = 'no faults';
+  const isCleanOnly = options.budgetMs === 0 && options.plan === null;
+  const clean = await runClean(isCleanOnly ? 1 : cleanRunCount);
+  const first = clean[0] as LoggedRun;
+  if (first.symptom !== null) {
+    const finding = reportUnprovoked(first);
+    const attempted = [{ fault: null, title, outcome: 'failed', ms: performance.now() - startedAt, finding } as const];
+    return { attempts: attempted, findings, notes: ['No faults were tried, because the operator fails without them.'] };
+  }
+  const idle = clean.find(({ writes }) => writes.length === 0);
+  if (idle !== undefined && !isCleanOnly) {
+    const advice =
+      'the operator changed nothing, so there is nothing to test. Give it objects to work on in "manifests" or ' +
+      `"changes", or more time with --settle. Its output is in ${idle.logFile}`;
+    throw new BadInput([advice, ...troubleLines(idle)].join('\n'));
+  }
+  clean.forEach(adaptTo);
+  const isTroubled = first.refusals.size > 0 || first.errors.count > usualErrorsMax;
+  if (isTroubled) notes.push(`Without faults (${first.logFile}):`, ...troubleLines(first).map((line) => `  ${line}`));
   attempts.push({ fault: null, title, outcome: 'passed', ms: performance.now() - startedAt });
-  if (isCleanOnly) return { attempts, findings, notes };
+  if (isCleanOnly) return { attempts, findings, notes, isTroubled };
 
-  baseline = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
-  const plans = options.plan === null ? derivePlans(baseline) : [options.plan];
-  for (const [i, fault] of plans.entries()) {
-    const began = performance.now(),
-      described = describeFault(fault, stages, baseline);
-    const isLate = began - startedAt > options.budgetMs && (i >= operatorLimits.faultsMin || findings.length > 0);
-    const isOver = isLate || (options.failFast && findings.length > 0);
-    const progress = (doing: string): void => options.onProgress(i, plans.length, doing);
-    if (!isOver) progress(described);
-    const result = isOver ? { outcome: 'not-tried' as const } : await attempt(fault, progress);
-    attempts.push({ fault, title: described, ...result, ms: performance.now() - began });
+  const usual = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
+  baseline = usual;
+  // While the operator is down, its webhooks refuse the scenario's steps.
+  const derived = derivePlans(usual).filter(({ fault }) => fault.type !== 'downtime' || !scenario.manifests.some(hasWebhook));
+  const plans = options.plan === null ? derived : [{ fault: options.plan, isCritical: true }];
+  const queue = plans.entries();
+
+  async function work(): Promise<void> {
+    for (const [i, { fault, isCritical }] of queue) {
+      const began = performance.now();
+      const described = describeFault(fault, stages, usual);
+      const hasFound = findings.some(({ isWaived }) => !isWaived);
+      const isLate = began - startedAt > options.budgetMs && (i >= operatorLimits.faultsMin || hasFound);
+      const isOver = (isLate && !(isCritical && options.triesCritical)) || (options.failFast && hasFound);
+      const progress = (doing: string): void => options.onProgress(i, plans.length, doing);
+      if (!isOver) progress(described);
+      const result = isOver ? { outcome: 'not-tried' as const } : await attempt(fault, progress);
+      attempts[i + 1] = { fault, title: described, isCritical, ...result, ms: performance.now() - began };
+    }
   }
-  return { attempts, findings, notes: [...notes, ...notesOn(clean[0] as Run)] };
+
+  await Promise.all(Array.from({ length: parallel }, work));
+  return { attempts, findings, isTroubled, notes: [...notes, ...notesOn(first)] };
 }
 
 function notesOn({ cached, unscriptedExecs }: Run): string[] {

@@ -2,6 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import type { ResourceName } from '../../cluster/ids.ts';
+import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { get } from '../../cluster/state/query.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import { BadInput } from '../world/artefact.ts';
@@ -29,6 +30,9 @@ export interface SessionOptions {
   readonly fault: OperatorFault | null;
   readonly realTime: boolean;
   readonly ignore: readonly string[];
+  readonly user?: UserInfo | undefined;
+  /** Whether the cluster is waiting for a webhook. */
+  isCalling(): boolean;
 }
 
 export interface Session {
@@ -58,9 +62,11 @@ export class Failure extends Error {
   }
 }
 
+const verbs: Readonly<Record<string, Write['verb']>> = { POST: 'create', PUT: 'update', PATCH: 'update', DELETE: 'delete' };
+
 export function createSession(cluster: Cluster, pace: Pace, options: SessionOptions): Session {
   const { run, operator, baseline, fault } = options;
-  const silence = createSilence(cluster, pace, operator.isBusy, !options.realTime);
+  const silence = createSilence(cluster, pace, operator.isBusy, !options.realTime, options.isCalling);
   const watched = new Set<ResourceName>();
   const [first] = baseline?.runs ?? [];
   const startupWatches = [...(first?.startupWatches ?? [])].filter((resource) =>
@@ -70,6 +76,7 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
     symptom: Symptom | null = null;
   let isConnected = false,
     hasCrashed = false,
+    isLagging = false,
     exitCount = 0,
     matchingWrites = 0,
     pauseMs = 0;
@@ -90,9 +97,25 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
       run.watched.add(target.resourceName);
       watched.add(target.resourceName);
     },
-    wrote(changes, { subresource }) {
+    writes({ resourceName, subresource }, method) {
+      const isAimed = fault !== null && 'resource' in fault && fault.resource === resourceName && fault.stage === place.stage;
+      if (!isAimed || run.struck !== null) return null;
+      if (fault.type === 'watch-lag') {
+        strike(`delaying its watches of ${resourceName}`);
+        tap.stall(resourceName);
+        isLagging = true;
+      }
+      if (fault.type !== 'refusal' || fault.verb !== verbs[method] || fault.isStatus !== (subresource === 'status')) return null;
+      if (fault.code === 409 && method !== 'PUT') return null;
+      strike(`refusing its ${fault.verb} of ${resourceName} with ${fault.code}`);
+      return fault.code;
+    },
+    refused(message) {
+      if (run.refusals.size < operatorLimits.refusalsMax) run.refusals.add(message.slice(0, operatorLimits.errorCharsMax));
+    },
+    wrote(changes, { subresource }, method) {
       silence.heard();
-      const writes = changes.flatMap((change) => journal.wrote(change, subresource === 'status') ?? []);
+      const writes = changes.flatMap((change) => journal.wrote(change, subresource === 'status', method === 'PUT') ?? []);
       if (writes.length > 0) run.longestPauseMs = Math.max(run.longestPauseMs, pauseMs);
       for (const write of writes) symptom ??= judge(write);
       const trigger = writes.find(isTrigger);
@@ -104,7 +127,7 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
       if (hasCrashed) void operator.kill();
       return false;
     },
-  });
+  }, options.user);
 
   function isTrigger({ stage, verb, key, isStatus }: Write): boolean {
     if (fault?.type !== 'crash' && fault?.type !== 'lost-reply') return false;
@@ -186,6 +209,13 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
     async tick() {
       await silence.tick();
       if (symptom !== null) throw new Failure(symptom);
+      const lagWrites = run.writes.length - (run.struck?.writes ?? 0);
+      if (isLagging && (silence.ms() >= operatorLimits.briefMs || lagWrites >= operatorLimits.lagWritesMax)) {
+        isLagging = false;
+        operator.note('the watches catch up');
+        tap.resume('catch-up');
+        silence.reset();
+      }
       const status = operator.takeExit();
       if (status !== null) await exited(status);
       if (hasCrashed) {

@@ -36,7 +36,7 @@ export interface Silence {
 /** How often the operator's threads are looked at. */
 const sampleMs = 10;
 
-export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolean, skips: boolean): Silence {
+export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolean, skips: boolean, isCalling: () => boolean): Silence {
   const { tickMsMax, busyWeight, reactionMs, skipSliceMs, clusterQuietMs, clusterStuckMs, stageSkipMsMax } =
     operatorLimits;
   const longestRunMs = Math.max(0, ...cluster.spec.images.map(({ run = 0 }) => run));
@@ -89,13 +89,14 @@ export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolea
       const elapsedMs = performance.now() - sampledAt;
       if (elapsedMs >= sampleMs) {
         hasStalled ||= elapsedMs > operatorLimits.stallMs;
-        const countedMs = Math.min(elapsedMs, tickMsMax) * (wasHeard || isBusy() ? busyWeight : 1);
+        const countedMs = Math.min(elapsedMs, tickMsMax) * (wasHeard || isCalling() || isBusy() ? busyWeight : 1);
         silentMs += countedMs;
         if (skips || isClusterIdle() || silentMs < reactionMs) stageMs += countedMs;
         sampledAt += elapsedMs;
         wasHeard = false;
       }
-      if (skips && silentMs >= reactionMs && !isClusterIdle()) pace.skipTo(cluster.nowMs() + skipSliceMs);
+      // Skipped time would count against a webhook's timeout.
+      if (skips && silentMs >= reactionMs && !isCalling() && !isClusterIdle()) pace.skipTo(cluster.nowMs() + skipSliceMs);
     },
   };
 }

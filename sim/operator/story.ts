@@ -3,6 +3,7 @@
 import { splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { everything } from '../../cluster/state/query.ts';
+import { plural, printable } from '../scenario/output/table.ts';
 import { operatorLimits } from '../serve/limits.ts';
 import type { Baseline } from './baseline.ts';
 import { nameOf } from './records.ts';
@@ -20,6 +21,10 @@ export function describeFault(fault: OperatorFault, stages: readonly Stage[], ba
       const what = `it ${fault.verb}s ${object}${fault.nth > 1 ? ` (time ${fault.nth})` : ''}`;
       return `${fault.type === 'crash' ? 'crash after' : 'lost reply when'} ${what} during ${titleOf(fault.stage)}`;
     }
+    case 'refusal':
+      return `${refusalNames[fault.code]} when it first tries to ${refusedWrite(fault, kindOf)} during ${titleOf(fault.stage)}`;
+    case 'watch-lag':
+      return `late events about its own writes to ${kindOf(fault.resource)} objects during ${titleOf(fault.stage)}`;
     case 'stale-view':
       return `restart after ${titleOf(fault.stage)}, seeing ${staleView(fault, titleOf, kindOf)}`;
     case 'missed-events':
@@ -36,7 +41,7 @@ export function storyOf(
   stages: readonly Stage[],
   baseline: Baseline | null,
 ): string[] {
-  const details = shortened(run.symptom?.details ?? []);
+  const details = [...shortened(run.symptom?.details ?? []), ...troubleLines(run)];
   if (fault === null || baseline === null || run.struck === null) return ['No fault was injected.', ...details];
   const after = [...new Set(run.writes.slice(run.struck.writes).map(writeText))];
   const { linesShownMax } = operatorLimits;
@@ -76,6 +81,10 @@ function opening(fault: OperatorFault, trigger: Write | undefined, { titleOf, ki
       return [wrote, 'It crashed right after that write, and was restarted.'];
     case 'lost-reply':
       return [wrote, 'The write took effect, but the connection broke before the reply arrived.'];
+    case 'refusal':
+      return [`During ${titleOf(fault.stage)}, the operator got ${refusalNames[fault.code]} when it first tried to ${refusedWrite(fault, kindOf)}.`];
+    case 'watch-lag':
+      return [`During ${titleOf(fault.stage)}, the operator's watch of ${kindOf(fault.resource)} objects showed its own writes late.`];
     case 'stale-view':
       return [
         `After ${titleOf(fault.stage)} had settled, the operator restarted and reached an API server whose cache was behind.`,
@@ -89,6 +98,25 @@ function opening(fault: OperatorFault, trigger: Write | undefined, { titleOf, ki
     default:
       return [`The operator was down during ${span(fault, titleOf)}, and was then restarted.`];
   }
+}
+
+const refusalNames = { 409: 'a conflict', 429: '429 Too Many Requests', 500: 'a server error' };
+
+const refusedWrite = ({ verb, resource, isStatus }: Extract<OperatorFault, { type: 'refusal' }>, kindOf: Words['kindOf']): string =>
+  `${verb} ${isStatus ? 'the status of ' : ''}a ${kindOf(resource)}`;
+
+/** What may explain why the operator got nowhere. */
+export function troubleLines({ refusals, errors }: Run): string[] {
+  const lacksRight = (message: string): boolean => /User ".*" cannot /.test(message);
+  const listed = (title: string, isWanted: (message: string) => boolean, max: number): string[] => {
+    const messages = [...refusals].filter(isWanted).map((message) => `- ${printable(message)}`);
+    return messages.length === 0 ? [] : [title, ...messages.slice(0, max)];
+  };
+  return [
+    ...listed('It lacks these rights:', lacksRight, Infinity),
+    ...listed('The API refused these requests:', (message) => !lacksRight(message), operatorLimits.linesShownMax),
+    ...(errors.count === 0 ? [] : [`It logged ${plural(errors.count, 'error')}. The last: ${printable(errors.last)}`]),
+  ];
 }
 
 const staleView = (

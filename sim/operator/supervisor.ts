@@ -5,6 +5,8 @@ import type { ProgramSpec } from '../scenario/load.ts';
 import { operatorLimits } from '../serve/limits.ts';
 import { startProgram } from '../serve/program.ts';
 import type { Program } from '../serve/program.ts';
+import { followOutput } from './output.ts';
+import type { LoggedErrors } from './output.ts';
 
 export interface Supervisor {
   start(): void;
@@ -16,23 +18,24 @@ export interface Supervisor {
   takeExit(): number | null;
   /** The last lines that it printed. */
   tail(): string;
+  errors(): LoggedErrors;
   /** Adds a line of the simulator's own to the log. */
   note(text: string): void;
   close(): Promise<void>;
 }
 
 export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile: string): Supervisor {
-  const { outputBytesMax, outputTailChars } = operatorLimits;
+  const { outputBytesMax } = operatorLimits;
+  const output = followOutput();
   let log: number | null = openSync(logFile, 'w'),
-    bytes = 0,
-    tail = '';
+    bytes = 0;
   let program: Program | null = null,
     gone = Promise.resolve();
   let ended: { readonly status: number } | { readonly error: unknown } | null = null;
   const note = (text: string): void => void (log !== null && writeSync(log, `=== shoal: ${text}\n`));
 
   function keep(data: Buffer): void {
-    tail = (tail + data.toString()).slice(-outputTailChars);
+    output.add(data.toString());
     if (log === null || bytes > outputBytesMax) return;
     bytes += writeSync(log, data);
     if (bytes > outputBytesMax) note(`the output is cut off after ${outputBytesMax / 2 ** 20} MiB`);
@@ -49,7 +52,7 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
     note,
     start() {
       const started = (program = startProgram(spec, kubeconfig, keep));
-      tail = '';
+      output.restart();
       gone = started.exited
         .then(
           (status) => ({ status }),
@@ -69,7 +72,8 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
       if (outcome !== null && 'error' in outcome) throw outcome.error;
       return outcome?.status ?? null;
     },
-    tail: () => (tail.length < outputTailChars ? tail : tail.slice(tail.trimEnd().indexOf('\n') + 1)),
+    tail: output.tail,
+    errors: output.errors,
     async close() {
       await kill();
       if (log !== null) closeSync(log);

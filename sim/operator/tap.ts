@@ -8,20 +8,26 @@ import { registryOf } from '../../cluster/api/routing/registry.ts';
 import { route } from '../../cluster/api/routing/route.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import type { RequestId, ResourceName, Revision } from '../../cluster/ids.ts';
+import { textAt } from '../../cluster/objects/fields.ts';
 import type { ClientsPort } from '../../cluster/ports.ts';
-import type { ApiRequest } from '../../cluster/protocol/request.ts';
-import { isProblem } from '../../cluster/protocol/status.ts';
+import type { ApiRequest, UserInfo } from '../../cluster/protocol/request.ts';
+import { isProblem, problem, problemResponse } from '../../cluster/protocol/status.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { changesSince } from '../../cluster/state/watch.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';
 import type { Handler } from '../serve/gateway.ts';
+import type { RefusalCode } from './records.ts';
 
 export interface TapHooks {
   /** Any request. `target` is null if it is not about objects. */
   request(target: ResourceRoute | null, read: { readonly isWatch: boolean; readonly allowsStale: boolean }): void;
+  /** Called before a write is passed on. Returns how to refuse it, if at all. */
+  writes(target: ResourceRoute, method: string): RefusalCode | null;
+  /** The API has refused a request, other than in the usual course of things. */
+  refused(message: string): void;
   /** Called before the reply to a write is sent. Returning false drops the reply and resets the connection. */
-  wrote(changes: readonly Change[], target: ResourceRoute): boolean;
+  wrote(changes: readonly Change[], target: ResourceRoute, method: string): boolean;
 }
 
 export interface Tap {
@@ -52,12 +58,19 @@ const expiredLine = `${JSON.stringify({
   },
 })}\n`;
 
-export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
+const refusals = {
+  429: problem(429, 'TooManyRequests', 'Too many requests, please try again later.', { retryAfterSeconds: 1 }),
+  500: problem(500, 'InternalError', 'Internal error occurred: etcdserver: leader changed', {}),
+};
+
+/** With a `user`, requests are made as that one, whatever their credentials. */
+export function createTap(cluster: Cluster, hooks: TapHooks, user?: UserInfo): Tap {
   const stalled = new Map<RequestId, Stalled>();
   let stall: { readonly resource: string; readonly view: State | undefined } | null = null;
   let servedStale = false;
 
-  function intercept(request: ApiRequest, client: ClientsPort, pass: Handler): void {
+  function intercept(given: ApiRequest, direct: ClientsPort, pass: Handler): void {
+    const request = user === undefined ? given : { ...given, user };
     const target = targetOf(request.path, cluster.state()),
       query = new URLSearchParams(request.query);
     const isRead = request.method === 'GET' || request.method === 'HEAD';
@@ -65,14 +78,43 @@ export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
     // Kubernetes answers every other read from etcd, or from a cache that it knows to be current.
     const allowsStale = isRead && query.get('resourceVersion') === '0' && target?.subresource === '';
     hooks.request(target, { isWatch, allowsStale });
+    const client = noting(request, target, direct);
     if (target === null) return pass(request, client);
-    if (!isRead) return pass(request, writing(target, client));
+    if (!isRead) {
+      const code = hooks.writes(target, request.method);
+      const write = (): void => pass(request, writing(target, request.method, client));
+      if (code === 409) return cluster.loop.spawn(touch(request, target).then(write));
+      return code === null ? write() : direct.respond(request.id, problemResponse(refusals[code]));
+    }
     const to = isWatch ? watching(target.resourceName, client) : client;
     if (allowsStale && stall?.resource === target.resourceName && stall.view) readStale(request, stall.view, to, pass);
     else pass(request, to);
   }
 
-  function writing(target: ResourceRoute, client: ClientsPort): ClientsPort {
+  function noting({ method, path }: ApiRequest, target: ResourceRoute | null, client: ClientsPort): ClientsPort {
+    const mayBeMissing = target === null ? !path.startsWith('/apis/') : method !== 'POST';
+    return {
+      ...client,
+      respond(id, response) {
+        const { status, body } = response;
+        const isUsual = status < 400 || status === 409 || status === 410 || (status === 404 && mayBeMissing);
+        if (!isUsual) hooks.refused(`${status === 403 ? '' : `${method} ${path}: `}${fieldOf(body, 'message') || status}`);
+        client.respond(id, response);
+      },
+    };
+  }
+
+  /** Gives the object a new version, and leaves it as it was. */
+  async function touch({ path }: ApiRequest, { subresource }: ResourceRoute): Promise<void> {
+    const url = subresource === '' ? path : path.slice(0, path.lastIndexOf('/'));
+    for (const value of ['', null]) {
+      const patch = { metadata: { annotations: { 'shoal.dev/touched': value } } };
+      // If it can't be written, the operator's write meets the same obstacle.
+      await cluster.client.request('PATCH', url, patch, 'application/merge-patch+json').catch(() => {});
+    }
+  }
+
+  function writing(target: ResourceRoute, method: string, client: ClientsPort): ClientsPort {
     const { revision } = cluster.state();
     return {
       ...client,
@@ -80,7 +122,7 @@ export function createTap(cluster: Cluster, hooks: TapHooks): Tap {
       respond: (id, response) =>
         void cluster.loop.after(0, () => {
           const changes = response.status < 300 ? changesOfWrite(cluster.state(), revision, target, response.body) : [];
-          if (hooks.wrote(changes, target)) client.respond(id, response);
+          if (hooks.wrote(changes, target, method)) client.respond(id, response);
           else client.breakOff(id);
         }),
     };
@@ -161,7 +203,8 @@ export function changesOfWrite(
   ) {
     return [];
   }
-  const name = target.name || createdName(responseBody);
+  // The answer to deleting a collection has no name.
+  const name = target.name || fieldOf(responseBody, 'metadata.name');
   const prefix = objectKey(target.resourceName, target.namespace, name);
   const changes = changesSince(state, since, prefix);
   if (changes === 'expired') return [];
@@ -177,10 +220,9 @@ export const beginsDeletion = ({ type, object, previous }: Change): boolean =>
   previous?.metadata.deletionTimestamp === undefined &&
   (type === 'DELETED' || object.metadata.deletionTimestamp !== undefined);
 
-/** Empty if the response is a list, as that of deleting a collection is. */
-function createdName(body: string): string {
+function fieldOf(body: string, path: string): string {
   try {
-    return (JSON.parse(body) as { metadata?: { name?: string } }).metadata?.name ?? '';
+    return textAt(JSON.parse(body), path);
   } catch {
     return '';
   }

@@ -1,9 +1,12 @@
 // One run: takes the operator through the scenario's stages on a new cluster, with at most one fault.
 
+import { basename, join } from 'node:path';
+import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
+import { writeManifest } from '../scenario/runner/apply.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';
 import { watchExpectation } from '../scenario/runner/expectations.ts';
 import { startMeasuring } from '../scenario/runner/measure.ts';
@@ -25,13 +28,17 @@ import { createSupervisor } from './supervisor.ts';
 import type { Supervisor } from './supervisor.ts';
 import { endState, neverSettles, stuck, unmet } from './symptoms.ts';
 import type { Place } from './symptoms.ts';
+import { isAdmission } from './webhooks.ts';
 
 export interface Bench {
   readonly scenario: Scenario;
   readonly stages: readonly Stage[];
   readonly program: ProgramSpec;
   readonly credentials: Credentials;
-  readonly kubeconfig: string;
+  /** For temporary files. */
+  readonly folder: string;
+  /** Whom the operator acts as, if not an administrator. */
+  readonly user?: UserInfo | undefined;
   readonly realTime: boolean;
   readonly ignore: readonly string[];
 }
@@ -52,11 +59,13 @@ export interface Trial {
 }
 
 export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
-  const { scenario, credentials, kubeconfig } = bench,
-    run = newRun();
+  const { scenario, credentials } = bench;
+  const run = newRun();
+  const kubeconfig = join(bench.folder, `${basename(trial.logFile, '.log')}.kubeconfig`);
+  const calls = new Set<string>();
   const operator = createSupervisor(bench.program, kubeconfig, trial.logFile);
   const onUnscriptedExec = (command: string): void => void run.unscriptedExecs.add(command);
-  await withLiveCluster({ ...scenario, seed: trial.seed }, { credentials, onUnscriptedExec }, async (cluster, pace) => {
+  await withLiveCluster({ ...scenario, seed: trial.seed }, { credentials, onUnscriptedExec, calls }, async (cluster, pace) => {
     pace.start(1, operatorLimits.tickMsMax);
     const session = createSession(cluster, pace, {
       ...trial,
@@ -64,6 +73,8 @@ export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
       operator,
       realTime: bench.realTime,
       ignore: bench.ignore,
+      user: bench.user,
+      isCalling: () => calls.size > 0,
     });
     const gateway = await openGateway(cluster, pace, { credentials, intercept: session.tap.intercept });
     try {
@@ -75,6 +86,7 @@ export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
       run.hasStalled = session.silence.hasStalled();
       operator.note(error.message);
     } finally {
+      run.errors = operator.errors();
       await operator.kill();
       await gateway.close();
     }
@@ -125,6 +137,7 @@ async function play(context: Play): Promise<void> {
         place,
         () => session.silence.ms() >= operatorLimits.briefMs && session.silence.isClusterIdle(),
       );
+      performance.check();
       if (number < blind.lastStage) {
         // The next step can't be taken behind the operator's back if this one needs the operator.
         if (!performance.hasActed()) return void (run.struck = null);
@@ -140,6 +153,8 @@ async function play(context: Play): Promise<void> {
       if (!(await showStaleView(context, place, fault.resource, view?.()))) return;
       await settle(context, place, performance);
     }
+    // Until now the operator might not have answered them.
+    for (const webhook of number === 0 ? scenario.manifests.filter(isAdmission) : []) await writeManifest(cluster, webhook, 'apply');
     run.checkpoints.push(session.journal.checkpoint());
     if (number === 0) run.startupWatches = new Set(run.watched);
     if (number === 0 && judges.length > 0) measured = startMeasuring(cluster);
@@ -206,6 +221,7 @@ async function settle(context: Play, place: Place, performance: Performance): Pr
     differences: Difference[] = [];
 
   await until(context, place, () => {
+    performance.check();
     const silentMs = silence.ms(),
       isFaulty = run.struck !== null;
     // What the operator does about a fault may come late, and after the last stage nobody would see it.
@@ -265,7 +281,7 @@ async function until({ session, run, trial }: Play, place: Place, isDone: () => 
       last = run.writes.at(-1),
       count = run.writes.length - writesBefore;
     // Silence that has begun is allowed to run its course.
-    if (elapsedMs - silence.ms() < Math.max(stageMsMax, waitMs, 3 * trial.patienceMs)) continue;
+    if (elapsedMs - silence.ms() < Math.max(stageMsMax, waitMs, trial.patienceMs + 3 * trial.settleMs)) continue;
     throw new Failure(
       last !== undefined && count > 0
         ? neverSettles(place, last, count, elapsedMs)

@@ -32,8 +32,10 @@ export const operatorLimits = {
   /** Silence that ends a step once the cluster is as in the clean runs: before the fault, and after it. */
   briefMs: 200,
   afterFaultBriefMs: 1_000,
-  /** A difference is reported only after this many times `--settle` of silence. */
-  patienceFactor: 4,
+  /** A difference is reported only after this many times `--settle` of silence. kopf retries after a minute. */
+  patienceFactor: 15,
+  /** A lagging watch catches up after this many writes, or after `briefMs` without any. */
+  lagWritesMax: 10,
   /** Silence after which a `wait` of a clean run fails. Many operators poll every 30 s. */
   waitMs: 35_000,
   /** Time for the program's first request. */
@@ -54,6 +56,9 @@ export const operatorLimits = {
   /** Bytes of the program's output kept for one run, and characters of it shown in a message. */
   outputBytesMax: 20 * 1024 * 1024,
   outputTailChars: 1_500,
+  /** Different refusals kept for one run, and characters of a refusal or a logged error. */
+  refusalsMax: 50,
+  errorCharsMax: 500,
   /** Differences, and writes after the fault, shown in one finding. */
   linesShownMax: 6,
 } as const;

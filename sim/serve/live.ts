@@ -25,6 +25,8 @@ export interface LiveOptions {
   readonly credentials: Credentials;
   /** Told of each command run in a pod that no `exec` rule of the scenario matches. */
   readonly onUnscriptedExec?: (command: string) => void;
+  /** Is kept filled with the calls to real webhooks that await their answer. */
+  readonly calls?: Set<string>;
   /** Like envtest: only the API runs, and there are no Nodes. */
   readonly isApiOnly?: boolean;
 }
@@ -80,7 +82,7 @@ export function withLiveCluster<T>(
         withLoopback(port, (event) => {
           deliver(event);
           pace.nudge();
-        }),
+        }, options.calls),
     },
   );
 }

@@ -3,19 +3,30 @@
 import type { OutboundEvent, OutboundPort, OutboundRequest } from '../../cluster/ports.ts';
 import { createOutbound } from '../../runtime/api/outbound.ts';
 
-/** Calls to any other address stay in the simulation. */
-export function withLoopback(simulated: OutboundPort, deliver: (event: OutboundEvent) => void): OutboundPort {
-  const real = createOutbound(deliver, {});
+/** Calls to any other address stay in the simulation. `waiting` holds the calls that have no answer yet. */
+export function withLoopback(
+  simulated: OutboundPort,
+  deliver: (event: OutboundEvent) => void,
+  waiting = new Set<string>(),
+): OutboundPort {
+  const real = createOutbound((event) => {
+    waiting.delete(event.id);
+    deliver(event);
+  }, {});
   const portFor = ({ address }: OutboundRequest): OutboundPort =>
     /^(localhost|127(\.\d+){3}|::1)$/.test(address.host) ? real : simulated;
   // Each port ignores the other's ids.
   return {
-    call: (id, request) => portFor(request).call(id, request),
+    call(id, request) {
+      if (portFor(request) === real) waiting.add(id);
+      portFor(request).call(id, request);
+    },
     stream: (id, request, credit) => portFor(request).stream(id, request, credit),
     grant(id, bytes) {
       for (const port of [real, simulated]) port.grant(id, bytes);
     },
     cancel(id) {
+      waiting.delete(id);
       for (const port of [real, simulated]) port.cancel(id);
     },
   };

@@ -2,12 +2,14 @@
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { freePort } from '../../runtime/host/free-port.ts';
+import { followOutput } from '../../sim/operator/output.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-operator-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -46,13 +48,95 @@ withPython("the example's bug is found, and its plan passes once the bug is fixe
     buggy.out,
     /the operator created Secret orders\.\n {2}It crashed right after that write[^]*- StatefulSet orders is missing/,
   );
-  assert.match(readFileSync(join(folder, 'junit.xml'), 'utf8'), /failures="1"[^]*<failure message="step 1/);
+  assert.match(readFileSync(join(folder, 'junit.xml'), 'utf8'), /failures="[1-9]"[^]*<failure message="step 1/);
   assert.match(readFileSync(join(folder, 'run-001.log'), 'utf8'), 'POST /api/v1/namespaces/default/secrets');
 
   const plan = join(folder, 'finding-1.plan.json');
   const fixed = await simTest('--plan', plan, '--repeat', '1', '--', 'python3', '-B', 'examples/operator/fixed.py');
   assert.is(fixed.status, 0, fixed.out + fixed.err);
   assert.match(fixed.out, 'No findings under 1 of 1 fault');
+});
+
+/** Runs a Python operator that has the example's client, on the example's Database. */
+function withOperator(code, { manifests = [], changes = [{ apply: [resolve('examples/operator/orders.yaml')] }] }, ...flags) {
+  const file = join(folder, 'own.json');
+  writeFileSync(file, JSON.stringify({ nodes: [{ count: 1 }], manifests: [resolve('examples/operator/crd.yaml'), ...manifests], changes }));
+  const prelude = `import sys; sys.path.insert(0, 'examples/operator')\nimport json, kube, threading, time\nfrom database import DATABASES\nMAPS = '/api/v1/namespaces/default/configmaps'\n`;
+  const args = command('--repeat', '1', ...flags, '--', 'python3', '-B', '-c', prelude + code).with(2, file);
+  return new Promise((done) => execFile(process.execPath, args, (error, out, err) => done({ status: error?.code ?? 0, text: out + err })));
+}
+
+/** Creates a child with a generated name whenever its cache shows none, and looks again 50 ms later. */
+const trustsItsCache = `
+listing = kube.request('GET', MAPS + '?labelSelector=own')
+cache = listing['items']
+def follow():
+    for line in kube._send('GET', MAPS + '?watch=true&labelSelector=own&resourceVersion=' + listing['metadata']['resourceVersion']):
+        cache.append(line)
+threading.Thread(target=follow, daemon=True).start()
+def reconcile(database):
+    for _ in range(2):
+        if not cache:
+            kube.request('POST', MAPS, {'metadata': {'generateName': 'child-', 'labels': {'own': 'yes'}}})
+            deadline = time.process_time() + 0.05
+            while not cache and time.process_time() < deadline: pass
+kube.run(DATABASES, reconcile)`;
+
+withPython('a lagging watch exposes a duplicate first of all, and a finding can be waived (needs python3)', async () => {
+  const { status, text } = await withOperator(trustsItsCache, {}, '--budget', '1ms', '--parallel', '1', '--waive', 'the number of ConfigMap objects');
+  assert.match(text, /Finding 1 \(waived\)[^]*showed its own writes late[^]*there are 2 ConfigMap objects/);
+  assert.match(text, /No findings and 1 waived under/);
+  assert.is(status, 0, text);
+});
+
+withPython('missing rights and logged errors are shown, and a refused step ends the test (needs python3)', async () => {
+  const fails = `kube.run(DATABASES, lambda database: print('ERROR no luck'))`;
+  const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' }, spec: { ports: [{ port: 99_999 }] } };
+  const [denied, logged, typo] = [
+    await withOperator(fails, {}, '--service-account', 'shop/operator', '--budget', '0'),
+    await withOperator(fails, {}, '--parallel', '1'),
+    await withOperator(fails, { changes: [{ apply: [service] }] }, '--budget', '0'),
+  ];
+  assert.match(denied.text, /It lacks these rights:\n.*"system:serviceaccount:shop:operator" cannot list resource "databases"/);
+  assert.match(denied.text, 'met errors even without faults');
+  assert.match(logged.text, /changed nothing[^]*The last: ERROR no luck/);
+  assert.is(typo.status, 2, typo.text);
+  assert.match(typo.text, 'spec.ports[0].port');
+});
+
+withPython("the scenario's webhooks are called on the operator's port (needs python3)", async () => {
+  const port = await freePort(0, '127.0.0.1');
+  const refuses = `
+import http.server, os, ssl
+class Hook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        review = json.loads(self.rfile.read(int(self.headers['content-length'])))
+        review['response'] = {'uid': review['request']['uid'], 'allowed': False, 'status': {'message': 'no from ' + self.path}}
+        body = json.dumps(review).encode()
+        self.send_response(200); self.send_header('content-type', 'application/json'); self.send_header('content-length', len(body)); self.end_headers()
+        self.wfile.write(body)
+tls, certs = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), '$(CERT_DIR)'
+tls.load_cert_chain(certs + '/tls.crt', certs + '/tls.key')
+server = http.server.HTTPServer(('127.0.0.1', ${port}), Hook)
+server.socket = tls.wrap_socket(server.socket, server_side=True)
+threading.Thread(target=server.serve_forever, daemon=True).start()
+kube.run(DATABASES, lambda database: None)`;
+  const webhook = {
+    name: 'check.example.com',
+    sideEffects: 'None',
+    admissionReviewVersions: ['v1'],
+    clientConfig: { service: { namespace: 'system', name: 'webhook', path: '/validate' } },
+    rules: [{ apiGroups: ['example.com'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['databases'] }],
+  };
+  const configuration = { apiVersion: 'admissionregistration.k8s.io/v1', kind: 'ValidatingWebhookConfiguration', metadata: { name: 'check' }, webhooks: [webhook] };
+  const { text } = await withOperator(refuses, { manifests: [configuration] }, '--webhook-port', `${port}`, '--budget', '0');
+  assert.match(text, 'denied the request: no from /validate');
+});
+
+test("a crash of a Go program is shown with its cause", () => {
+  const output = followOutput();
+  output.add(`starting\npanic: assignment to entry in nil map\n${'goroutine 7 [select]:\n'.repeat(500)}`);
+  assert.match(output.tail(), /^panic: assignment to entry in nil map\n…\ngoroutine 7/);
 });
 
 test("a program that does not start, or exits at once, is the user's mistake", async () => {

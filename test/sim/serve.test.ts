@@ -172,7 +172,7 @@ test('only reads that allow it are stale, and a stalled watch catches up or expi
         data: { size },
       });
     pace.start(1);
-    const tap = createTap(cluster, { request() {}, wrote: () => true });
+    const tap = createTap(cluster, { request() {}, writes: () => null, refused() {}, wrote: () => true });
     const gateway = await openGateway(cluster, pace, { credentials, intercept: tap.intercept });
     try {
       saveKubeconfig(kubeconfig, credentials, gateway.url);
