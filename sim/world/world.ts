@@ -235,7 +235,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     }
     const excused = reason === toldReason || reason === diskFailure || reason === diskFull || !life.member;
     // The operator does what the message says.
-    const isTooOld = life.release === releases.previous && reason.includes('Shoal is too old');
+    const isTooOld = life.release !== undefined && life.release !== releases.current && reason.includes('Shoal is too old');
     if (isTooOld) at.release = releases.current;
     else if (!excused) return report('no-crash', `${at.name} stopped by itself: ${reason}`);
     heap.at(heap.nowMs() + restartMs, () => start(at.number));

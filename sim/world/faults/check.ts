@@ -7,6 +7,7 @@ import { faultClasses } from './plan.ts';
 import { driftPpmMax } from '../ports/clock.ts';
 import type { ClockFault } from '../ports/clock.ts';
 import { noFaults } from '../ports/containers.ts';
+import { thisRelease } from '../../../cluster/release.ts';
 import { schedulerPolicies } from './setup.ts';
 import type { ClusterSetup } from './setup.ts';
 import { storageHarms, volumeSteps } from './storage.ts';
@@ -58,6 +59,7 @@ function planShape(peers: number): Shape<FaultPlan> {
     users: listOf(oneOf(userNames)), formed: oneOf([true, false]), workers: integer(0, peers - 1),
     setup: shaped<ClusterSetup>({
       authority: oneOf(['fresh', 'expiring']), etcFiles: oneOf([true]), scheduler: oneOf(schedulerPolicies),
+      previousLevel: integer(1, thisRelease.maxLevel - 1),
     }, 'all'),
     faults: listOf((value, path) => checkFault(value, path, peers)),
   };

@@ -1,6 +1,7 @@
 // Draws how a run's cluster is set up. A plan without a setup, as from an earlier release, has none of this.
 
 import { createRandom, hash32 } from '../../../cluster/random.ts';
+import { thisRelease } from '../../../cluster/release.ts';
 
 export const schedulerPolicies = ['random', 'best-fit', 'dot-product', 'packing', 'custom'] as const;
 
@@ -11,17 +12,21 @@ export interface ClusterSetup {
   /** Containers get /etc/hosts and /etc/resolv.conf. */
   readonly etcFiles?: true;
   readonly scheduler?: (typeof schedulerPolicies)[number];
+  /** The feature level of the release that `upgrade` faults start from. Default: 1. */
+  readonly previousLevel?: number;
 }
 
 /** Signing tokens and writing files for every pod is slow, so most runs do without. */
-export function drawSetup(seed: number, users: 'all' | readonly string[]): ClusterSetup {
+export function drawSetup(seed: number, users: 'all' | readonly string[], upgrades: boolean): ClusterSetup {
   const random = createRandom(hash32(seed, 0x73657475));
   const has = (user: string): boolean => users === 'all' || users.includes(user);
   const authority = random.chance(1, 3) ? 'expiring' : 'fresh';
   const scheduler = schedulerPolicies[random.below(5 * schedulerPolicies.length)];
+  const previousLevel = thisRelease.maxLevel - (random.chance(1, 3) ? random.between(2, thisRelease.maxLevel - 1) : 1);
   return {
     ...(has('signer') && { authority }),
     ...(has('mounter') && { etcFiles: true }),
     ...(scheduler && { scheduler }),
+    ...(upgrades && { previousLevel }),
   };
 }
