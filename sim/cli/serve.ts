@@ -7,7 +7,15 @@ import { integer } from './options.ts';
 
 const defaultKubeconfig = 'shoal-sim.kubeconfig';
 
-export const testDefaults = { budget: '3m', settle: '5s', repeat: 3, ignore: [], waive: [], parallel: 3, webhookPort: 9443 } as const;
+export const testDefaults = {
+  budget: '3m',
+  settle: '5s',
+  repeat: 3,
+  ignore: [],
+  waive: [],
+  parallel: 3,
+  webhookPort: 9443,
+} as const;
 
 export const serveCommands = [serveCommand, injectCommand, healCommand, skipCommand, testCommand];
 
@@ -93,10 +101,19 @@ function testCommand(): Command {
         .argParser(ignoreRule)
         .default([], 'nothing'),
     )
-    .addOption(new Option('--waive <text>', 'do not fail for findings whose headline contains this; may be repeated').argParser(waiver).default([], 'none'))
+    .addOption(
+      new Option('--waive <text>', 'do not fail for findings whose headline contains this; may be repeated')
+        .argParser(waiver)
+        .default([], 'none'),
+    )
     .option('--parallel <n>', 'runs at a time', integer(1, 32), testDefaults.parallel)
     .option('--service-account <namespace/name>', "give the operator only this account's rights")
-    .option('--webhook-port <n>', "where the operator serves the scenario's webhooks", integer(1, 65_535), testDefaults.webhookPort)
+    .option(
+      '--webhook-port <n>',
+      "where the operator serves the scenario's webhooks",
+      integer(1, 65_535),
+      testDefaults.webhookPort,
+    )
     .option('--real-time', "never skip simulated time, so that the cluster's clock agrees with the operator's")
     .option('--out <dir>', 'the folder for plans, logs and junit.xml (default: SCENARIO-results)')
     .option('--junit <file>', 'write the JUnit XML here instead')

@@ -54,7 +54,9 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
     if (change.type !== 'MODIFIED' || beginsDeletion(change)) return false;
     const fields = changedFields(change);
     const ofObjects = ignore.map((rule) => rule.replace(/:.*/, ''));
-    return fields.length === 0 ? matchesRule(ofObjects, change.object) : fields.every((field) => matchesRule(ignore, change.object, field));
+    return fields.length === 0
+      ? matchesRule(ofObjects, change.object)
+      : fields.every((field) => matchesRule(ignore, change.object, field));
   }
 
   for (const { key } of everything(cluster.state())) run.keys.add(key);

@@ -28,14 +28,23 @@ export interface Plan {
 
 export function derivePlans(baseline: Baseline): Plan[] {
   const run = baseline.runs[0] as Run;
-  const all = [...afterWrites(baseline, run), ...atWrites(baseline, run), ...staleViews(baseline, run), ...missedStates(run)];
+  const all = [
+    ...afterWrites(baseline, run),
+    ...atWrites(baseline, run),
+    ...staleViews(baseline, run),
+    ...missedStates(run),
+  ];
   const distinct = new Map(all.sort((a, b) => a.score - b.score).map((each) => [JSON.stringify(each.fault), each]));
   const counts = new Map<string, number>();
   const countOf = (name: string): number => counts.set(name, (counts.get(name) ?? -1) + 1).get(name) ?? 0;
   const byScore = (a: Candidate, b: Candidate): number => b.score - a.score;
   return [...distinct.values()]
     .sort(byScore)
-    .map((each) => ({ ...each, isCritical: each.score >= criticalFrom, score: each.score - familyPenalty * countOf(each.family) }))
+    .map((each) => ({
+      ...each,
+      isCritical: each.score >= criticalFrom,
+      score: each.score - familyPenalty * countOf(each.family),
+    }))
     .sort(byScore)
     .map((each) => ({ ...each, score: each.score - typePenalty * countOf(each.fault.type) }))
     .sort((a, b) => Number(b.isCritical) - Number(a.isCritical) || byScore(a, b))
@@ -83,7 +92,8 @@ function* atWrites(baseline: Baseline, run: Run): Generator<Candidate> {
   for (const [i, { stage, verb, key, isStatus, isReplace }] of run.writes.entries()) {
     const resource = resourceOf(key);
     const earlier = run.writes.slice(0, i).filter((write) => write.stage === stage);
-    const isRandom = (write: Pick<Write, 'verb' | 'key'>): boolean => write.verb === 'create' && baseline.idOf(write.key) !== write.key;
+    const isRandom = (write: Pick<Write, 'verb' | 'key'>): boolean =>
+      write.verb === 'create' && baseline.idOf(write.key) !== write.key;
     if ((run.watched as ReadonlySet<string>).has(resource)) {
       const score = isRandom({ verb, key }) ? 100 : verb === 'update' ? 35 : 55;
       yield { fault: { type: 'watch-lag', stage, resource }, score, family: `lag ${resource}` };

@@ -188,11 +188,17 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     return finding === null ? { outcome: 'passed' } : { outcome: 'failed', finding };
   }
 
-  async function confirm(fault: OperatorFault, run: LoggedRun, symptom: Symptom, runs: number): Promise<Finding | null> {
+  async function confirm(
+    fault: OperatorFault,
+    run: LoggedRun,
+    symptom: Symptom,
+    runs: number,
+  ): Promise<Finding | null> {
     if (await isUsual(run, () => trial(fault))) return null;
     const known = new Set([symptom.signature]);
     let seen = 1;
-    for (let i = runs; i < options.repeat; i += 1) if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
+    for (let i = runs; i < options.repeat; i += 1)
+      if ((await trial(fault, { known })).symptom?.type === symptom.type) seen += 1;
     return report(fault, run, seen, Math.max(runs, options.repeat));
   }
 
@@ -202,7 +208,9 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     if (parallel > 1 && count > 1) {
       options.onProgress(0, 0, `${count} runs without faults`);
       const settled = await Promise.allSettled(seeds.map((seed) => trialOnce(null, seed)));
-      const runs = settled.flatMap((each) => (each.status === 'fulfilled' && each.value.symptom === null ? each.value : []));
+      const runs = settled.flatMap((each) =>
+        each.status === 'fulfilled' && each.value.symptom === null ? each.value : [],
+      );
       if (runs.length === count) return runs;
       parallel = 1;
     }
@@ -214,7 +222,8 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
       adaptTo(run);
       runs.push(run);
     }
-    if (parallel < options.parallel) notes.push('Faults ran one at a time, because the operator failed beside a second copy.');
+    if (parallel < options.parallel)
+      notes.push('Faults ran one at a time, because the operator failed beside a second copy.');
     return runs;
   }
 
@@ -243,7 +252,9 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   const usual = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
   baseline = usual;
   // While the operator is down, its webhooks refuse the scenario's steps.
-  const derived = derivePlans(usual).filter(({ fault }) => fault.type !== 'downtime' || !scenario.manifests.some(hasWebhook));
+  const derived = derivePlans(usual).filter(
+    ({ fault }) => fault.type !== 'downtime' || !scenario.manifests.some(hasWebhook),
+  );
   const plans = options.plan === null ? derived : [{ fault: options.plan, isCritical: true }];
   const queue = plans.entries();
 

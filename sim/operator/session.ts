@@ -62,7 +62,12 @@ export class Failure extends Error {
   }
 }
 
-const verbs: Readonly<Record<string, Write['verb']>> = { POST: 'create', PUT: 'update', PATCH: 'update', DELETE: 'delete' };
+const verbs: Readonly<Record<string, Write['verb']>> = {
+  POST: 'create',
+  PUT: 'update',
+  PATCH: 'update',
+  DELETE: 'delete',
+};
 
 export function createSession(cluster: Cluster, pace: Pace, options: SessionOptions): Session {
   const { run, operator, baseline, fault } = options;
@@ -85,49 +90,58 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
     pauseMs = silence.ms();
     silence.reset();
   });
-  const tap = createTap(cluster, {
-    request(target, { isWatch, allowsStale }) {
-      silence.heard();
-      if (!operator.isRunning()) return;
-      if (!isConnected) silence.reset();
-      isConnected = true;
-      if (target === null) return;
-      if (allowsStale) run.cached.add(target.resourceName);
-      if (!isWatch) return;
-      run.watched.add(target.resourceName);
-      watched.add(target.resourceName);
+  const tap = createTap(
+    cluster,
+    {
+      request(target, { isWatch, allowsStale }) {
+        silence.heard();
+        if (!operator.isRunning()) return;
+        if (!isConnected) silence.reset();
+        isConnected = true;
+        if (target === null) return;
+        if (allowsStale) run.cached.add(target.resourceName);
+        if (!isWatch) return;
+        run.watched.add(target.resourceName);
+        watched.add(target.resourceName);
+      },
+      writes({ resourceName, subresource }, method) {
+        const isAimed =
+          fault !== null && 'resource' in fault && fault.resource === resourceName && fault.stage === place.stage;
+        if (!isAimed || run.struck !== null) return null;
+        if (fault.type === 'watch-lag') {
+          strike(`delaying its watches of ${resourceName}`);
+          tap.stall(resourceName);
+          isLagging = true;
+        }
+        if (fault.type !== 'refusal' || fault.verb !== verbs[method] || fault.isStatus !== (subresource === 'status'))
+          return null;
+        if (fault.code === 409 && method !== 'PUT') return null;
+        strike(`refusing its ${fault.verb} of ${resourceName} with ${fault.code}`);
+        return fault.code;
+      },
+      refused(message) {
+        if (run.refusals.size < operatorLimits.refusalsMax)
+          run.refusals.add(message.slice(0, operatorLimits.errorCharsMax));
+      },
+      wrote(changes, { subresource }, method) {
+        silence.heard();
+        const writes = changes.flatMap(
+          (change) => journal.wrote(change, subresource === 'status', method === 'PUT') ?? [],
+        );
+        if (writes.length > 0) run.longestPauseMs = Math.max(run.longestPauseMs, pauseMs);
+        for (const write of writes) symptom ??= judge(write);
+        const trigger = writes.find(isTrigger);
+        if (trigger === undefined) return true;
+        hasCrashed = fault?.type === 'crash';
+        strike(
+          `${hasCrashed ? 'killing the operator' : 'dropping the reply'} after its ${trigger.verb} of ${nameOf(trigger.object)}`,
+        );
+        if (hasCrashed) void operator.kill();
+        return false;
+      },
     },
-    writes({ resourceName, subresource }, method) {
-      const isAimed = fault !== null && 'resource' in fault && fault.resource === resourceName && fault.stage === place.stage;
-      if (!isAimed || run.struck !== null) return null;
-      if (fault.type === 'watch-lag') {
-        strike(`delaying its watches of ${resourceName}`);
-        tap.stall(resourceName);
-        isLagging = true;
-      }
-      if (fault.type !== 'refusal' || fault.verb !== verbs[method] || fault.isStatus !== (subresource === 'status')) return null;
-      if (fault.code === 409 && method !== 'PUT') return null;
-      strike(`refusing its ${fault.verb} of ${resourceName} with ${fault.code}`);
-      return fault.code;
-    },
-    refused(message) {
-      if (run.refusals.size < operatorLimits.refusalsMax) run.refusals.add(message.slice(0, operatorLimits.errorCharsMax));
-    },
-    wrote(changes, { subresource }, method) {
-      silence.heard();
-      const writes = changes.flatMap((change) => journal.wrote(change, subresource === 'status', method === 'PUT') ?? []);
-      if (writes.length > 0) run.longestPauseMs = Math.max(run.longestPauseMs, pauseMs);
-      for (const write of writes) symptom ??= judge(write);
-      const trigger = writes.find(isTrigger);
-      if (trigger === undefined) return true;
-      hasCrashed = fault?.type === 'crash';
-      strike(
-        `${hasCrashed ? 'killing the operator' : 'dropping the reply'} after its ${trigger.verb} of ${nameOf(trigger.object)}`,
-      );
-      if (hasCrashed) void operator.kill();
-      return false;
-    },
-  }, options.user);
+    options.user,
+  );
 
   function isTrigger({ stage, verb, key, isStatus }: Write): boolean {
     if (fault?.type !== 'crash' && fault?.type !== 'lost-reply') return false;

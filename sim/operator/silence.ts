@@ -36,7 +36,13 @@ export interface Silence {
 /** How often the operator's threads are looked at. */
 const sampleMs = 10;
 
-export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolean, skips: boolean, isCalling: () => boolean): Silence {
+export function createSilence(
+  cluster: Cluster,
+  pace: Pace,
+  isBusy: () => boolean,
+  skips: boolean,
+  isCalling: () => boolean,
+): Silence {
   const { tickMsMax, busyWeight, reactionMs, skipSliceMs, clusterQuietMs, clusterStuckMs, stageSkipMsMax } =
     operatorLimits;
   const longestRunMs = Math.max(0, ...cluster.spec.images.map(({ run = 0 }) => run));
@@ -96,7 +102,8 @@ export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolea
         wasHeard = false;
       }
       // Skipped time would count against a webhook's timeout.
-      if (skips && silentMs >= reactionMs && !isCalling() && !isClusterIdle()) pace.skipTo(cluster.nowMs() + skipSliceMs);
+      if (skips && silentMs >= reactionMs && !isCalling() && !isClusterIdle())
+        pace.skipTo(cluster.nowMs() + skipSliceMs);
     },
   };
 }

@@ -82,9 +82,13 @@ function opening(fault: OperatorFault, trigger: Write | undefined, { titleOf, ki
     case 'lost-reply':
       return [wrote, 'The write took effect, but the connection broke before the reply arrived.'];
     case 'refusal':
-      return [`During ${titleOf(fault.stage)}, the operator got ${refusalNames[fault.code]} when it first tried to ${refusedWrite(fault, kindOf)}.`];
+      return [
+        `During ${titleOf(fault.stage)}, the operator got ${refusalNames[fault.code]} when it first tried to ${refusedWrite(fault, kindOf)}.`,
+      ];
     case 'watch-lag':
-      return [`During ${titleOf(fault.stage)}, the operator's watch of ${kindOf(fault.resource)} objects showed its own writes late.`];
+      return [
+        `During ${titleOf(fault.stage)}, the operator's watch of ${kindOf(fault.resource)} objects showed its own writes late.`,
+      ];
     case 'stale-view':
       return [
         `After ${titleOf(fault.stage)} had settled, the operator restarted and reached an API server whose cache was behind.`,
@@ -102,8 +106,10 @@ function opening(fault: OperatorFault, trigger: Write | undefined, { titleOf, ki
 
 const refusalNames = { 409: 'a conflict', 429: '429 Too Many Requests', 500: 'a server error' };
 
-const refusedWrite = ({ verb, resource, isStatus }: Extract<OperatorFault, { type: 'refusal' }>, kindOf: Words['kindOf']): string =>
-  `${verb} ${isStatus ? 'the status of ' : ''}a ${kindOf(resource)}`;
+const refusedWrite = (
+  { verb, resource, isStatus }: Extract<OperatorFault, { type: 'refusal' }>,
+  kindOf: Words['kindOf'],
+): string => `${verb} ${isStatus ? 'the status of ' : ''}a ${kindOf(resource)}`;
 
 /** What may explain why the operator got nowhere. */
 export function troubleLines({ refusals, errors }: Run): string[] {

@@ -23,10 +23,15 @@ export function untriedText(attempts: readonly Attempt[]): string {
 }
 
 /** `command` repeats the finding. */
-export function findingText({ number, fault, symptom, story, logFile, seen, runs, isWaived }: Finding, command: string): string {
+export function findingText(
+  { number, fault, symptom, story, logFile, seen, runs, isWaived }: Finding,
+  command: string,
+): string {
   const frequency = `${fault === null ? 'This happened' : 'The fault had this result'} in ${seen} of ${plural(runs, 'run')}.`;
   const body = [...story, '', frequency, `Repeat it:  ${command}`, `Output:     ${logFile}`].join('\n');
-  return stripVTControlCharacters(`Finding ${number}${isWaived ? ' (waived)' : ''}: ${symptom.headline}\n\n${body.replace(/^(?=.)/gm, '  ')}\n`);
+  return stripVTControlCharacters(
+    `Finding ${number}${isWaived ? ' (waived)' : ''}: ${symptom.headline}\n\n${body.replace(/^(?=.)/gm, '  ')}\n`,
+  );
 }
 
 export function summaryText({ attempts, findings, notes, isTroubled }: SearchResult, elapsed: string): string {

@@ -98,7 +98,8 @@ export function createTap(cluster: Cluster, hooks: TapHooks, user?: UserInfo): T
       respond(id, response) {
         const { status, body } = response;
         const isUsual = status < 400 || status === 409 || status === 410 || (status === 404 && mayBeMissing);
-        if (!isUsual) hooks.refused(`${status === 403 ? '' : `${method} ${path}: `}${fieldOf(body, 'message') || status}`);
+        if (!isUsual)
+          hooks.refused(`${status === 403 ? '' : `${method} ${path}: `}${fieldOf(body, 'message') || status}`);
         client.respond(id, response);
       },
     };

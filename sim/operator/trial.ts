@@ -65,32 +65,36 @@ export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
   const calls = new Set<string>();
   const operator = createSupervisor(bench.program, kubeconfig, trial.logFile);
   const onUnscriptedExec = (command: string): void => void run.unscriptedExecs.add(command);
-  await withLiveCluster({ ...scenario, seed: trial.seed }, { credentials, onUnscriptedExec, calls }, async (cluster, pace) => {
-    pace.start(1, operatorLimits.tickMsMax);
-    const session = createSession(cluster, pace, {
-      ...trial,
-      run,
-      operator,
-      realTime: bench.realTime,
-      ignore: bench.ignore,
-      user: bench.user,
-      isCalling: () => calls.size > 0,
-    });
-    const gateway = await openGateway(cluster, pace, { credentials, intercept: session.tap.intercept });
-    try {
-      saveKubeconfig(kubeconfig, credentials, gateway.url);
-      await play({ bench, trial, cluster, session, operator, run });
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      run.symptom = error.symptom;
-      run.hasStalled = session.silence.hasStalled();
-      operator.note(error.message);
-    } finally {
-      run.errors = operator.errors();
-      await operator.kill();
-      await gateway.close();
-    }
-  }).finally(operator.close);
+  await withLiveCluster(
+    { ...scenario, seed: trial.seed },
+    { credentials, onUnscriptedExec, calls },
+    async (cluster, pace) => {
+      pace.start(1, operatorLimits.tickMsMax);
+      const session = createSession(cluster, pace, {
+        ...trial,
+        run,
+        operator,
+        realTime: bench.realTime,
+        ignore: bench.ignore,
+        user: bench.user,
+        isCalling: () => calls.size > 0,
+      });
+      const gateway = await openGateway(cluster, pace, { credentials, intercept: session.tap.intercept });
+      try {
+        saveKubeconfig(kubeconfig, credentials, gateway.url);
+        await play({ bench, trial, cluster, session, operator, run });
+      } catch (error) {
+        if (!(error instanceof Failure)) throw error;
+        run.symptom = error.symptom;
+        run.hasStalled = session.silence.hasStalled();
+        operator.note(error.message);
+      } finally {
+        run.errors = operator.errors();
+        await operator.kill();
+        await gateway.close();
+      }
+    },
+  ).finally(operator.close);
   return run;
 }
 
@@ -154,7 +158,8 @@ async function play(context: Play): Promise<void> {
       await settle(context, place, performance);
     }
     // Until now the operator might not have answered them.
-    for (const webhook of number === 0 ? scenario.manifests.filter(isAdmission) : []) await writeManifest(cluster, webhook, 'apply');
+    for (const webhook of number === 0 ? scenario.manifests.filter(isAdmission) : [])
+      await writeManifest(cluster, webhook, 'apply');
     run.checkpoints.push(session.journal.checkpoint());
     if (number === 0) run.startupWatches = new Set(run.watched);
     if (number === 0 && judges.length > 0) measured = startMeasuring(cluster);

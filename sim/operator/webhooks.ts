@@ -9,10 +9,12 @@ import type { Credentials } from '../serve/credentials.ts';
 
 const conversionPath = 'spec.conversion.webhook.clientConfig';
 
-export const isAdmission = ({ object }: Manifest): boolean => /^(Mutating|Validating)WebhookConfiguration$/.test(object.kind);
+export const isAdmission = ({ object }: Manifest): boolean =>
+  /^(Mutating|Validating)WebhookConfiguration$/.test(object.kind);
 
 export const hasWebhook = (manifest: Manifest): boolean =>
-  isAdmission(manifest) || (manifest.object.kind === 'CustomResourceDefinition' && at(manifest.object, conversionPath) !== undefined);
+  isAdmission(manifest) ||
+  (manifest.object.kind === 'CustomResourceDefinition' && at(manifest.object, conversionPath) !== undefined);
 
 /** A URL is redirected too, so that a test never calls a real server. */
 export function withLocalWebhooks(manifest: Manifest, port: number, { authority }: Credentials): Manifest {
@@ -22,10 +24,15 @@ export function withLocalWebhooks(manifest: Manifest, port: number, { authority 
     caBundle: btoa(authority.cert),
   });
   const { object } = manifest;
-  const webhooks = listAt(object, 'webhooks').map((each) => ({ ...fieldsOf(each), clientConfig: local(at(each, 'clientConfig')) }));
+  const webhooks = listAt(object, 'webhooks').map((each) => ({
+    ...fieldsOf(each),
+    clientConfig: local(at(each, 'clientConfig')),
+  }));
   return {
     ...manifest,
-    object: isAdmission(manifest) ? withAt(object, 'webhooks', webhooks) : withAt(object, conversionPath, local(at(object, conversionPath))),
+    object: isAdmission(manifest)
+      ? withAt(object, 'webhooks', webhooks)
+      : withAt(object, conversionPath, local(at(object, conversionPath))),
   };
 }
 

@@ -79,10 +79,14 @@ export function withLiveCluster<T>(
       },
       host: { exec: createExec(scenario.exec, options.onUnscriptedExec) },
       outbound: (port, deliver) =>
-        withLoopback(port, (event) => {
-          deliver(event);
-          pace.nudge();
-        }, options.calls),
+        withLoopback(
+          port,
+          (event) => {
+            deliver(event);
+            pace.nudge();
+          },
+          options.calls,
+        ),
     },
   );
 }

@@ -58,12 +58,25 @@ withPython("the example's bug is found, and its plan passes once the bug is fixe
 });
 
 /** Runs a Python operator that has the example's client, on the example's Database. */
-function withOperator(code, { manifests = [], changes = [{ apply: [resolve('examples/operator/orders.yaml')] }] }, ...flags) {
+function withOperator(
+  code,
+  { manifests = [], changes = [{ apply: [resolve('examples/operator/orders.yaml')] }] },
+  ...flags
+) {
   const file = join(folder, 'own.json');
-  writeFileSync(file, JSON.stringify({ nodes: [{ count: 1 }], manifests: [resolve('examples/operator/crd.yaml'), ...manifests], changes }));
+  writeFileSync(
+    file,
+    JSON.stringify({
+      nodes: [{ count: 1 }],
+      manifests: [resolve('examples/operator/crd.yaml'), ...manifests],
+      changes,
+    }),
+  );
   const prelude = `import sys; sys.path.insert(0, 'examples/operator')\nimport json, kube, threading, time\nfrom database import DATABASES\nMAPS = '/api/v1/namespaces/default/configmaps'\n`;
   const args = command('--repeat', '1', ...flags, '--', 'python3', '-B', '-c', prelude + code).with(2, file);
-  return new Promise((done) => execFile(process.execPath, args, (error, out, err) => done({ status: error?.code ?? 0, text: out + err })));
+  return new Promise((done) =>
+    execFile(process.execPath, args, (error, out, err) => done({ status: error?.code ?? 0, text: out + err })),
+  );
 }
 
 /** Creates a child with a generated name whenever its cache shows none, and looks again 50 ms later. */
@@ -82,12 +95,24 @@ def reconcile(database):
             while not cache and time.process_time() < deadline: pass
 kube.run(DATABASES, reconcile)`;
 
-withPython('a lagging watch exposes a duplicate first of all, and a finding can be waived (needs python3)', async () => {
-  const { status, text } = await withOperator(trustsItsCache, {}, '--budget', '1ms', '--parallel', '1', '--waive', 'the number of ConfigMap objects');
-  assert.match(text, /Finding 1 \(waived\)[^]*showed its own writes late[^]*there are 2 ConfigMap objects/);
-  assert.match(text, /No findings and 1 waived under/);
-  assert.is(status, 0, text);
-});
+withPython(
+  'a lagging watch exposes a duplicate first of all, and a finding can be waived (needs python3)',
+  async () => {
+    const { status, text } = await withOperator(
+      trustsItsCache,
+      {},
+      '--budget',
+      '1ms',
+      '--parallel',
+      '1',
+      '--waive',
+      'the number of ConfigMap objects',
+    );
+    assert.match(text, /Finding 1 \(waived\)[^]*showed its own writes late[^]*there are 2 ConfigMap objects/);
+    assert.match(text, /No findings and 1 waived under/);
+    assert.is(status, 0, text);
+  },
+);
 
 withPython('missing rights and logged errors are shown, and a refused step ends the test (needs python3)', async () => {
   const fails = `kube.run(DATABASES, lambda database: print('ERROR no luck'))`;
@@ -97,7 +122,10 @@ withPython('missing rights and logged errors are shown, and a refused step ends 
     await withOperator(fails, {}, '--parallel', '1'),
     await withOperator(fails, { changes: [{ apply: [service] }] }, '--budget', '0'),
   ];
-  assert.match(denied.text, /It lacks these rights:\n.*"system:serviceaccount:shop:operator" cannot list resource "databases"/);
+  assert.match(
+    denied.text,
+    /It lacks these rights:\n.*"system:serviceaccount:shop:operator" cannot list resource "databases"/,
+  );
   assert.match(denied.text, 'met errors even without faults');
   assert.match(logged.text, /changed nothing[^]*The last: ERROR no luck/);
   assert.is(typo.status, 2, typo.text);
@@ -128,12 +156,24 @@ kube.run(DATABASES, lambda database: None)`;
     clientConfig: { service: { namespace: 'system', name: 'webhook', path: '/validate' } },
     rules: [{ apiGroups: ['example.com'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['databases'] }],
   };
-  const configuration = { apiVersion: 'admissionregistration.k8s.io/v1', kind: 'ValidatingWebhookConfiguration', metadata: { name: 'check' }, webhooks: [webhook] };
-  const { text } = await withOperator(refuses, { manifests: [configuration] }, '--webhook-port', `${port}`, '--budget', '0');
+  const configuration = {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'check' },
+    webhooks: [webhook],
+  };
+  const { text } = await withOperator(
+    refuses,
+    { manifests: [configuration] },
+    '--webhook-port',
+    `${port}`,
+    '--budget',
+    '0',
+  );
   assert.match(text, 'denied the request: no from /validate');
 });
 
-test("a crash of a Go program is shown with its cause", () => {
+test('a crash of a Go program is shown with its cause', () => {
   const output = followOutput();
   output.add(`starting\npanic: assignment to entry in nil map\n${'goroutine 7 [select]:\n'.repeat(500)}`);
   assert.match(output.tail(), /^panic: assignment to entry in nil map\n…\ngoroutine 7/);
