@@ -26,6 +26,8 @@ export function startAudits(world: World): () => Finding | null {
     history,
     report,
     acme: world.acme,
+    equipment: world.equipment,
+    isBehind: world.replication.isBehind,
     nowMs,
     nodes: () => world.machines.map(nodeOf),
     ...clocksOf(plan),
@@ -134,6 +136,9 @@ function simNode({ plan, heap, paths, lan, throws }: World, machine: Machine): S
     },
     runOf: (pod) =>
       machine.runs + throws.inKubelet(number) + throws.inKubelet(number, `pod ${pod.namespace}/${pod.name}`),
+    get isWorker() {
+      return machine.isWorker;
+    },
     get lost() {
       return machine.lost;
     },

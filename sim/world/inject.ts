@@ -17,6 +17,7 @@ import { diskFailure } from './world.ts';
 import { backUp } from './restore.ts';
 import type { World } from './world.ts';
 import { releasesOf } from './upgrade.ts';
+import { lieInWait } from './ambush.ts';
 
 /** Schedules every fault of the world's plan: all of it, so that what is scheduled later comes later. */
 export function injectFaults(world: World): void {
@@ -45,6 +46,7 @@ type End = () => void;
 const nothing: End = () => undefined;
 
 function begin(world: World, fault: Fault): End {
+  if ('afterSteps' in fault) return lieInWait(world, fault, (due) => begin(world, due));
   switch (fault.kind) {
     case 'partition': case 'ring': case 'links': case 'clog': case 'flap': case 'swizzle': {
       const { inForce, heap } = world;

@@ -47,7 +47,7 @@ import type { Observer } from './observer.ts';
 import { oldImages, withSetup } from './setup.ts';
 import { unreadyBackend } from './check/network/pod-network.ts';
 import type { Report } from './check/oracle.ts';
-import { createSimPodNetwork, simNetworkConfig } from './ports/pod-network.ts';
+import { createSimPodNetwork, simNetworkConfigFor } from './ports/pod-network.ts';
 import type { SimPodNetwork } from './ports/pod-network.ts';
 import { createSimStorage } from './ports/volumes.ts';
 import type { SimStorage } from './ports/volumes.ts';
@@ -66,6 +66,7 @@ import { startsAsWorker, withWorkers, workerDisk, workerLinks } from './workers.
 import { createWorker } from '../../actors/worker/worker.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 import type { Throws } from './throws.ts';
+import type { Equipment } from './equipment.ts';
 
 export interface Machine {
   /** From 1. */
@@ -164,7 +165,7 @@ export interface MachineWorld {
   readonly paths?: SimPaths;
   readonly lan?: SimLan;
   readonly acme?: SimAcme;
-  readonly csi?: SimCsi | undefined;
+  readonly equipment?: Equipment;
   readonly volumeTasks?: ((...args: Parameters<SimCsi['open']>) => NonNullable<Ports['volumeTasks']>) | undefined;
   readonly replication: SimReplication;
   readonly throws: Throws;
@@ -299,7 +300,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     ...paths && { paths },
     ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
     ...world.acme && { acme: world.acme.open(deliver) },
-    ...world.csi && { csi: world.csi.open(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver) },
+    ...world.equipment?.open(machine, deliver),
     ...world.volumeTasks && {
       volumeTasks: world.volumeTasks(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver),
     },
@@ -393,7 +394,7 @@ function foundingRecovery(
   return { ...recovery, log: bootstrapRecovery(founder, plan.formed === true ? others : [], foundingLevel(plan)) };
 }
 
-function configOf(machine: Machine, { logBounds, formed }: FaultPlan, door: () => string): PeerConfig {
+function configOf(machine: Machine, { logBounds, formed, setup }: FaultPlan, door: () => string): PeerConfig {
   const { number, name, rejoins, hostIP } = machine;
   const founds = !rejoins && (number === 1 || formed === true);
   return {
@@ -404,7 +405,7 @@ function configOf(machine: Machine, { logBounds, formed }: FaultPlan, door: () =
     join: founds ? null : { address: door(), token: `${token.id}.${token.secret}` },
     founding: !founds ? [] : [{
       resource: resourceName('core/secrets'), object: secretFromToken(token, tokenExpiryMs),
-    }, simNetworkConfig],
+    }, simNetworkConfigFor(setup?.backend)],
   };
 }
 

@@ -25,6 +25,8 @@ export interface SimReplication {
   /** Pods write to the volumes that are mounted from now on, until then. They are idle by default. */
   writeUntil(untilMs: number): void;
   acknowledged(volume: string): number;
+  /** Whether the node's copy lacks a synced write, other than by a rollback of its disk. */
+  isBehind(node: string, volume: string): boolean;
   committed(changes: readonly Change[]): void;
   /** Returns a function that ends the fault. */
   harm(engine: SimEngine, fault: StorageFault): () => void;
@@ -152,6 +154,7 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
 
   return {
     acknowledged: check.acknowledged,
+    isBehind: (node, volume) => check.isBehind(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     writeUntil(untilMs) {
       writeUntilMs = untilMs;
     },

@@ -33,6 +33,10 @@ export function planText(plan: FaultPlan): string {
 
 /** One fault without its times. */
 export function faultText(fault: Fault): string {
+  if ('afterSteps' in fault) {
+    const { afterSteps = 0, ...plain } = fault;
+    return `${faultText(plain)}, at step ${afterSteps + 1} of a protocol`;
+  }
   switch (fault.kind) {
     case 'partition': {
       const arrow = { 'both': '⇹', 'a-to-b': '↛', 'b-to-a': '↚' }[fault.direction];

@@ -52,6 +52,8 @@ import type { Worker } from '../../actors/worker/worker.ts';
 import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 import type { Throws } from './throws.ts';
 import { createThrows } from './throws.ts';
+import { createEquipment } from './equipment.ts';
+import type { Equipment } from './equipment.ts';
 
 export interface World {
   readonly plan: FaultPlan;
@@ -60,6 +62,7 @@ export interface World {
   readonly paths: SimPaths;
   readonly lan: SimLan;
   readonly acme: SimAcme;
+  readonly equipment: Equipment;
   readonly replication: SimReplication;
   readonly throws: Throws;
   readonly checker: Checker;
@@ -110,9 +113,9 @@ export interface WorldOptions {
   readonly witness?: Witness;
   /** One for each peer of the plan. */
   readonly nodes?: readonly NodeSetup[];
-  /** Without it, the nodes have no CSI port. */
+  /** Instead of the driver that the plan's setup may ask for. */
   readonly csi?: SimCsi;
-  /** Without it, the nodes have no programs for backups, restores and moves. */
+  /** Likewise for the programs of backups, restores and moves. */
   readonly volumeTasks?: MachineWorld['volumeTasks'];
   /** Replaces the checker that runs the oracles. */
   readonly createChecker?: typeof createChecker;
@@ -152,15 +155,19 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const throws = createThrows(plan.seed);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const acme = createSimAcme(heap, proxyIn(() => checker.history.state));
+  const equipment = createEquipment(plan, heap, {
+    passes: network.passes, machines: () => machines, state: () => checker.history.state,
+    hasHealed: () => heap.nowMs() >= plan.healMs,
+  }, options.csi);
   const inner: MachineWorld = {
-    report, levels, paths, lan, acme, csi: options.csi, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, acme, equipment, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)
       .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter })),
     once, nodes: options.nodes,
   };
-  const machines = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));
+  const machines: Machine[] = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));
   const checker = (options.createChecker ?? createChecker)(report, machines.map(viewOf), heap.nowMs, once);
   const links = createLinkLayer(network, machines), inForce = new Map<Fault, number>();
   let replacements = 0;
@@ -256,7 +263,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, lan, acme, replication, throws, checker, trace, machines, machine, apiOf, start, report, inForce,
+    plan, heap, network, paths, lan, acme, equipment, replication, throws, checker, trace, machines, machine, apiOf, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);
@@ -271,6 +278,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
       halt(inner, one);
       if (power) for (const part of [one.host, one.storage, one.traffic, one.engine, one.podNetwork]) part.powerOff();
       if (power) lan.powerOff(one.name);
+      if (power) equipment.csi?.node(one.name).powerOff();
     },
     observe(next) { observer = next; },
     servers: inner.servers,

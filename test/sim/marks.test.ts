@@ -8,6 +8,7 @@ import { encodeMessage } from '../../cluster/wire.ts';
 import { drawPlan } from '../../sim/world/faults/plan.ts';
 import { createMarks, marks } from '../../sim/world/check/marks.ts';
 import { runPlan } from '../../sim/swarm/run.ts';
+import { stepMarks } from '../../sim/world/check/marks/steps.ts';
 
 const seeds = 10;
 /** So many of a hundred, at least. */
@@ -15,6 +16,8 @@ const reachedPercentMin = 80;
 
 test('a few seeds reach most marks', () => {
   const reached = new Set<string>(), names = Object.keys(marks);
+  // Few seeds have the users for these. equipment.test.ts reaches them.
+  const usual = names.filter((name) => !Object.hasOwn(stepMarks, name));
   for (let seed = 1; seed <= seeds; seed += 1) {
     const peers = seed % 2 === 0 ? 5 : 3;
     const result = runPlan(drawPlan(seed, { peers, minutes: 1 }), { twin: false });
@@ -22,9 +25,9 @@ test('a few seeds reach most marks', () => {
     for (const name of Object.keys(result.marks)) reached.add(name);
   }
   assert.equal([...reached].filter((name) => !names.includes(name)), [], 'each has a place in the list');
-  const missed = names.filter((name) => !reached.has(name));
-  assert.ok(reached.size * 100 >= names.length * reachedPercentMin,
-    `${reached.size} of ${names.length} were reached; not: ${missed.join(', ')}`);
+  const missed = usual.filter((name) => !reached.has(name));
+  assert.ok(missed.length * 100 <= usual.length * (100 - reachedPercentMin),
+    `${usual.length - missed.length} of ${usual.length} were reached; not: ${missed.join(', ')}`);
 });
 
 test('a mark is counted as often as it is reached', () => {

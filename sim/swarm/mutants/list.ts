@@ -2,6 +2,7 @@
 
 import { apiMutants } from './api.ts';
 import { controllerMutants } from './controllers.ts';
+import { equipmentMutants } from './equipment.ts';
 import { gossipMutants } from './gossip.ts';
 import { guaranteeMutants } from './guarantees.ts';
 import type { Mutant } from './mutant.ts';
@@ -16,6 +17,7 @@ import { upgradeMutants } from './upgrade.ts';
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
   ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
+  ...equipmentMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

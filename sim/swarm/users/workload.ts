@@ -61,6 +61,10 @@ import { startTinkerer } from './tinkerer.ts';
 import { startAnnouncer } from './announcer.ts';
 import { startPublisher } from './publisher.ts';
 import { startSubscriber } from './subscriber.ts';
+import { startArchivist } from './archivist.ts';
+import { startAttacher } from './attacher.ts';
+import { startGadgeteer } from './gadgeteer.ts';
+import { startPusher } from './pusher.ts';
 import { startTuner } from './tuner.ts';
 import type { WatcherOptions } from './watcher.ts';
 import type { World } from '../../world/world.ts';
@@ -188,6 +192,11 @@ export function startUsers(world: World): readonly string[] {
   user('announcer', (client) => startAnnouncer(client, during));
   user('publisher', (client) => startPublisher(client, during));
   user('subscriber', (client) => startSubscriber(client, world, during));
+  const { csi, devices, images, volumeTasks } = world.equipment;
+  if (csi) user('attacher', (client) => startAttacher(client, world, csi, during));
+  if (devices) user('gadgeteer', (client) => startGadgeteer(client, world, devices, during));
+  if (images) user('pusher', (client) => startPusher(client, world, images, during));
+  if (volumeTasks) user('archivist', (client) => startArchivist(client, world, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

@@ -17,6 +17,7 @@ import type { MarkName } from './marks/names.ts';
 import { createRoleMarks } from './marks/roles.ts';
 import type { RoleMarks } from './marks/roles.ts';
 import type { Note } from '../ports/trace.ts';
+import { stepOf } from './marks/steps.ts';
 
 export { marks };
 export type { MarkName };
@@ -107,7 +108,7 @@ export function createMarks(leaderOf: (term: number) => PeerId | null): Marks {
   }
 
   function note(change: Change): void {
-    const name = markOfChange(change);
+    const name = markOfChange(change) ?? stepOf(change)?.mark ?? null;
     if (name !== null) reach(name);
   }
 }

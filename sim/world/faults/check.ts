@@ -8,7 +8,7 @@ import { driftPpmMax } from '../ports/clock.ts';
 import type { ClockFault } from '../ports/clock.ts';
 import { noFaults } from '../ports/containers.ts';
 import { thisRelease } from '../../../cluster/release.ts';
-import { schedulerPolicies } from './setup.ts';
+import { equipmentOfUsers, schedulerPolicies } from './setup.ts';
 import type { ClusterSetup } from './setup.ts';
 import { storageHarms, volumeSteps } from './storage.ts';
 import { userNames } from './users.ts';
@@ -59,7 +59,8 @@ function planShape(peers: number): Shape<FaultPlan> {
     users: listOf(oneOf(userNames)), formed: oneOf([true, false]), workers: integer(0, peers - 1),
     setup: shaped<ClusterSetup>({
       authority: oneOf(['fresh', 'expiring']), etcFiles: oneOf([true]), scheduler: oneOf(schedulerPolicies),
-      previousLevel: integer(1, thisRelease.maxLevel - 1),
+      previousLevel: integer(1, thisRelease.maxLevel - 1), backend: oneOf(['adaptive', 'wireguard']),
+      equipment: listOf(oneOf(Object.values(equipmentOfUsers))),
     }, 'all'),
     faults: listOf((value, path) => checkFault(value, path, peers)),
   };
@@ -114,7 +115,7 @@ type FaultShapes = {
 };
 
 /** Fields that a plan of an earlier version does not have. */
-const optionalInFault: readonly string[] = ['keeps', 'containers', 'other', 'during', 'onPeer'];
+const optionalInFault: readonly string[] = ['keeps', 'containers', 'other', 'during', 'onPeer', 'afterSteps'];
 
 function checkFault(value: unknown, path: string, peers: number): unknown {
   const shapes = faultShapes(peers), { kind } = record(value, path);
@@ -143,7 +144,7 @@ function faultShapes(peers: number): FaultShapes {
     eventsLost: perThousand, removeFails: perThousand,
   };
   return {
-    'partition': { a: some, b: some, direction },
+    'partition': { a: some, b: some, direction, afterSteps: count },
     'cut-elected': { withinMs: number(0, dayMs), direction },
     'cut-leader': { everyMs: number(1, dayMs), direction },
     'ring': { order: some, oneWay: flag },
@@ -151,8 +152,8 @@ function faultShapes(peers: number): FaultShapes {
     // The shortest that the heap need bear: a thousand changes a second.
     'flap': { links, everyMs: number(1, dayMs), downMs: number(0, dayMs) },
     'swizzle': { clogs: some, opens: some, everyMs: number(0, dayMs) },
-    'crash': { peers: some }, 'crash-loop': { peer, everyMs: number(1, dayMs) },
-    'power': { peers: some }, 'pause': { peer }, 'move': { peer },
+    'crash': { peers: some, afterSteps: count }, 'crash-loop': { peer, everyMs: number(1, dayMs) },
+    'power': { peers: some, afterSteps: count }, 'pause': { peer }, 'move': { peer },
     'crash-within': {
       peer, port: oneOf(['any', 'disk', 'network', 'containers', 'clients']), calls: integer(0, 1_000_000),
     },
@@ -171,7 +172,7 @@ function faultShapes(peers: number): FaultShapes {
     'shutdown': { peer }, 'hung-engine': { peer }, 'hung-volume': { peer },
     'missing-volumes': { peer }, 'frozen-disk': { peer },
     'pressure': { peer, short: oneOf(['memory', 'disk', 'pids', 'images']) },
-    'pod-traffic': { peer, other: peer, drops: oneOf(['all', 'large', 'probes']) },
+    'pod-traffic': { peer, other: peer, drops: oneOf(['all', 'large', 'probes', 'direct']) },
     'storage': { peer, harm: oneOf(storageHarms), during: oneOf(volumeSteps) },
     'throws': {
       onPeer: peer, oneIn: integer(1, 1_000_000),

@@ -5,6 +5,7 @@ import type { Fault, Timed } from './plan.ts';
 import { storageHarms, volumeSteps } from './storage.ts';
 
 export type HostFaultClass =
+  | 'ambush'
   | 'outage'
   | 'shutdown'
   | 'pressure'
@@ -26,6 +27,13 @@ export function drawHostFault(random: Random, fault: HostFaultClass, peer: numbe
         { ...timed, kind: 'crash', peers: [peer] },
         { ...timed, kind: 'pause', peer },
       );
+    case 'ambush': {
+      const waiting = { ...timed, afterSteps: random.below(3) };
+      return pick<Fault>(
+        { ...waiting, kind: 'partition', a: [peer], b: others, direction: 'both' },
+        { ...waiting, kind: pick('crash', 'power'), peers: [peer] },
+      );
+    }
     case 'partial-partition':
       return { ...timed, kind: 'partition', a: [peer], b: [pick(...others)], direction: pick('both', 'a-to-b') };
     case 'shutdown':
@@ -54,7 +62,7 @@ export function drawHostFault(random: Random, fault: HostFaultClass, peer: numbe
         ...timed,
         kind: 'pod-traffic',
         peer,
-        drops: pick('all', 'all', 'large', 'probes'),
+        drops: pick('all', 'all', 'large', 'probes', 'direct'),
         ...(random.chance(1, 2) && { other: pick(...others) }),
       };
   }

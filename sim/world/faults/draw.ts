@@ -24,7 +24,7 @@ const perMinute: Readonly<Record<FaultClass, number>> = {
   'clocks': 2, 'rates': 2, 'runtime': 2, 'containers': 3, 'late': 1, 'leave': 1, 'replace': 0.5,
   'rough-return': 1, 'upgrade': 3,
   'outage': 1, 'shutdown': 1, 'pressure': 2, 'engine': 2, 'volumes': 1, 'pod-traffic': 1, 'partial-partition': 1,
-  'frozen-disk': 3, 'replicas': 8, 'throws': 4,
+  'frozen-disk': 3, 'replicas': 8, 'throws': 4, 'ambush': 4,
 };
 
 /** Milliseconds. */
@@ -43,7 +43,7 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'rough-return': [10_000, 30_000], 'upgrade': [5_000, 30_000],
   'outage': [25_000, 60_000], 'shutdown': [5_000, 40_000], 'pressure': [3_000, 20_000], 'engine': [2_000, 60_000],
   'volumes': [5_000, 60_000], 'pod-traffic': [20_000, 60_000], 'partial-partition': [20_000, 60_000],
-  'frozen-disk': [500, 40_000], 'replicas': [3_000, 40_000], 'throws': [200, 30_000],
+  'frozen-disk': [500, 40_000], 'replicas': [3_000, 40_000], 'throws': [200, 30_000], 'ambush': [20_000, 90_000],
 };
 
 export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span): Fault[] {

@@ -30,12 +30,17 @@ export const faultClasses = [
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
   'rough-return', 'upgrade',
   'outage', 'shutdown', 'pressure', 'engine', 'volumes', 'pod-traffic', 'partial-partition', 'frozen-disk',
-  'replicas', 'throws',
+  'replicas', 'throws', 'ambush',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
 
 /** From one peer to another, by number. */
 export type LinkName = readonly [from: number, to: number];
+
+export interface Ambush {
+  /** The fault waits for a step of a protocol that concerns its peers, lets this many pass, and strikes at the next. */
+  readonly afterSteps?: number;
+}
 
 export interface Timed { readonly atMs: number; readonly forMs: number }
 
@@ -46,7 +51,7 @@ export type Fault = Timed
 export type NetworkFault =
   /** Peers in neither group see both: a bridge. */
   | { readonly kind: 'partition'; readonly a: readonly number[]; readonly b: readonly number[];
-      readonly direction: PartitionDirection }
+      readonly direction: PartitionDirection } & Ambush
   /**
    * Every `everyMs`, whoever leads by then is cut off from all others, and who was cut off before is not any
    * more. After Jepsen. What several leaders in a row began and none could finish meets in one log.
@@ -73,7 +78,7 @@ export type NetworkFault =
 
 export type ProcessFault =
   /** The processes are killed, and started again after `forMs`; containers go on. */
-  | { readonly kind: 'crash'; readonly peers: readonly number[] }
+  | { readonly kind: 'crash'; readonly peers: readonly number[] } & Ambush
   /** The process is killed every `everyMs`, and started again at once: it has time for no more than that. */
   | { readonly kind: 'crash-loop'; readonly peer: number; readonly everyMs: number }
   /**
@@ -90,7 +95,7 @@ export type ProcessFault =
    */
   | { readonly kind: 'crash-leader'; readonly writes: number }
   /** The machines lose power: containers die too. */
-  | { readonly kind: 'power'; readonly peers: readonly number[] }
+  | { readonly kind: 'power'; readonly peers: readonly number[] } & Ambush
   /** The peer stops its pods gracefully, and the machine powers off. */
   | { readonly kind: 'shutdown'; readonly peer: number }
   /** The process stands still; what comes meanwhile waits. */
@@ -157,7 +162,7 @@ export type HostFault =
   /** No sync of the log's disk ends before the fault does. */
   | { readonly kind: 'frozen-disk'; readonly peer: number }
   /** Pod traffic between two nodes is dropped, or without `other` all that the node forwards. */
-  | { readonly kind: 'pod-traffic'; readonly peer: number; readonly other?: number; readonly drops: 'all' | 'large' | 'probes' };
+  | { readonly kind: 'pod-traffic'; readonly peer: number; readonly other?: number; readonly drops: 'all' | 'large' | 'probes' | 'direct' };
 
 export type MemberFault =
   /** The machine is switched on for the first time when the fault is over; it begins with the run. */
@@ -224,7 +229,7 @@ const userShare = [1, 4] as const;
 /** Of two members, none can be spared; one machine alone holds everything, and has no links. */
 const peersMin: Partial<Readonly<Record<FaultClass, number>>> = {
   'leave': 3, 'replace': 3, 'wipe': 3, 'restore': 3, 'rot': 3, 'misdirect': 3,
-  'late': 2, 'cut-leader': 3, 'roll': 2, 'move': 2, 'rough-return': 2,
+  'late': 2, 'ambush': 2, 'cut-leader': 3, 'roll': 2, 'move': 2, 'rough-return': 2,
   'outage': 2, 'pod-traffic': 2, 'partial-partition': 3,
   'partition': 2, 'links': 2, 'gray': 2, 'bandwidth': 2, 'clog': 2, 'flap': 2, 'swizzle': 2,
 };

@@ -5,6 +5,14 @@ import { thisRelease } from '../../../cluster/release.ts';
 
 export const schedulerPolicies = ['random', 'best-fit', 'dot-product', 'packing', 'custom'] as const;
 
+/** What hosts have installed only in the runs of these users. */
+export const equipmentOfUsers = {
+  attacher: 'csi',
+  gadgeteer: 'devices',
+  pusher: 'images',
+  archivist: 'restic',
+} as const;
+
 /** With any setup, nodes have zones, devices, reserves and old images, and measure their pressure. */
 export interface ClusterSetup {
   /** The cluster has a CA and token keys. `expiring`: the leader has to rotate them at once. */
@@ -14,6 +22,9 @@ export interface ClusterSetup {
   readonly scheduler?: (typeof schedulerPolicies)[number];
   /** The feature level of the release that `upgrade` faults start from. Default: 1. */
   readonly previousLevel?: number;
+  /** Of the pod network. Default: `auto`, which has no WireGuard. */
+  readonly backend?: 'adaptive' | 'wireguard';
+  readonly equipment?: readonly (typeof equipmentOfUsers)[keyof typeof equipmentOfUsers][];
 }
 
 /** Signing tokens and writing files for every pod is slow, so most runs do without. */
@@ -23,7 +34,12 @@ export function drawSetup(seed: number, users: 'all' | readonly string[], upgrad
   const authority = random.chance(1, 3) ? 'expiring' : 'fresh';
   const scheduler = schedulerPolicies[random.below(5 * schedulerPolicies.length)];
   const previousLevel = thisRelease.maxLevel - (random.chance(1, 3) ? random.between(2, thisRelease.maxLevel - 1) : 1);
+  // The release before an upgrade may have no WireGuard.
+  const backend = upgrades ? undefined : (['adaptive', 'adaptive', 'wireguard'] as const)[random.below(4)];
+  const equipment = Object.entries(equipmentOfUsers).flatMap(([user, needed]) => (has(user) ? needed : []));
   return {
+    ...(backend && { backend }),
+    ...(equipment.length > 0 && { equipment }),
     ...(has('signer') && { authority }),
     ...(has('mounter') && { etcFiles: true }),
     ...(scheduler && { scheduler }),

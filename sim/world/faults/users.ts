@@ -13,4 +13,5 @@ export const userNames: readonly string[] = [
   ...earlierUserNames,
   'singleton', 'scaler', 'dispatcher', 'mounter', 'claimant', 'networker', 'resizer', 'planner', 'tinkerer',
   'monitor', 'extender', 'signer', 'tuner', 'elector', 'announcer', 'keeper', 'publisher', 'subscriber',
+  'attacher', 'gadgeteer', 'pusher', 'archivist',
 ];

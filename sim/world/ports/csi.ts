@@ -1,4 +1,4 @@
-// A simulated CSI driver: a storage system whose disks attach to nodes, and the CSI port of each node. Only scenarios
+// A simulated CSI driver: a storage system whose disks attach to nodes, and the CSI port of each node. Only runs
 // that ask for it have one.
 
 import { unreachable } from '../../../cluster/assert.ts';

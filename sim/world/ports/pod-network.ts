@@ -5,6 +5,7 @@ import { defaultNetworkConfig, networkConfigObject } from '../../../cluster/obje
 import type { Lan } from '../../../cluster/objects/node-lans.ts';
 import type { WireguardHost } from '../../../cluster/objects/node-wireguard.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../../cluster/ports/pod-network.ts';
+import type { NewConfigMap } from '../../../cluster/objects/network-config.ts';
 
 export interface SimPodNetwork {
   readonly port: PodNetworkPort;
@@ -19,7 +20,10 @@ export interface SimPodNetwork {
 }
 
 /** Has room for 16,384 nodes. */
-export const simNetworkConfig = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' });
+export const simNetworkConfigFor = (backend = defaultNetworkConfig.backend): NewConfigMap =>
+  networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10', backend });
+
+export const simNetworkConfig = simNetworkConfigFor();
 
 /** A node on a real host serves DNS on its bridge, and reports the ports that the host's programs listen on. */
 const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6005/TCP'] };

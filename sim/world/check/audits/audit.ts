@@ -15,6 +15,9 @@ import type { Change } from '../../../../cluster/state/types.ts';
 import type { Fault, FaultPlan } from '../../faults/plan.ts';
 import type { SimAcme } from '../../ports/acme.ts';
 import type { Observed, SimHost } from '../../ports/containers.ts';
+import type { SimDevices } from '../../ports/devices.ts';
+import type { SimImageStore } from '../../ports/image-store.ts';
+import type { SimVolumeTasks } from '../../ports/volume-tasks.ts';
 import type { SimPressure } from '../../ports/pressure.ts';
 import type { SimStorage } from '../../ports/volumes.ts';
 import type { History } from '../facts/history.ts';
@@ -50,6 +53,13 @@ export interface AuditContext {
   readonly history: History;
   readonly report: Report;
   readonly acme: SimAcme;
+  readonly equipment: {
+    readonly devices: SimDevices | undefined;
+    readonly images: SimImageStore | undefined;
+    readonly volumeTasks: SimVolumeTasks | undefined;
+  };
+  /** Whether the node's copy of a replicated volume lacks a synced write. */
+  isBehind(node: string, volume: string): boolean;
   nowMs(): number;
   nodes(): readonly SimNode[];
   /** The share by which the clocks of this run may be fast or slow. */
@@ -67,6 +77,7 @@ export interface SimNode {
   runOf(pod: { readonly namespace: string; readonly name: string }): number;
   /** It is down or cut off for good. */
   readonly lost: boolean;
+  readonly isWorker: boolean;
   readonly host: SimHost;
   readonly storage: SimStorage;
   readonly pressure: SimPressure;

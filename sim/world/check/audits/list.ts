@@ -8,11 +8,13 @@ import { auditContainerLives } from './container-lives.ts';
 import { auditContainerSpecs } from './container-specs.ts';
 import { auditCronJobs } from './cron-jobs.ts';
 import { auditDaemonSets } from './daemon-sets.ts';
+import { auditDevices } from './devices.ts';
 import { auditEvictions } from './evictions.ts';
 import { auditFailover } from './failover.ts';
 import { auditFencing } from './fencing.ts';
 import { auditFloatingIps } from './floating-ips.ts';
 import { auditIdentities } from './identities.ts';
+import { auditImages } from './images.ts';
 import { auditJobPolicies } from './job-policies.ts';
 import { auditMounts } from './mounts.ts';
 import { auditNetworkPolicies } from './network-policies.ts';
@@ -22,6 +24,7 @@ import { auditReplicatedVolumes } from './replicated-volumes.ts';
 import { auditScratchObjects } from './scratch.ts';
 import { auditServices } from './services.ts';
 import { auditStatefulSets } from './stateful-sets.ts';
+import { auditVolumeTasks } from './volume-tasks.ts';
 
 export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditStatefulSets,
@@ -40,6 +43,9 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditClaims,
   auditMounts,
   auditReplicatedVolumes,
+  auditVolumeTasks,
+  auditImages,
+  auditDevices,
   auditContainerSpecs,
   auditContainerLives,
   auditEvictions,

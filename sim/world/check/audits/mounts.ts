@@ -1,8 +1,7 @@
 // What a node mounts into containers, and that the files follow their sources (docs/guides/storage.md, docs/guides/dns.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
+import { localProvisioner, storage } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import type { PodDnsSpec } from '../../../../cluster/objects/pod-dns.ts';
 import type { ConfigMap, Node, Pod } from '../../../../cluster/objects/types.ts';
@@ -143,8 +142,8 @@ function pathOf(
   if (claimName !== undefined && bound === undefined) return null;
   const { nfs, hostPath } = bound ?? volume,
     directory = hostPath ?? bound?.local;
-  // Its path names the attachment. The checks of replicated volumes judge what it holds.
-  if (bound?.csi?.driver === replicatedProvisioner) return null;
+  // A driver chooses the path. The checks of replicated volumes and of CSI judge what is there.
+  if (bound?.csi !== undefined && bound.csi.driver !== localProvisioner) return null;
   if (bound?.csi !== undefined) return `/volumes/${bound.csi.volumeHandle}`;
   if (nfs !== undefined) return `/nfs/${nfs.server}${nfs.path}`;
   if (directory !== undefined) return `/host${directory.path}`;

@@ -13,6 +13,13 @@ export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
   // Probes start with the feature level, which a run with upgrades may not reach.
   if (plan.faults.some(({ kind }) => kind === 'upgrade')) return {};
   return {
+    unsettled() {
+      const live = nodes().filter(({ lost }) => !lost);
+      return firstFinding('avoids-broken-paths', live, (node) => {
+        const other = live.find((each) => each !== node && !node.reaches(each.name));
+        return other === undefined ? null : `the pods of ${node.name} still can't reach those of ${other.name}`;
+      });
+    },
     drift(node, view) {
       if (
         plan.faults.some(

@@ -11,6 +11,8 @@ import type { Audit, AuditContext, Commit } from './audit.ts';
 import { isAvailable, isDeleting, isLeaving, nameOf, ownerOf, podsOwnedBy, shareOf } from '../facts/objects.ts';
 import { judgePods } from './owned-pods.ts';
 import type { View } from '../facts/view.ts';
+import { volumeTasks } from '../../../../cluster/objects/volume-task.ts';
+import type { Task } from '../../../../cluster/objects/volume-task.ts';
 
 const oracle = 'stateful-in-order';
 
@@ -97,7 +99,10 @@ function creation(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
 }
 
 function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): string | null {
-  if (isOver(pod)) return null;
+  // A move or a restore in place stops the pods of its claim.
+  const isSwapped = (task: Task): boolean => 'stopping' in task && claimNames(set, pod).includes(task.claim.name);
+  if (isOver(pod) || view.list<Task>(volumeTasks).some((task) => task.phase === 'stopping' && isSwapped(task)))
+    return null;
   const { podManagementPolicy, updateStrategy, minReadySeconds, replicas = 1 } = set.spec;
   const pods = podsOwnedBy(view, set),
     wanted = ordinalsOf(set);

@@ -1,5 +1,7 @@
 // The list of marks, each with the state that it stands for.
 
+import { stepMarks } from './steps.ts';
+
 /** Name → the state. */
 export const marks = {
   'split-vote': 'a term ends with no leader elected',
@@ -54,6 +56,8 @@ export const marks = {
   'write-refused-without-quorum': 'a peer without a quorum refuses a write with 503',
   'outcome-unknown': 'a client times out without learning the outcome of its write',
   'swap-conflict': `a client's write conflicts with another`,
+  ...stepMarks,
+  'step-interrupted': 'a node fails in the middle of a step of a protocol',
 } as const;
 
 export type MarkName = keyof typeof marks;

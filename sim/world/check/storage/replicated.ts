@@ -20,6 +20,7 @@ export interface ReplicationCheck {
   committed(changes: readonly Change[]): void;
   /** How many writes to the volume have been acknowledged. */
   acknowledged(volume: string): number;
+  isBehind(volume: string, file: CopyFile | undefined): boolean;
 }
 
 /** Writes are numbered in order, so a later write to a block has a higher value. */
@@ -176,6 +177,10 @@ export function createReplicationCheck(
   return {
     witness,
     acknowledged: (volume) => ledgerOf(volume).acknowledged,
+    isBehind: (volume, file) =>
+      file !== undefined &&
+      !file.isRolledBack &&
+      ledgerOf(volume).floor.some((value, block) => (file.blocks[block] ?? 0) < value),
     deletes(state, node, volume, id) {
       if (get<VolumeRecord>(state, recordKey(volume))?.copies.some((copy) => copy.id === id)) {
         report('volumes-are-kept', `${node} deleted its copy of volume ${volume}, which the cluster still counts on`);

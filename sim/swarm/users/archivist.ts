@@ -1,0 +1,105 @@
+// A user who backs up claims, restores them in place or under new names, moves local ones to replicated volumes, and
+// cancels some of that. Its class and its claims draw their options, and their numbers of copies change.
+
+import { copiesAnnotation, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
+import { claimKey } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import { isFinished } from '../../../cluster/objects/volume-task.ts';
+import { backupPath } from '../../../cluster/protocol/backups.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import type { World } from '../../world/world.ts';
+import type { Call, UserClient, UserOptions } from './client.ts';
+import { pick } from './pick.ts';
+import { inProject, maybe, patch, post, remove } from './project.ts';
+
+const namespace = 'archived';
+const tasks = `${volumesPath}/tasks`;
+const repository = { location: 'rest:https://backups.example/', password: 'secret', id: 'f00' };
+const snapshot = { id: 'abcdef01', bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
+
+export function startArchivist(client: UserClient, world: World, options: UserOptions): void {
+  const { random } = client;
+  const { history } = world.checker;
+  const copies = random.between(1, 5);
+  const kind = {
+    metadata: { name: namespace },
+    provisioner: replicatedProvisioner,
+    volumeBindingMode: 'WaitForFirstConsumer',
+    reclaimPolicy: pick(random, ['Delete', 'Retain']),
+    parameters: { copies: `${copies}`, minCopies: `${random.between(1, Math.min(2, copies))}` },
+  };
+  const anyClass = (): string => pick(random, ['local', 'local', 'replicated', namespace]);
+  const anyModes = (): string[] => [pick(random, ['ReadWriteOnce', 'ReadWriteOncePod'])];
+  const anyClaim = (): string => `data-db-${random.below(3)}`;
+  const template = (): object => ({
+    className: anyClass(),
+    size: '1Gi',
+    accessModes: anyModes(),
+    labels: {},
+    annotations: {},
+  });
+  const task = (action: string, more: object): Call =>
+    post(tasks, { action, claim: `${namespace}/${anyClaim()}`, ...more });
+  const labels = { app: 'db' };
+  const set = {
+    replicas: 2,
+    podManagementPolicy: 'Parallel',
+    selector: { matchLabels: labels },
+    template: {
+      metadata: { labels },
+      spec: {
+        terminationGracePeriodSeconds: 2,
+        ...maybe(random, { securityContext: { fsGroup: 2_000 } }),
+        containers: [{ name: 'db', image: 'shoal/archived:1', volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
+      },
+    },
+    volumeClaimTemplates: [
+      {
+        metadata: { name: 'data' },
+        spec: { storageClassName: anyClass(), accessModes: anyModes(), resources: { requests: { storage: '1Gi' } } },
+      },
+    ],
+  };
+
+  function changeCopies(): Call {
+    const volume = get<PersistentVolumeClaim>(history.state, claimKey(namespace, anyClaim()))?.spec.volumeName;
+    const annotations = { [copiesAnnotation]: `${random.between(2, 5)}` };
+    return patch(`/api/v1/persistentvolumes/${volume}`, { metadata: { annotations } });
+  }
+
+  const cancel = (): Call =>
+    remove(`${tasks}/${allTasks(history.state).find((each) => !isFinished(each))?.metadata.name}`);
+
+  world.replication.writeUntil(options.untilMs);
+  inProject(client, options, namespace, 'scratch', ({ path, attempt, repeat }) => {
+    /** Plays a member's part in the cluster's own backup. One that never reports has to be taken over from. */
+    function takeScheduledBackup(): void {
+      const destination = { key: 'a2V5', repository, directory: null };
+      attempt(patch(`${backupPath}/schedule`, { destination, times: '@yearly' }), () =>
+        attempt(post(`${backupPath}/runs`, { node: pick(random, world.machines).name }), ({ object: run }) => {
+          const result = { ...run, outcome: pick(random, ['complete', 'incomplete', 'failed']), message: '' };
+          if (random.chance(2, 3)) attempt(post(`${backupPath}/results`, result), () => {});
+          client.later(random.between(20_000, 90_000), takeScheduledBackup);
+        }),
+      );
+    }
+
+    attempt(post('/apis/storage.k8s.io/v1/storageclasses', kind), () =>
+      attempt(post(path('statefulsets', 'apps/v1'), { metadata: { name: 'db' }, spec: set }), takeScheduledBackup),
+    );
+    repeat(2_000, 10_000, () =>
+      pick(random, [
+        () => task('backup', { repository, pauseMsMax: 1_000 }),
+        () => task('backup', { repository, pauseMsMax: 1_000 }),
+        () => task('restore', { repository, snapshot, template: template(), inPlace: random.chance(1, 2) }),
+        () => task('move', { className: pick(random, ['replicated', namespace]) }),
+        () => patch(path('statefulsets/db', 'apps/v1'), { spec: { replicas: random.between(2, 3) } }),
+        () => remove(path(`pods/db-${random.below(3)}`)),
+        changeCopies,
+        cancel,
+      ])(),
+    );
+  });
+}

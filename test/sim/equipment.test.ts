@@ -1,0 +1,35 @@
+// The users of CSI, devices, pushed images and volume tasks get to their protocols' steps, and faults hit those.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runPlan } from '../../sim/swarm/run.ts';
+import { checkPlan } from '../../sim/world/faults/check.ts';
+import { drawPlan } from '../../sim/world/faults/plan.ts';
+
+/** The first plan that has ambushes, as it is read back from a file. */
+function ambushed(user) {
+  for (let seed = 1; ; seed += 1) {
+    const plan = drawPlan(seed, { peers: 3, minutes: 5, classes: ['ambush'], users: [user] });
+    if (plan.faults.length >= 6 && plan.core === undefined) return checkPlan(JSON.parse(JSON.stringify(plan)));
+  }
+}
+
+for (const [user, expected] of Object.entries({
+  attacher: ['disk-attached', 'disk-detaching', 'step-interrupted'],
+  pusher: ['image-on-one-node', 'step-interrupted'],
+  archivist: ['backup-uploading', 'swap-stopping', 'step-interrupted'],
+  gadgeteer: ['no-node-fits'],
+})) {
+  test(`the ${user} reaches ${expected.join(', ')}`, () => {
+    const { violation, marks, users } = runPlan(ambushed(user), { twin: false });
+    assert.is(violation, null, JSON.stringify(violation));
+    assert.equal(users, [user], 'the users that ran');
+    assert.equal(
+      expected.filter((mark) => marks[mark] === undefined),
+      [],
+      'marks that were never reached',
+    );
+  });
+}
+
+test.run();
