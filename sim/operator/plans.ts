@@ -131,8 +131,12 @@ function* staleViews(baseline: Baseline, run: Run): Generator<Candidate> {
     yield view(resourceOf(key), stage, null, stage, verb === 'update' ? 65 : 45);
     if (next === undefined || baseline.idOf(key) !== key) continue;
     const after = view(resourceOf(key), stage, key, next.stage, verb === 'delete' ? 70 : 40);
-    // This view asks for the same deletion again, after a later step has brought the objects back.
+    // These views ask for the same deletion again, after a later step has brought the objects back.
     yield destroys(stage, stage) ? { ...after, score: 105, family: `undone ${stage}` } : after;
+    // The operator may have waited for more than the step, such as a status.
+    const deleted = run.writes.find((write) => write.stage === stage && write.verb === 'delete')?.key;
+    if (deleted === undefined || baseline.idOf(deleted) !== deleted) continue;
+    yield { ...view(resourceOf(key), stage, deleted, next.stage, 0), score: 104, family: `decided ${stage}` };
   }
   for (const { stage, key, verb } of run.writes.filter((write) => cached.has(resourceOf(write.key)))) {
     const isRandom = verb === 'create' && (baseline.idOf(key) !== key || baseline.varies(stage, key));

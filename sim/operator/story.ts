@@ -125,12 +125,18 @@ export function troubleLines({ refusals, errors }: Run): string[] {
   ];
 }
 
-const staleView = (
+function staleView(
   { resource, viewStage, viewAfter }: Extract<OperatorFault, { type: 'stale-view' }>,
   titleOf: Words['titleOf'],
   kindOf: Words['kindOf'],
-): string =>
-  `${kindOf(resource)} objects as they were just ${viewAfter === null ? 'before' : 'after'} ${titleOf(viewStage)}`;
+): string {
+  const other = viewAfter === null || viewAfter.startsWith(`${resource}/`) ? null : splitKey(viewAfter as ObjectKey);
+  const moment =
+    other === null
+      ? `just ${viewAfter === null ? 'before' : 'after'}`
+      : `when it deleted ${kindOf(other.resource)} ${other.name} during`;
+  return `${kindOf(resource)} objects as they were ${moment} ${titleOf(viewStage)}`;
+}
 
 const span = ({ stage, lastStage }: { stage: number; lastStage: number }, titleOf: Words['titleOf']): string =>
   stage === lastStage ? titleOf(stage) : `${titleOf(stage)} and ${titleOf(lastStage)}`;
