@@ -205,18 +205,20 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   /** Also finds out whether the operator can run beside itself. One that listens on a fixed port can't. */
   async function runClean(count: number): Promise<LoggedRun[]> {
     const seeds = Array.from({ length: count }, (_, i) => ({ seed: scenario.seed + i }));
+    const runs: LoggedRun[] = [];
+    let tried: PromiseSettledResult<LoggedRun>[] = [];
     if (parallel > 1 && count > 1) {
       options.onProgress(0, 0, `${count} runs without faults`);
-      const settled = await Promise.allSettled(seeds.map((seed) => trialOnce(null, seed)));
-      const runs = settled.flatMap((each) =>
-        each.status === 'fulfilled' && each.value.symptom === null ? each.value : [],
-      );
-      if (runs.length === count) return runs;
-      parallel = 1;
+      tried = await Promise.allSettled(seeds.map((seed) => trialOnce(null, seed)));
     }
-    const runs: LoggedRun[] = [];
-    for (const seed of seeds) {
-      options.onProgress(0, 0, `run ${runs.length + 1} without faults`);
+    for (const [i, seed] of seeds.entries()) {
+      const early = tried[i];
+      if (early?.status === 'fulfilled' && early.value.symptom === null) {
+        runs.push(early.value);
+        continue;
+      }
+      if (early !== undefined) parallel = 1;
+      options.onProgress(0, 0, `run ${i + 1} without faults`);
       const run = await trial(null, seed);
       if (run.symptom !== null) return [run];
       adaptTo(run);
