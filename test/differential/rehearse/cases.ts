@@ -281,6 +281,19 @@ const subtleKinds = {
   },
 };
 
+/** All of its pods start on the node that will fail. */
+function addCurable(subject, random, target) {
+  const name = 'curable';
+  const preference = { matchExpressions: [{ key: hostLabel, operator: 'In', values: [target.name] }] };
+  const pod = pick(random, [
+    { nodeSelector: { [hostLabel]: target.name } },
+    { affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } } },
+  ]);
+  const spec = { strategy: { type: pick(random, ['Recreate', 'RollingUpdate', 'RollingUpdate']) } };
+  const app = addApp(subject, name, pick(random, [1, 1, 2]), { pod, spec });
+  if (random.below(3) === 0) addBudget(subject, app, { minAvailable: app.replicas });
+}
+
 /** Two of these could ask for more than a cluster has. */
 const bulky = ['large', 'sandboxed', 'urgent', 'pooled'];
 
@@ -290,10 +303,13 @@ export function generateCase(seed) {
   const kind = pick(random, ['node', 'zone', 'zone', 'drain']),
     target = pick(random, subject.nodes),
     chosen = new Set();
+  // These get a weakness that a patch can cure, and room for the cure: no command can add nodes.
+  const takesFixes = seed % 2 === 1;
   while (chosen.size < 2) {
     const next = pick(random, Object.keys(kinds));
     const isCrowded =
-      bulky.includes(next) && [...chosen].some((other) => bulky.includes(other) && `${other}${next}` !== 'largeurgent');
+      bulky.includes(next) &&
+      (takesFixes || [...chosen].some((other) => bulky.includes(other) && `${other}${next}` !== 'largeurgent'));
     // The stand-in for a webhook's server can't follow a drain fast enough.
     if (!isCrowded && !(next === 'webhook' && kind === 'drain')) chosen.add(next);
   }
@@ -302,11 +318,15 @@ export function generateCase(seed) {
     addApp(subject, 'filler', subject.nodes.length - 2, { cpu: 2100 });
   }
   // Resized pods need empty nodes at first.
-  const subtle = pick(random, Object.keys(subtleKinds));
+  const subtle = pick(
+    random,
+    Object.keys(subtleKinds).filter((name) => !takesFixes || name !== 'resized'),
+  );
   if (subtle !== 'resized' || subject.apps.length === 0) subtleKinds[subtle](subject, subtle, random, target);
   for (const name of subject.apps.some((app) => app.name === 'resized') ? [] : chosen)
     kinds[name](subject, name, random);
-  return { ...withFailure(subject, kind, target), takesFixes: seed % 2 === 1 };
+  if (takesFixes) addCurable(subject, random, target);
+  return { ...withFailure(subject, kind, target), takesFixes };
 }
 
 function withFailure(subject, kind, target) {
