@@ -93,9 +93,11 @@ export const quorum = (voters: number): number => Math.floor(voters / 2) + 1;
 export function reachedByQuorum(values: number[]): number {
   // This runs for every event, and with so few voters counting is faster than sorting.
   let best = values.length === 0 ? 0 : -Infinity;
-  for (const value of values) {
+  // Indexed loops, because an iterator would allocate each number.
+  for (let at = 0; at < values.length; at++) {
+    const value = values[at] as number;
     let reached = 0;
-    for (const other of values) if (other >= value) reached += 1;
+    for (let other = 0; other < values.length; other++) if ((values[other] as number) >= value) reached += 1;
     if (value > best && reached >= quorum(values.length)) best = value;
   }
   return best;
