@@ -53,16 +53,18 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
 
   let served: KeyPair | null = null;
 
-  const trustChanged = changeDetector(),
+  const stateChanged = changeDetector(),
+    trustChanged = changeDetector(),
     accessChanged = changeDetector(),
     upcomingChanged = changeDetector();
 
   function observe(caughtUp: boolean): void {
-    const state = peer.state();
+    const state = peer.state(),
+      { members } = peer.log();
+    if (!stateChanged(state, state.revision, members, caughtUp)) return;
     if (caughtUp || (trust === null && !isJoining)) trust = trustIn(state) ?? trust;
     if (trust === null) return;
-    const { members } = peer.log(),
-      ring = keyRingOf(state),
+    const ring = keyRingOf(state),
       workers = workersIn(state);
     if (accessChanged(trust, members, ring, workers)) {
       const peers = [peer.id, ...members.map(({ id }) => id), ...workers.map((worker) => worker.peer)];
