@@ -6,11 +6,11 @@ import { encodeMessage } from '../../cluster/wire.ts';
 import type { Core } from './core.ts';
 
 /** Sends to a member, or through one to or from a worker. */
-export function senderOf(core: Core): (to: PeerId, message: PeerMessage) => void {
-  return (to, message) => {
+export function senderOf(core: Core): (to: PeerId, message: PeerMessage, canWait?: boolean) => void {
+  return (to, message, canWait) => {
     const frame = encodeMessage(message);
     core.once.wrote(frame, message);
-    if (core.relay?.(to, frame) !== true) core.ports.network.send(to, frame);
+    if (core.relay?.(to, frame) !== true) core.ports.network.send(to, frame, canWait);
   };
 }
 

@@ -11,6 +11,10 @@ export const connectionLimits = {
   handshakeMs: 30_000,
   /** How long messages wait for a peer that is too busy to accept the connection. */
   queuedWhileDiallingMs: 45_000,
+  /** Frames that can wait leave at most this often, unless another frame takes them along. */
+  batchMs: 10,
+  /** A batch of this size leaves at once, so that bulk transfers aren't slowed down. */
+  batchBytesMax: 64 * 1024,
   /** A link outside the mesh may be closed after carrying no message for this long. */
   idleMs: 30_000,
   /** How often one unreachable member or `--peer` address is dialled, in a cluster that is a full mesh. */

@@ -29,7 +29,8 @@ export interface NetworkPort extends ContactsPort {
   addresses(): readonly string[];
   /** Whom this peer may speak to, and where they were last seen. Replaces the former list. */
   setMembers(members: readonly NetworkMember[]): void;
-  send(to: PeerId, frame: Uint8Array): void;
+  /** A frame that `canWait` may be held for a few milliseconds, to share a packet with those that follow. */
+  send(to: PeerId, frame: Uint8Array, canWait?: boolean): void;
   /** The commit feed: gossipsub to every member, at most once each, unordered, not to oneself. */
   publish(frame: Uint8Array): void;
   /** Dial a stranger to join through it; its id is learned from the channel and comes as `connected`. */

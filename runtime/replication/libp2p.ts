@@ -190,7 +190,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
       handshakes.setMembers(list);
       strangers.membersChanged();
     },
-    send: (to, frame) => members.send(to, frame),
+    send: members.send,
     publish: (frame) => present(parts.feed).publish(frame),
     dial(address) {
       void dial(node(), address).then((connection) => {

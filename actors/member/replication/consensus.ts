@@ -13,6 +13,7 @@ import { membersOf } from '../../../cluster/log/record.ts';
 import { rolledBackVoters, silentVoters } from '../../../cluster/log/replicate.ts';
 import { isCaughtUp } from '../../../cluster/log/role.ts';
 import { silenceTimeoutMs } from '../../../cluster/log/timing.ts';
+import { canWait } from '../../../cluster/log/urgency.ts';
 import { single } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
 import type {
@@ -50,7 +51,7 @@ export interface RoleView {
 }
 
 export interface ConsensusHooks {
-  send(to: PeerId, message: PeerMessage): void;
+  send(to: PeerId, message: PeerMessage, canWait?: boolean): void;
   /** Entries were committed and applied, in order. */
   committed(entries: readonly Entry[], applied: readonly Applied[]): void;
   /** The whole state was replaced. */
@@ -179,7 +180,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
   function execute(effect: Exclude<LogEffect, { type: 'install' }>, batch: Batch | null): void {
     if (broken) return;
     switch (effect.type) {
-      case 'send': return hooks.send(effect.to, { kind: 'log', message: effect.message });
+      case 'send': return hooks.send(effect.to, { kind: 'log', message: effect.message }, canWait(log, effect));
       case 'persist': return core.ports.disk.write(effect);
       case 'commit': return backlog.add(effect.entries);
       case 'need-snapshot': return encodeFor(effect.to);

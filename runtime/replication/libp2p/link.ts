@@ -6,6 +6,7 @@
 // asked it not to.
 
 import { limits } from '../../../cluster/limits.ts';
+import { connectionLimits } from '../../../cluster/limits/connections.ts';
 import { createFrameReader, frameHeaderBytes, joinFrames } from './frames.ts';
 import type { NetworkCounters, Stream } from './types.ts';
 import { spareWindowUpdates } from './window.ts';
@@ -29,7 +30,8 @@ export interface LinkOptions {
 export interface Link {
   /** Reads from the stream from now on, and may write to it. */
   attach(stream: Stream): void;
-  send(frame: Uint8Array): void;
+  /** Frames that `canWait` leave in batches. The first after a pause leaves at once. */
+  send(frame: Uint8Array, canWait?: boolean): void;
   isOpen(): boolean;
   /** Frames that wait for a stream. */
   readonly queued: number;
@@ -52,6 +54,7 @@ export function createLink(options: LinkOptions): Link {
   let queue: Uint8Array[] = [];
   let queueBytes = 0;
   let scheduled = false, closed = false;
+  let batching: NodeJS.Timeout | null = null;
 
   /** The one that was heard last: of a machine that lost its power, older streams look as open as before. */
   function usable(): Attached | undefined {
@@ -76,6 +79,14 @@ export function createLink(options: LinkOptions): Link {
       scheduled = false;
       flush();
     }));
+  }
+  function scheduleBatch(): void {
+    if (batching === null || queueBytes >= connectionLimits.batchBytesMax) schedule();
+    batching ??= setTimeout(endBatch, connectionLimits.batchMs).unref();
+  }
+  function endBatch(): void {
+    batching = null;
+    if (queue.length > 0 && usable() !== undefined) scheduleBatch();
   }
   function flush(): void {
     const way = usable();
@@ -145,7 +156,7 @@ export function createLink(options: LinkOptions): Link {
       if (options.keepalive) write(way, [empty], frameHeaderBytes);
       schedule();
     },
-    send(frame) {
+    send(frame, canWait = false) {
       const bytes = frameHeaderBytes + frame.length;
       if (closed || frame.length > sentFrameBytesMax || queueBytes + bytes > options.queueBytesMax) {
         counters.dropped += 1;
@@ -153,7 +164,8 @@ export function createLink(options: LinkOptions): Link {
       }
       queue.push(frame);
       queueBytes += bytes;
-      schedule();
+      if (canWait) scheduleBatch();
+      else schedule();
     },
     isOpen: () => usable() !== undefined,
     get queued() { return queue.length; },

@@ -44,7 +44,7 @@ export interface Members {
   has(peer: RemotePeer): boolean;
   isVoter(peer: RemotePeer): boolean;
   set(members: readonly NetworkMember[]): void;
-  send(to: PeerId, frame: Uint8Array): void;
+  send(to: PeerId, frame: Uint8Array, canWait?: boolean): void;
   connectionOpened(connection: Connection): void;
   connectionClosed(connection: Connection): void;
   streamOpened(stream: Stream, connection: Connection): void;
@@ -201,7 +201,7 @@ export function createMembers(options: MembersOptions): Members {
         if (member.kept) ensure(member);
       }
     },
-    send(to, frame) {
+    send(to, frame, canWait) {
       const member = members.get(to);
       if (member === undefined) {
         options.counters.dropped += 1;
@@ -209,7 +209,7 @@ export function createMembers(options: MembersOptions): Members {
       }
       member.idleTicks = 0;
       if (member.link.queued === 0) member.queuedAtMs = performance.now();
-      member.link.send(frame);
+      member.link.send(frame, canWait);
       ensure(member);
     },
     connectionOpened(connection) {
