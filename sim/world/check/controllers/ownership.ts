@@ -18,7 +18,7 @@ import type { KubeEvent, KubeObject, Node, Pod, Secret } from '../../../../clust
 import { resourceByKind } from '../../../../cluster/api/routing/builtin.ts';
 import { objectKey, resourceName, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
-import { get } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Command } from '../../../../cluster/state/types.ts';
 import type { History } from '../facts/history.ts';
@@ -27,6 +27,8 @@ import { isOver } from '../facts/phases.ts';
 import { makesRoom } from '../scheduling/preemption.ts';
 import { versionsSince } from '../facts/seen.ts';
 import { fencedPodAnnotation, fenceLeaseKey } from '../../../../cluster/objects/fencing.ts';
+import { imageTags, storedImages } from '../../../../cluster/objects/stored-images.ts';
+import type { ImageTag, StoredImage } from '../../../../cluster/objects/stored-images.ts';
 
 export interface OwnershipOracle {
   /** What a command of the leader's actors did; `state` is that after it. */
@@ -76,6 +78,10 @@ export function createOwnershipOracle(
     if (resource === storage.volumes) {
       const { spec, status } = before as PersistentVolume;
       return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;
+    }
+    if (resource === storedImages) {
+      const isTagged = list<ImageTag>(state, imageTags).some(({ digest }) => digest === (before as StoredImage).digest);
+      return isTagged ? null : 'it has no tag';
     }
     if (resource === volumeRecords) return (before as VolumeRecord).copies.length === 0 ? 'its copies are deleted' : null;
     if (resource === csiResources.attachments) return 'the simulated driver judges this';

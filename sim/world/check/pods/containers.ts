@@ -115,7 +115,9 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
           `${id} started on ${machine} after ${earlier} had ended, although its restart policy is Never`);
       }
       checkTurn(machine, container, object);
-      checkPace(machine, key, id);
+      // A resize restarts a container without back-off, so each size counts for itself.
+      const size = JSON.stringify(object?.spec.containers.find((each) => each.name === name)?.resources);
+      checkPace(machine, `${key} ${size}`, id);
       live.set(key, { machine, container });
       if (home === undefined) pods.set(pod.uid, { machine, count: 1 });
       else home.count += 1;
