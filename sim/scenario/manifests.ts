@@ -24,7 +24,7 @@ export const manifestList = z.array(
 
 /** Just enough to address the object. The API server validates the rest. */
 const envelope = z.looseObject({
-  apiVersion: z.string().regex(/^([\w.-]+\/)?\w+$/, 'expected a version, such as v1 or apps/v1'),
+  apiVersion: z.string().regex(/^([\w.-]+\/)?[\w-]+$/, 'expected a version, such as v1 or apps/v1'),
   kind: z.string(),
   metadata: z.looseObject({ name: z.string().optional(), namespace: z.string().nullish() }),
 });
