@@ -1,7 +1,12 @@
 // The ways in which a run can go wrong, each in words.
 
-import { plural } from '../scenario/output/table.ts';
+import { textAt } from '../../cluster/objects/fields.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import { list } from '../../cluster/state/query.ts';
+import type { State } from '../../cluster/state/state.ts';
+import { plural, printable } from '../scenario/output/table.ts';
 import type { ExpectationResult } from '../scenario/runner/result.ts';
+import { operatorLimits } from '../serve/limits.ts';
 import type { Difference } from './baseline.ts';
 import { nameOf } from './records.ts';
 import type { Symptom, Write } from './records.ts';
@@ -66,6 +71,20 @@ export function stuck({ stage }: Place, step: string, reason: string, silentMs: 
     details: [`After ${seconds(silentMs)} without any change, ${reason}.`],
     signature: `stuck ${stage}`,
   };
+}
+
+/** A pod that is refused or can't start leaves only an Event. */
+export function withWarnings(symptom: Symptom, state: State): Symptom {
+  const warnings = list(state, resources.events)
+    .filter((event) => textAt(event, 'type') === 'Warning')
+    .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion))
+    .slice(-operatorLimits.linesShownMax)
+    .map(
+      (event) =>
+        `- ${textAt(event, 'involvedObject.kind')} ${textAt(event, 'involvedObject.name')}: ${textAt(event, 'message')}`,
+    );
+  if (symptom.type !== 'stuck' || warnings.length === 0) return symptom;
+  return { ...symptom, details: [...symptom.details, "The cluster's last warnings:", ...warnings.map(printable)] };
 }
 
 export function exits({ stage, title }: Place, status: number, times: number, output: string): Symptom {

@@ -26,7 +26,7 @@ import type { Session } from './session.ts';
 import type { Stage } from './stages.ts';
 import { createSupervisor } from './supervisor.ts';
 import type { Supervisor } from './supervisor.ts';
-import { endState, neverSettles, stuck, unmet } from './symptoms.ts';
+import { endState, neverSettles, stuck, unmet, withWarnings } from './symptoms.ts';
 import type { Place } from './symptoms.ts';
 import { isAdmission } from './webhooks.ts';
 
@@ -85,7 +85,7 @@ export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
         await play({ bench, trial, cluster, session, operator, run });
       } catch (error) {
         if (!(error instanceof Failure)) throw error;
-        run.symptom = error.symptom;
+        run.symptom = withWarnings(error.symptom, cluster.state());
         run.hasStalled = session.silence.hasStalled();
         operator.note(error.message);
       } finally {

@@ -141,6 +141,7 @@ export interface Life {
   paused: boolean;
   readonly held: PeerEvent[];
   member: boolean;
+  caughtUpAtMs?: number;
   /** It stopped by itself, for this reason. */
   stopped: string | null;
 }
@@ -370,6 +371,7 @@ function follow(world: MachineWorld, machine: Machine, life: Life, event: Lifecy
     case 'joining': case 'durable': case 'isolated': return;
     case 'caught-up':
       machine.blank = false;
+      life.caughtUpAtMs = world.scheduler.nowMs();
       return;
     case 'member':
       life.member = true;
@@ -435,14 +437,21 @@ function watched(port: NetworkPort, world: MachineWorld, machine: Machine): Netw
   };
 }
 
+/** What the previous run wrote last may commit only after this one has caught up. */
+const lateWriteMs = 3_000;
+
+const mayNotKnow = ({ peer, caughtUpAtMs = -Infinity }: Life, nowMs: number): boolean =>
+  peer.phase() === 'following' || nowMs < caughtUpAtMs + lateWriteMs;
+
 function called(port: ContainersPort, world: MachineWorld, machine: Machine): ContainersPort {
   return {
     ...port,
     call(op, call) {
       const diskWasShort = machine.pressure.lastSeen('disk') !== undefined;
       if (machine.life !== null) world.checker().called(machine.name, call, machine.life.peer.state(), diskWasShort);
-      if (call.call === 'start-container' && machine.life?.peer.phase() === 'following') {
-        world.checker().containers.resumes(machine.name, call.id, machine.life.peer.state());
+      const { life } = machine;
+      if (call.call === 'start-container' && life !== null && mayNotKnow(life, world.scheduler.nowMs())) {
+        world.checker().containers.resumes(machine.name, call.id, life.peer.state());
       }
       world.observer?.()?.runtimeCall(machine, call);
       port.call(op, call);

@@ -132,6 +132,23 @@ withPython('missing rights and logged errors are shown, and a refused step ends 
   assert.match(typo.text, 'spec.ports[0].port');
 });
 
+withPython("a wait for a pod that is refused shows the cluster's warning (needs python3)", async () => {
+  const labels = { app: 'db' };
+  const template = {
+    metadata: { labels },
+    spec: { serviceAccountName: 'gone', containers: [{ name: 'db', image: 'db:1' }] },
+  };
+  const set = {
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: { name: 'db' },
+    spec: { selector: { matchLabels: labels }, template },
+  };
+  const changes = [{ apply: [set] }, { wait: { apiVersion: 'v1', kind: 'Pod', name: 'db-0', for: 'condition=Ready' } }];
+  const { text } = await withOperator('kube.run(DATABASES, lambda database: None)', { changes }, '--budget', '0');
+  assert.match(text, /there is no such Pod[^]*last warnings:\n.*StatefulSet db: .*gone/);
+});
+
 withPython("the scenario's webhooks are called on the operator's port (needs python3)", async () => {
   const port = await freePort(0, '127.0.0.1');
   const refuses = `

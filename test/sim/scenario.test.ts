@@ -148,6 +148,15 @@ test('the examples match the JSON Schema, and maintenance stays within its budge
   assert.ok(result.passed && result.warnings.length === 0, scenarioText(result));
 });
 
+test("a manifest's version may have hyphens", async () => {
+  const apiVersion = 'db.example.com/v1-7-0';
+  const { manifests } = await loadScenario({
+    nodes: [{ count: 1 }],
+    manifests: [{ apiVersion, kind: 'Db', metadata: { name: 'a' } }],
+  });
+  assert.is(manifests[0].object.apiVersion, apiVersion);
+});
+
 const withField = (from, to) => stringify(workload('web', 1), { aliasDuplicateObjects: false }).replace(from, to);
 
 for (const [lines, expected, manifest = ''] of [

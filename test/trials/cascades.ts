@@ -97,7 +97,12 @@ async function importService() {
 
 /** Replaces what was deployed before. */
 async function deploy(those) {
-  await first.kubectl('delete', 'deployments,services', '--field-selector=metadata.name!=kubernetes', '--cascade=foreground');
+  await first.kubectl(
+    'delete',
+    'deployments,services',
+    '--field-selector=metadata.name!=kubernetes',
+    '--cascade=foreground',
+  );
   await first.apply(...those.flatMap(manifests));
   await cluster.readyPods('app', those.length * 3);
 }
