@@ -6,7 +6,7 @@
 import { forbiddenLabels } from '../api/admission/noderestriction.ts';
 import { sameContent } from '../canonical.ts';
 import { objectKey, splitKey, uid } from '../ids.ts';
-import type { ResourceName } from '../ids.ts';
+import type { ObjectKey, ResourceName } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { fencingLimits } from '../limits/fencing.ts';
 import type { Op, Refusal } from '../objects/commands.ts';
@@ -154,6 +154,8 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
     const { object } = op,
       problem = invalidity(key, object, null);
     if (problem !== null) return problem;
+    if (resource === resources.leases && hasLostPod(state, key, object))
+      return { ...forbidden('its pod is gone'), reason: 'Conflict' };
     if (!applies.owns(object, writer)) return forbidden('it is not its own');
     if (
       !hasPlainMetadata(applies.hasOwners ? withoutAt(object, 'metadata.ownerReferences') : object) ||
@@ -250,6 +252,14 @@ function allowsPod(pod: Pod, old: Pod | null): boolean {
 function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
   const key = keyOf(resources.leases, lease);
   return podsOnNode(state, node).find(({ metadata }) => fenceLeaseKey(metadata.uid) === key);
+}
+
+/** A pod may be deleted while its node asks for its lease. */
+function hasLostPod(state: State, key: ObjectKey, { metadata }: KubeObject): boolean {
+  const name = metadata.annotations?.[fencedPodAnnotation];
+  if (name === undefined) return false;
+  const pod = get(state, `${resources.pods}/${name}` as ObjectKey);
+  return pod === null || fenceLeaseKey(pod.metadata.uid) !== key;
 }
 
 /** A lease holds up the failover of its pod and volumes, so it names only the worker's own, and for a bounded time. */

@@ -136,7 +136,7 @@ withPython("a wait for a pod that is refused shows the cluster's warning (needs 
   const labels = { app: 'db' };
   const template = {
     metadata: { labels },
-    spec: { serviceAccountName: 'gone', containers: [{ name: 'db', image: 'db:1' }] },
+    spec: { priorityClassName: 'gone', containers: [{ name: 'db', image: 'db:1' }] },
   };
   const set = {
     apiVersion: 'apps/v1',

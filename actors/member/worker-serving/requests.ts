@@ -32,7 +32,8 @@ export function write(
   };
   if ('reason' in ops) {
     const { reason, message } = ops;
-    if (reason === 'Forbidden' || reason === 'Invalid')
+    // The supervisor has reported an internal error already, and the worker is not to blame for it.
+    if (message !== internalError && (reason === 'Forbidden' || reason === 'Invalid'))
       core.trace('workers', 'write-refused', { name: worker.metadata.name, message });
     return core.defer(() => done({ ok: false, refusal: ops }));
   }

@@ -238,6 +238,11 @@ for (const [what, expected, write] of [
     () => create('coordination.k8s.io/leases', lease(stored('core/pods/default/foreign'))),
   ],
   [
+    'the lease of a pod that has been replaced',
+    'Conflict',
+    () => create('coordination.k8s.io/leases', lease({ ...own, metadata: { ...own.metadata, uid: 'earlier' } })),
+  ],
+  [
     "a lease on another's volume",
     'Forbidden',
     () => create('coordination.k8s.io/leases', lease(own, { seconds: 10, volumes: ['data'] })),
