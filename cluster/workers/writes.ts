@@ -149,13 +149,13 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
         ? applies?.deletes
         : op.op === 'update' && applies?.fields;
   if (applies === undefined || !isOpen) return forbidden('no node may');
+  if (resource === resources.leases && hasLostPod(state, key, op.op === 'create' ? op.object : stored))
+    return { ...forbidden('its pod is gone'), reason: 'Conflict' };
 
   if (op.op === 'create') {
     const { object } = op,
       problem = invalidity(key, object, null);
     if (problem !== null) return problem;
-    if (resource === resources.leases && hasLostPod(state, key, object))
-      return { ...forbidden('its pod is gone'), reason: 'Conflict' };
     if (!applies.owns(object, writer)) return forbidden('it is not its own');
     if (
       !hasPlainMetadata(applies.hasOwners ? withoutAt(object, 'metadata.ownerReferences') : object) ||
@@ -254,9 +254,9 @@ function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
   return podsOnNode(state, node).find(({ metadata }) => fenceLeaseKey(metadata.uid) === key);
 }
 
-/** A pod may be deleted while its node asks for its lease. */
-function hasLostPod(state: State, key: ObjectKey, { metadata }: KubeObject): boolean {
-  const name = metadata.annotations?.[fencedPodAnnotation];
+/** A pod may be deleted while its node asks for its lease, or renews it. */
+function hasLostPod(state: State, key: ObjectKey, lease: KubeObject | null): boolean {
+  const name = lease?.metadata.annotations?.[fencedPodAnnotation];
   if (name === undefined) return false;
   const pod = get(state, `${resources.pods}/${name}` as ObjectKey);
   return pod === null || fenceLeaseKey(pod.metadata.uid) !== key;
