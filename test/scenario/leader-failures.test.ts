@@ -125,7 +125,8 @@ test('status, the dashboard and watches lose one line, row or stream', () => {
             ...text
               .trim()
               .split('\n')
-              .map((line) => JSON.parse(line).type),
+              .map((line) => JSON.parse(line))
+              .map(({ type, object }) => object.code ?? type),
           ),
       },
     );
@@ -143,7 +144,7 @@ test('status, the dashboard and watches lose one line, row or stream', () => {
   );
   for (const name of ['bad', 'good']) accepted(c.call(c.at, 'POST', configMapsPath, configMap(name)), 201);
   c.pass(1_000);
-  assert.equal(bad, ['ERROR', 'ended']);
+  assert.equal(bad, [410, 'ended'], 'a client that resumed could skip the rest of that revision');
   assert.equal(good, ['ADDED']);
   accepted(c.call(c.at, 'DELETE', `${configMapsPath}/bad`), 200);
 

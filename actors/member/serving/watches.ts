@@ -157,8 +157,9 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
   const encode = (watch: WatchRequest, change: Change): string | undefined =>
     attempt(core, unitOf(change), () => watch.encode(change, core.ports.clock.wallMs()));
 
-  function abort({ members }: Group): void {
-    for (const id of [...members]) finish(id, internalErrorLine);
+  /** The client may have a part of this revision, so it must list again instead of resuming. */
+  function abort({ members, watch }: Group): void {
+    for (const id of [...members]) finish(id, expiredLine(watch.from, core.state));
   }
 
   function flush(): void {

@@ -42,6 +42,7 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
   });
   const task = (action: string, more: object): Call =>
     post(tasks, { action, claim: `${namespace}/${anyClaim()}`, ...more });
+  const restore = (inPlace: boolean): Call => task('restore', { repository, snapshot, template: template(), inPlace });
   const labels = { app: 'db' };
   const set = {
     replicas: 2,
@@ -86,14 +87,15 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
       );
     }
 
-    attempt(post('/apis/storage.k8s.io/v1/storageclasses', kind), () =>
-      attempt(post(path('statefulsets', 'apps/v1'), { metadata: { name: 'db' }, spec: set }), takeScheduledBackup),
-    );
+    const createSet = (): void =>
+      attempt(post(path('statefulsets', 'apps/v1'), { metadata: { name: 'db' }, spec: set }), takeScheduledBackup);
+    // The set's pod may find its claim in the middle of a restore.
+    attempt(post('/apis/storage.k8s.io/v1/storageclasses', kind), () => attempt(restore(false), createSet));
     repeat(2_000, 10_000, () =>
       pick(random, [
         () => task('backup', { repository, pauseMsMax: 1_000 }),
         () => task('backup', { repository, pauseMsMax: 1_000 }),
-        () => task('restore', { repository, snapshot, template: template(), inPlace: random.chance(1, 2) }),
+        () => restore(random.chance(1, 2)),
         () => task('move', { className: pick(random, ['replicated', namespace]) }),
         () => patch(path('statefulsets/db', 'apps/v1'), { spec: { replicas: random.between(2, 3) } }),
         () => remove(path(`pods/db-${random.below(3)}`)),
