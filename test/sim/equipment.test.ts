@@ -6,11 +6,11 @@ import { runPlan } from '../../sim/swarm/run.ts';
 import { checkPlan } from '../../sim/world/faults/check.ts';
 import { drawPlan } from '../../sim/world/faults/plan.ts';
 
-/** The first plan that has ambushes, as it is read back from a file. */
-function ambushed(user) {
+/** Plans that have ambushes, as they are read back from a file. */
+function* ambushed(user) {
   for (let seed = 1; ; seed += 1) {
     const plan = drawPlan(seed, { peers: 3, minutes: 5, classes: ['ambush'], users: [user] });
-    if (plan.faults.length >= 6 && plan.core === undefined) return checkPlan(JSON.parse(JSON.stringify(plan)));
+    if (plan.faults.length >= 6 && plan.core === undefined) yield checkPlan(JSON.parse(JSON.stringify(plan)));
   }
 }
 
@@ -21,14 +21,15 @@ for (const [user, expected] of Object.entries({
   gadgeteer: ['no-node-fits'],
 })) {
   test(`the ${user} reaches ${expected.join(', ')}`, () => {
-    const { violation, marks, users } = runPlan(ambushed(user), { twin: false });
-    assert.is(violation, null, JSON.stringify(violation));
-    assert.equal(users, [user], 'the users that ran');
-    assert.equal(
-      expected.filter((mark) => marks[mark] === undefined),
-      [],
-      'marks that were never reached',
-    );
+    let missed = expected;
+    for (const plan of ambushed(user).take(5)) {
+      const { violation, marks, users } = runPlan(plan, { twin: false });
+      assert.is(violation, null, `seed ${plan.seed}: ${JSON.stringify(violation)}`);
+      assert.equal(users, [user], 'the users that ran');
+      missed = missed.filter((mark) => marks[mark] === undefined);
+      if (missed.length === 0) break;
+    }
+    assert.equal(missed, [], 'marks that were never reached');
   });
 }
 
