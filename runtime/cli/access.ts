@@ -93,7 +93,9 @@ const isLocal = ({ cluster }: ClusterEntry): boolean => isLoopback(URL.parse(clu
 /** As `shoal add` names them: `shoal` for the best address, and `shoal/NODE` for each. Only public fields are copied. */
 function clustersOf(flags: GrantFlags): ClusterEntry[] {
   const { config } = chooseContext(flags);
-  const all = endpointOf(flags).contexts.map((context): ClusterEntry => {
+  // A peer rewrites its kubeconfig when a member joins, perhaps between these two readings of it.
+  const known = endpointOf(flags).contexts.filter((context) => config.contexts.some(({ name }) => name === context));
+  const all = known.map((context): ClusterEntry => {
     const { cluster } = config.context(context),
       ca = pemOf(cluster, 'certificate-authority');
     // Every member's certificate has the name `kubernetes`.
