@@ -30,6 +30,8 @@ test('it is installed on every node, updated, and removed without its Ingresses'
       assert.is(await obstacleOf(client), null);
       const pods = (await client.list({ apiVersion: 'v1', kind: 'Pod' })).items;
       assert.is(pods.filter(({ spec }) => spec.containers[0].image === image).length, 2);
+      const env = Object.fromEntries(pods[0].spec.containers[0].env.map(({ name, value }) => [name, value]));
+      assert.equal([env.HTTP2_READ_IDLE_TIMEOUT_SECONDS, env.HTTP2_PING_TIMEOUT_SECONDS], ['3', '3']);
     }
     assert.is((await addressesOf(client)).length, 2);
     assert.is((await client.create(ingress)).spec.ingressClassName, 'traefik');
