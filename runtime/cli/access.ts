@@ -12,7 +12,7 @@ import { grantAccess, listAccess, revokeAccess, userNameOf } from '../admin/acce
 import type { Grant } from '../admin/access.ts';
 import { chooseContext } from '../client/kubeconfig-choice.ts';
 import { pemOf } from '../client/kubeconfig-files.ts';
-import { endpointOf } from '../client/kubeconfig.ts';
+import { endpointOf, peersOf } from '../client/kubeconfig.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { createHttpTransport } from '../client/transport.ts';
 import { WrongCall } from './arguments.ts';
@@ -92,17 +92,15 @@ const isLocal = ({ cluster }: ClusterEntry): boolean => isLoopback(URL.parse(clu
 
 /** As `shoal add` names them: `shoal` for the best address, and `shoal/NODE` for each. Only public fields are copied. */
 function clustersOf(flags: GrantFlags): ClusterEntry[] {
-  const { config } = chooseContext(flags);
-  // A peer rewrites its kubeconfig when a member joins, perhaps between these two readings of it.
-  const known = endpointOf(flags).contexts.filter((context) => config.contexts.some(({ name }) => name === context));
-  const all = known.map((context): ClusterEntry => {
-    const { cluster } = config.context(context),
+  const { config, context: chosen } = chooseContext(flags);
+  const all = [chosen, ...peersOf(config, chosen)].map(({ name }): ClusterEntry => {
+    const { cluster } = config.context(name),
       ca = pemOf(cluster, 'certificate-authority');
     // Every member's certificate has the name `kubernetes`.
     const tlsName =
       flags.apiServer !== undefined && ca !== undefined ? 'kubernetes' : textAt(cluster.fields, 'tls-server-name');
     return {
-      name: `shoal/${context.split('/').at(-1)}`,
+      name: `shoal/${name.split('/').at(-1)}`,
       cluster: {
         server: flags.apiServer ?? textAt(cluster.fields, 'server'),
         ...(ca !== undefined && { 'certificate-authority-data': ca.toString('base64') }),

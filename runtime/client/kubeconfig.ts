@@ -11,7 +11,7 @@ import type { ExecPlugin } from './exec-plugin.ts';
 import { chooseContext, isShoalContext } from './kubeconfig-choice.ts';
 import type { KubeconfigFlags } from './kubeconfig-choice.ts';
 import { isShoalAuthority, pemOf, readKubeconfig } from './kubeconfig-files.ts';
-import type { Context, Entry } from './kubeconfig-files.ts';
+import type { Context, Entry, MergedKubeconfig } from './kubeconfig-files.ts';
 
 export interface Endpoint {
   /** The first is tried first. */
@@ -48,7 +48,7 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   if (!/^https?:\/\//.test(server)) {
     throw new Error(`${context.cluster.path}: the server of "${context.name}" must be an http or https URL`);
   }
-  const peers = config.contexts.filter((other) => other !== context && isSameCluster(context, other));
+  const peers = peersOf(config, context);
   const isPinned = flags.context !== undefined || flags.server !== undefined;
   const plugin = createExecPlugin();
   // Shoal's commands reach their own clusters directly.
@@ -63,6 +63,10 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
     rejected: plugin.forget,
   };
 }
+
+/** The contexts of the cluster's other peers. */
+export const peersOf = (config: MergedKubeconfig, context: Context): Context[] =>
+  config.contexts.filter((other) => other !== context && isSameCluster(context, other));
 
 /** As for kubectl, a bare `host:port` means HTTPS if the context has TLS settings. */
 function serverOf({ cluster, user }: Context): string {

@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, extname, join, resolve } from 'node:path';
+import { accountUser } from '../../cluster/api/access/authenticate.ts';
 import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { shellWord } from '../../cluster/shell-word.ts';
 import { BadInput } from '../world/artefact.ts';
@@ -132,9 +133,8 @@ export async function runOperatorTest(file: string, command: readonly string[], 
 }
 
 function userOf(account: string): UserInfo {
-  const [name, namespace = 'default'] = account.split('/').reverse();
-  const groups = ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'];
-  return { name: `system:serviceaccount:${namespace}:${name}`, groups };
+  const [name = '', namespace = 'default'] = account.split('/').reverse();
+  return accountUser(namespace, { name });
 }
 
 /** Removes the files of an earlier test, and no others. */

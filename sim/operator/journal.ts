@@ -49,11 +49,12 @@ export function createJournal(cluster: Cluster, run: Run, ignore: readonly strin
           pathText(path),
         );
 
+  const ofObjects = ignore.map((rule) => rule.replace(/:.*/, ''));
+
   /** A change of only times counts as ignored if a rule names any field of the object. */
   function isIgnored(change: Change): boolean {
     if (change.type !== 'MODIFIED' || beginsDeletion(change)) return false;
     const fields = changedFields(change);
-    const ofObjects = ignore.map((rule) => rule.replace(/:.*/, ''));
     return fields.length === 0
       ? matchesRule(ofObjects, change.object)
       : fields.every((field) => matchesRule(ignore, change.object, field));

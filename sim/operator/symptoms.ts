@@ -75,6 +75,7 @@ export function stuck({ stage }: Place, step: string, reason: string, silentMs: 
 
 /** A pod that is refused or can't start leaves only an Event. */
 export function withWarnings(symptom: Symptom, state: State): Symptom {
+  if (symptom.type !== 'stuck') return symptom;
   const warnings = list(state, resources.events)
     .filter((event) => textAt(event, 'type') === 'Warning')
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion))
@@ -83,7 +84,7 @@ export function withWarnings(symptom: Symptom, state: State): Symptom {
       (event) =>
         `- ${textAt(event, 'involvedObject.kind')} ${textAt(event, 'involvedObject.name')}: ${textAt(event, 'message')}`,
     );
-  if (symptom.type !== 'stuck' || warnings.length === 0) return symptom;
+  if (warnings.length === 0) return symptom;
   return { ...symptom, details: [...symptom.details, "The cluster's last warnings:", ...warnings.map(printable)] };
 }
 

@@ -18,8 +18,9 @@ export function withLoopback(
   // Each port ignores the other's ids.
   return {
     call(id, request) {
-      if (portFor(request) === real) waiting.add(id);
-      portFor(request).call(id, request);
+      const port = portFor(request);
+      if (port === real) waiting.add(id);
+      port.call(id, request);
     },
     stream: (id, request, credit) => portFor(request).stream(id, request, credit),
     grant(id, bytes) {

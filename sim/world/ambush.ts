@@ -10,7 +10,7 @@ import type { World } from './world.ts';
 const delayMsMax = 300;
 const lengthMsMax = 30_000;
 
-/** `begin` starts the fault, and returns the function that ends it. So does this. */
+/** Returns a function that ends the fault, or the wait for it. `begin` starts the fault and returns its undo function. */
 export function lieInWait(
   world: World,
   { afterSteps = 0, ...fault }: FaultOf<'crash' | 'power' | 'partition'>,

@@ -2,6 +2,7 @@
 
 import type { HostEvent, HostPorts } from '../../cluster/ports/host.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
+import type { Random } from '../../cluster/random.ts';
 import type { FaultPlan } from './faults/plan.ts';
 import type { Machine } from './machine.ts';
 import { createSimCsi } from './ports/csi.ts';
@@ -32,7 +33,7 @@ export function createEquipment(
   givenCsi?: SimCsi,
 ): Equipment {
   const installed = plan.setup?.equipment ?? [];
-  const randomOf = (salt: number) => createRandom(hash32(plan.seed, 0x6571, salt));
+  const randomOf = (salt: number): Random => createRandom(hash32(plan.seed, 0x6571, salt));
   const csi = givenCsi ?? (installed.includes('csi') ? createSimCsi() : undefined);
   const devices = installed.includes('devices') ? createSimDevices() : undefined;
   const images = installed.includes('images') ? createSimImageStore(surroundings, randomOf(1)) : undefined;

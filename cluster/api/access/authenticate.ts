@@ -141,8 +141,8 @@ function boundUser(claims: Claims, state: State, nowWallMs: number): UserInfo | 
 export const accountUserName = (namespace: string, name: string): string =>
   `system:serviceaccount:${namespace}:${name}`;
 
-const accountUser = (namespace: string, { name, uid }: Reference): UserInfo => ({
-  name: accountUserName(namespace, name), uid,
+export const accountUser = (namespace: string, { name, uid }: { name: string; uid?: string }): UserInfo => ({
+  name: accountUserName(namespace, name), ...uid !== undefined && { uid },
   groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'],
 });
 

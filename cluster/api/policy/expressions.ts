@@ -31,6 +31,7 @@ import { utf8Length } from '../../objects/text.ts';
 import type { Wanted } from '../../protocol/call.ts';
 import { compute } from '../../protocol/computations.ts';
 import type { Sliced } from '../../protocol/computations.ts';
+import { accountUser } from '../access/authenticate.ts';
 
 // ── types ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -196,10 +197,7 @@ function withTimes(fields: JsonFields): Value {
 function askOf({ writing: { request, state } }: Admission): Ask {
   return (check) => {
     const [namespace = '', name = ''] = check.serviceAccount.split('/');
-    const user = check.serviceAccount === '' ? request.user : {
-      name: `system:serviceaccount:${namespace}:${name}`,
-      groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'],
-    };
+    const user = check.serviceAccount === '' ? request.user : accountUser(namespace, { name });
     const attributes = check.path === ''
       ? { verb: check.verb, group: check.group, version: '*', resource: check.resource,
         subresource: check.subresource, namespace: check.namespace, name: check.name }

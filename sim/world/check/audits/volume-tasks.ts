@@ -24,7 +24,7 @@ export function auditVolumeTasks({ report, nodes, equipment, isBehind }: AuditCo
   const mounted = new Map<string, string>();
   /** By volume, how many containers have started on it. */
   const starts = new Map<string, number>();
-  /** The volumes that a restore or a move has begun to fill, and whether each holds all that it should by now. */
+  /** The volumes that a restore or a move has filled, and whether each holds all that it should by now. */
   const filled = new Map<string, () => boolean>();
   /** Why a snapshot would not restore to one instant. */
   const flaws = new Map<string, string>();
