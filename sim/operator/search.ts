@@ -65,6 +65,7 @@ export interface SearchResult {
 }
 
 type LoggedRun = Run & { readonly logFile: string };
+type Verdict = Pick<Attempt, 'outcome' | 'finding'>;
 
 /** Two, with different seeds, tell random values from fixed ones. Later runs add to them until their fault strikes. */
 const cleanRunCount = 2;
@@ -83,6 +84,8 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   const controls = new Map<number, Promise<boolean>>();
   /** By signature. Null if it turned out to be usual. */
   const confirmations = new Map<string, Promise<Finding | null>>();
+  /** Faults claim symptoms in the plan's order, so that a finding's fault doesn't depend on which run ends first. */
+  let claims = Promise.resolve();
   let { parallel } = options;
   let baseline: Baseline | null = null,
     settleMs = options.settleMs,
@@ -167,14 +170,27 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     return baseline?.sampleCount(stage) !== before;
   }
 
-  async function attempt(
-    fault: OperatorFault,
-    progress: (doing: string) => void,
-  ): Promise<Pick<Attempt, 'outcome' | 'finding'>> {
+  async function attempt(fault: OperatorFault, progress: (doing: string) => void): Promise<Verdict> {
+    const earlierClaims = claims;
+    const claim = Promise.withResolvers<void>();
+    claims = earlierClaims.then(() => claim.promise);
     let run = await trial(fault),
       runs = 1;
     // A saved plan is worth all its runs, since its bug may depend on timing.
     for (; options.plan !== null && run.symptom === null && runs < options.repeat; runs += 1) run = await trial(fault);
+    if (run.symptom !== null) await earlierClaims;
+    const verdict = judge(fault, run, runs, progress);
+    claim.resolve();
+    return verdict;
+  }
+
+  /** Claims a new symptom for this fault before it first waits. */
+  async function judge(
+    fault: OperatorFault,
+    run: LoggedRun,
+    runs: number,
+    progress: (doing: string) => void,
+  ): Promise<Verdict> {
     const { symptom } = run;
     if (symptom === null) return { outcome: run.struck === null ? 'not-reached' : 'passed' };
     const earlier = findings.find((each) => each.symptom.signature === symptom.signature);

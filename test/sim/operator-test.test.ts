@@ -31,6 +31,14 @@ const simTest = (...args) =>
 const hasPython = spawnSync('python3', ['-c', 'import ssl']).status === 0;
 const withPython = hasPython ? test : test.skip;
 
+/** The example, slow to start after its crash. Other faults expose the same bug, and their runs then end sooner. */
+const slowAfterCrash = `
+import sys, time; sys.path.insert(0, 'examples/operator')
+import kube
+if kube.request('GET', '/api/v1/namespaces/default/secrets/orders'):
+    while time.process_time() < 8: pass
+import buggy`;
+
 withPython("the example's bug is found, and its plan passes once the bug is fixed (needs python3)", async () => {
   const buggy = await simTest(
     '--fail-fast',
@@ -41,12 +49,14 @@ withPython("the example's bug is found, and its plan passes once the bug is fixe
     '--',
     'python3',
     '-B',
-    'examples/operator/buggy.py',
+    '-c',
+    slowAfterCrash,
   );
   assert.is(buggy.status, 1, buggy.err);
   assert.match(
     buggy.out,
     /the operator created Secret orders\.\n {2}It crashed right after that write[^]*- StatefulSet orders is missing/,
+    buggy.out,
   );
   assert.match(readFileSync(join(folder, 'junit.xml'), 'utf8'), /failures="[1-9]"[^]*<failure message="step 1/);
   assert.match(readFileSync(join(folder, 'run-001.log'), 'utf8'), 'POST /api/v1/namespaces/default/secrets');
