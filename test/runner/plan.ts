@@ -31,6 +31,9 @@ const patient = e2e(
   'worker',
 );
 
+/** These serve a simulated cluster to real programs, whose timeouts a low priority would run into. */
+const served = ['test/sim/operator-test.test.ts', 'test/sim/serve.test.ts'];
+
 /** These start first, so that the run doesn't end with one of them alone. */
 const longest = e2e('three-hosts', 'docker', 'machines', 'package', 'dashboard', 'commands');
 
@@ -57,7 +60,7 @@ export function jobsFor(files, user) {
 }
 
 function kindOf(file) {
-  if (/^test\/(sim|scenario)\//.test(file)) return 'simulation';
+  if (/^test\/(sim|scenario)\//.test(file) && !served.includes(file)) return 'simulation';
   if (!file.startsWith('test/e2e/') || patient.includes(file)) return 'light';
   // Isolated files share no engine and no port.
   return canIsolate ? 'cluster' : 'exclusive';
