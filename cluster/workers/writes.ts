@@ -6,7 +6,7 @@
 import { forbiddenLabels } from '../api/admission/noderestriction.ts';
 import { sameContent } from '../canonical.ts';
 import { objectKey, splitKey, uid } from '../ids.ts';
-import type { ObjectKey, ResourceName } from '../ids.ts';
+import type { ResourceName } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { fencingLimits } from '../limits/fencing.ts';
 import type { Op, Refusal } from '../objects/commands.ts';
@@ -38,7 +38,7 @@ import { withRestoredSettings } from '../state/restore.ts';
 import type { State } from '../state/state.ts';
 import { unfinishedTask } from '../state/volume-tasks.ts';
 import { withEarlierEvent } from './events.ts';
-import { runsTask, viewFor } from './own-set.ts';
+import { nodesNamedBy, runsTask, viewFor } from './own-set.ts';
 import { isAddressCheck, isAttachmentReport, isCopyReport, isStorageReport, isTaskProgress } from './shapes.ts';
 import { invalidity } from './validation.ts';
 
@@ -51,6 +51,11 @@ interface Writer {
 interface Rule<T extends KubeObject> {
   /** Whether the object, as stored or as it is to be created, is this worker's to write. */
   owns(object: T, writer: Writer): boolean;
+  /**
+   * Whether the right comes and goes with a pod, while the object stays the same. A worker may write before it hears
+   * that the pod has left, so a missing right is a conflict. This must not depend on what the worker may not see.
+   */
+  followsPod?(object: T, writer: Writer): boolean;
   readonly creates?: true;
   readonly deletes?: true;
   /** A new object may have owners, which `allows` must check. */
@@ -84,6 +89,7 @@ const rules = new Map([
   rule<KubeEvent>(resources.events, { owns: (event, { node }) => event.reportingInstance === node, creates: true }),
   rule<Lease>(resources.leases, {
     owns: (lease, writer) => leasedPod(lease, writer) !== undefined,
+    followsPod: (lease, { node }) => nodesNamedBy(resources.leases, lease).includes(node),
     creates: true,
     fields: ['metadata.annotations', 'spec'],
     allows: allowsLease,
@@ -91,11 +97,13 @@ const rules = new Map([
   rule<PersistentVolume>(storage.volumes, {
     owns: (volume, { node, state }) =>
       (localVolumeOf(volume) ?? recordOf(state, volume.metadata.name)?.attachment)?.node === node,
+    followsPod: () => true,
     fields: ['metadata.annotations', 'metadata.finalizers'],
     allows: allowsVolume,
   }),
   rule<PersistentVolumeClaim>(storage.claims, {
     owns: (claim, writer) => isRestoredBy(claim, writer) || isMountedByDriver(claim, writer),
+    followsPod: () => true,
     allows: allowsClaim,
     fields: ['metadata.annotations', 'status.capacity', 'status.conditions', 'status.allocatedResourceStatuses'],
   }),
@@ -120,6 +128,7 @@ const rules = new Map([
   }),
   rule<VolumeTask>(volumeTasks, {
     owns: (task, { node, state }) => runsTask(task, node, state),
+    followsPod: ({ action }) => action === 'restore',
     fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository'],
     allows: allowsTask,
   }),
@@ -149,14 +158,16 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
         ? applies?.deletes
         : op.op === 'update' && applies?.fields;
   if (applies === undefined || !isOpen) return forbidden('no node may');
-  if (resource === resources.leases && hasLostPod(state, key, op.op === 'create' ? op.object : stored))
-    return { ...forbidden('its pod is gone'), reason: 'Conflict' };
+  const notOwned = (object: KubeObject, hasChanged: boolean): Refusal =>
+    hasChanged || applies.followsPod?.(object, writer) === true
+      ? { ...forbidden('it is no longer its own'), reason: 'Conflict' }
+      : forbidden('it is not its own');
 
   if (op.op === 'create') {
     const { object } = op,
       problem = invalidity(key, object, null);
     if (problem !== null) return problem;
-    if (!applies.owns(object, writer)) return forbidden('it is not its own');
+    if (!applies.owns(object, writer)) return notOwned(object, false);
     if (
       !hasPlainMetadata(applies.hasOwners ? withoutAt(object, 'metadata.ownerReferences') : object) ||
       applies.allows?.(object, null, writer) === false
@@ -171,10 +182,7 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
 
   if (stored === null) return notFound(key);
   const conflict = unexpected(key, stored, op.expect ?? {});
-  if (!applies.owns(stored, writer))
-    return conflict === null
-      ? forbidden('it is not its own')
-      : { ...forbidden('it is no longer its own'), reason: 'Conflict' };
+  if (!applies.owns(stored, writer)) return notOwned(stored, conflict !== null);
   if (conflict !== null) return conflict;
   // A pod never changes its node, nor a lease its pod, and a terminating pod gets no new finalizers.
   // Renewals that overtake each other must not conflict.
@@ -252,14 +260,6 @@ function allowsPod(pod: Pod, old: Pod | null): boolean {
 function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
   const key = keyOf(resources.leases, lease);
   return podsOnNode(state, node).find(({ metadata }) => fenceLeaseKey(metadata.uid) === key);
-}
-
-/** A pod may be deleted while its node asks for its lease, or renews it. */
-function hasLostPod(state: State, key: ObjectKey, lease: KubeObject | null): boolean {
-  const name = lease?.metadata.annotations?.[fencedPodAnnotation];
-  if (name === undefined) return false;
-  const pod = get(state, `${resources.pods}/${name}` as ObjectKey);
-  return pod === null || fenceLeaseKey(pod.metadata.uid) !== key;
 }
 
 /** A lease holds up the failover of its pod and volumes, so it names only the worker's own, and for a bounded time. */

@@ -177,6 +177,19 @@ test("a worker can't cut a finalizer's wait short", () => {
   assert.equal(outcomes, ['Forbidden', 'allowed'], "a local volume's finalizer stays while the volume is in use");
 });
 
+test('a write that a pod entitled it to is a conflict once the pod has left', () => {
+  const leased = newFenceLease(own, { uid: 'lease', nowWallMs: 0 }, { seconds: 10, volumes: [] });
+  for (const [resource, object] of [
+    ['coordination.k8s.io/leases', leased],
+    ['core/persistentvolumeclaims', stored('core/persistentvolumeclaims/default/data')],
+    ['core/persistentvolumes', stored('core/persistentvolumes//data')],
+    ['_shoal/volumetasks', restore],
+  ]) {
+    const key = keyOf(resource, object);
+    assert.is(checkOn(key, object, { op: 'update', object }).reason, 'Conflict', key);
+  }
+});
+
 const [ownPod, ownNode, volume] = ['core/pods/default/own', 'core/nodes//a', '_shoal/replicatedvolumes//data'];
 const annotated = (more) => ({ ...stored(ownNode).metadata.annotations, ...more });
 const lease = (of, terms = { seconds: 10, volumes: [] }) => newFenceLease(of, { uid: 'lease', nowWallMs: 0 }, terms);
@@ -261,13 +274,13 @@ for (const [what, expected, write] of [
   ],
   [
     "the use of a volume that it hasn't mounted",
-    'Forbidden',
+    'Conflict',
     () => update('core/persistentvolumes//other', 'metadata.annotations', { 'shoal.dev/use': '1 1' }),
   ],
   ["a volume's epoch", 'Forbidden', () => update(volume, 'epoch', 2)],
   ["a volume's attachment", 'Forbidden', () => update(volume, 'attachment.node', 'a')],
   ["another node's retired copy", 'Forbidden', () => update(volume, 'retired', [])],
-  ["another node's restore", 'Forbidden', () => update('_shoal/volumetasks//restore-uid-data', 'phase', 'done')],
+  ["another node's restore", 'Conflict', () => update('_shoal/volumetasks//restore-uid-data', 'phase', 'done')],
 ]) {
   test(`${what}: ${expected}`, () => assert.is(write(), expected));
 }
