@@ -24,6 +24,7 @@ import { testDefaults } from './serve.ts';
 
 export interface TestFlags {
   readonly budget: string;
+  readonly isBudgetDefault?: boolean;
   readonly settle: string;
   readonly repeat: number;
   readonly ignore: readonly string[];
@@ -105,7 +106,7 @@ export async function runOperatorTest(file: string, command: readonly string[], 
     },
     {
       budgetMs,
-      triesCritical: flags.budget === testDefaults.budget,
+      triesCritical: flags.isBudgetDefault === true,
       // All runs would call the one operator that has the webhooks' port.
       parallel: hasWebhooks ? 1 : flags.parallel,
       waivers: flags.waive,

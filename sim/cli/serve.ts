@@ -2,6 +2,7 @@
 
 import { delimiter } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { nameError } from '../../cluster/objects/names.ts';
 import { BadInput } from '../world/artefact.ts';
 import { integer } from './options.ts';
 
@@ -107,7 +108,7 @@ function testCommand(): Command {
         .default([], 'none'),
     )
     .option('--parallel <n>', 'runs at a time', integer(1, 32), testDefaults.parallel)
-    .option('--service-account <namespace/name>', "give the operator only this account's rights")
+    .option('--service-account <namespace/name>', "give the operator only this account's rights", serviceAccount)
     .option(
       '--webhook-port <n>',
       "where the operator serves the scenario's webhooks",
@@ -117,11 +118,20 @@ function testCommand(): Command {
     .option('--real-time', "never skip simulated time, so that the cluster's clock agrees with the operator's")
     .option('--out <dir>', 'the folder for plans, logs and junit.xml (default: SCENARIO-results)')
     .option('--junit <file>', 'write the JUnit XML here instead')
-    .action(async (_scenario, _command, flags, { args }: Command) => {
-      const { file, command } = splitAtDashes(args);
+    .action(async (_scenario, _command, flags, parsed: Command) => {
+      const { file, command } = splitAtDashes(parsed.args);
+      const isBudgetDefault = parsed.getOptionValueSource('budget') === 'default';
       if (file === undefined) throw new BadInput('name a scenario before "--": sim test scenario.yaml -- ./operator');
-      process.exit(await (await import('./operator-test.ts')).runOperatorTest(file, command, flags));
+      process.exit(
+        await (await import('./operator-test.ts')).runOperatorTest(file, command, { ...flags, isBudgetDefault }),
+      );
     });
+}
+
+function serviceAccount(text: string): string {
+  const [, namespace = 'default', name = ''] = /^(?:(.*)\/)?(.*)$/.exec(text) ?? [];
+  if ((nameError(namespace, 'label') ?? nameError(name, 'subdomain')) === null) return text;
+  throw new InvalidArgumentError('Expected NAMESPACE/NAME in lower case, such as shop/operator.');
 }
 
 function waiver(text: string, earlier: readonly string[]): string[] {
