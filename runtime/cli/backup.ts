@@ -44,6 +44,7 @@ export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
 export type VerifyFlags = SourceFlags;
 
 const volumesNote = 'The contents of volumes are not included. See "Volumes" in docs/operating/backup.md.';
+const repositoryHint = "--repository URL or $RESTIC_REPOSITORY; `shoal backup schedule` shows the cluster's";
 
 export async function save(file: string, flags: SaveFlags): Promise<void> {
   const { volumes, repository, claim, maxPause, repositoryPasswordFile } = flags;
@@ -108,13 +109,13 @@ export function withSource<Flags extends VerifyFlags>(file: string | undefined, 
   if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
   if (file !== undefined) return flags;
   const repository = flags.repository ?? process.env['RESTIC_REPOSITORY'];
-  if (!repository) throw new WrongCall('name a backup file, or a repository with --repository');
+  if (!repository) throw new WrongCall(`name a backup file, or a repository with ${repositoryHint}`);
   return { ...flags, repository };
 }
 
 export async function listStored(flags: KeyFlags & RepositoryFlags): Promise<void> {
   const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
-  if (!location) throw new WrongCall('name a repository with --repository or $RESTIC_REPOSITORY');
+  if (!location) throw new WrongCall(`name a repository with ${repositoryHint}`);
   const backups = await listBackups(repositoryAt(location, null, flags, await readKeyFile(flags.keyFile)));
   const rows = backups
     .filter(({ state }) => state !== null)

@@ -31,6 +31,8 @@ test('a wrong call ends with 2, and one line says why', async () => {
     ['dev --peers 0', /Expected a number from 1 to 20\.$/],
     ['dev --api-port 65534', /leaves no ports for 3 peers$/],
     ['token create --ttl soon', /Expected a duration, such as 30m/],
+    ['backup list --key-file key --repository=', /--repository URL.*`shoal backup schedule` shows/],
+    ['backup verify --key-file key --repository=', /--repository URL.*`shoal backup schedule` shows/],
     ['strat', /^shoal: unknown command 'strat' \(Did you mean start\?\) \(shoal --help/],
   ];
   const outcomes = await Promise.all(calls.map(([words]) => {
