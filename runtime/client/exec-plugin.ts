@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { isMissingProgram } from '../host/missing-program.ts';
 import type { Entry } from './kubeconfig-files.ts';
 
 export interface PluginCredentials {
@@ -53,23 +54,19 @@ function run({ name, path, fields }: Entry, cluster: object): unknown {
   const interactive = mode !== 'Never' && process.stdin.isTTY === true;
   if (mode === 'Always' && !interactive) throw failure('needs a terminal');
   const spec = { interactive, ...(at(exec, 'provideClusterInfo') === true ? { cluster } : {}) };
+  const env = {
+    ...process.env,
+    ...Object.fromEntries(listAt(exec, 'env').map((entry) => [textAt(entry, 'name'), textAt(entry, 'value')])),
+    KUBERNETES_EXEC_INFO: JSON.stringify({ kind: 'ExecCredential', apiVersion: textAt(exec, 'apiVersion'), spec }),
+  };
   const { error, status, signal, stdout } = spawnSync(
     command.includes('/') ? resolve(dirname(path), command) : command,
     listAt(exec, 'args').map(String),
-    {
-      stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
-      encoding: 'utf8',
-      timeout: timeoutMs,
-      env: {
-        ...process.env,
-        ...Object.fromEntries(listAt(exec, 'env').map((entry) => [textAt(entry, 'name'), textAt(entry, 'value')])),
-        KUBERNETES_EXEC_INFO: JSON.stringify({ kind: 'ExecCredential', apiVersion: textAt(exec, 'apiVersion'), spec }),
-      },
-    },
+    { stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'], encoding: 'utf8', timeout: timeoutMs, env },
   );
   if (error !== undefined) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw failure(code === 'ENOENT' ? `is not installed. ${textAt(exec, 'installHint')}`.trim() : `failed (${code})`);
+    if (isMissingProgram(error, env)) throw failure(`is not installed. ${textAt(exec, 'installHint')}`.trim());
+    throw failure(`failed (${(error as NodeJS.ErrnoException).code})`);
   }
   if (status !== 0) throw failure(`failed with ${signal ?? `exit code ${status}`}`);
   const printed = at(parsed(stdout), 'status');

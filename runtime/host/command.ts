@@ -2,9 +2,9 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
 import { launch, launchNow, toolEnvironment } from './launcher.ts';
+import { isAbsentFromPath } from './missing-program.ts';
 
 export interface ToolResult {
   readonly ok: boolean;
@@ -57,11 +57,7 @@ export function succeeds(program: string, args: readonly string[]): boolean {
 
 /** Starts no process. */
 export function hasProgram(name: string): boolean {
-  return (
-    toolEnvironment()
-      ['PATH']?.split(':')
-      .some((directory) => existsSync(join(directory, name))) === true
-  );
+  return !isAbsentFromPath(name, toolEnvironment());
 }
 
 export function isLinuxRoot(): boolean {

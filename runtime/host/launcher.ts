@@ -8,6 +8,7 @@ import type { ChildProcessByStdio } from 'node:child_process';
 import type { Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
+import { isAbsentFromPath } from './missing-program.ts';
 
 export interface Finished {
   readonly code: number;
@@ -61,7 +62,11 @@ export async function launchNow(
   if (idle?.environment !== environment) setIdle(null);
   const shell = idle?.shell ?? startShell();
   idle = null;
-  return exchange(shell, request, timeoutMs, () => setIdle({ shell, environment }));
+  const result = await exchange(shell, request, timeoutMs, () => setIdle({ shell, environment }));
+  const [program = ''] = command;
+  // Shells answer with 126 or 127 when they can't start a program.
+  const isMissing = [126, 127].includes(result.code) && isAbsentFromPath(program, toolEnvironment());
+  return isMissing ? { code: 127, stdout: '', stderr: `${program}: not found` } : result;
 }
 
 /** At most one shell waits for work. The one it replaces exits at the end of its input. */

@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream/promises';
+import { isMissingProgram } from './missing-program.ts';
 
 export interface ProgramOptions {
   readonly input?: AsyncIterable<string | Uint8Array> | readonly string[];
@@ -40,7 +41,7 @@ export async function runProgram(
   signal?.throwIfAborted();
   const child = spawn(program, args, { env, cwd, detached: graceMs !== undefined });
   await once(child, 'spawn').catch((error: NodeJS.ErrnoException) => {
-    throw error.code === 'ENOENT' ? new MissingProgram(`${program} is not installed`) : error;
+    throw isMissingProgram(error, env) ? new MissingProgram(`${program} is not installed`) : error;
   });
   let output = '',
     errors = '',

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcessByStdio, StdioOptions } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
+import { isMissingProgram } from '../../runtime/host/missing-program.ts';
 import { send } from '../../runtime/host/proc.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ProgramSpec } from '../scenario/load.ts';
@@ -53,9 +54,9 @@ export function startProgram(spec: ProgramSpec, kubeconfig: string, onOutput?: (
   return {
     kill,
     exited: new Promise((resolve, reject) => {
-      child.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-        const reason = { ENOENT: 'no such program', EACCES: 'it is not executable' }[code ?? ''] ?? message;
-        reject(new BadInput(`cannot start ${file}: ${reason}`));
+      child.on('error', (error: NodeJS.ErrnoException) => {
+        const reason = error.code === 'EACCES' ? 'it is not executable' : error.message;
+        reject(new BadInput(`cannot start ${file}: ${isMissingProgram(error, env) ? 'no such program' : reason}`));
       });
       child.on('exit', (code, signal) => {
         kill();

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { limits } from '../../../cluster/limits.ts';
 import { runTool } from '../../host/command.ts';
+import { isMissingProgram } from '../../host/missing-program.ts';
 import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
@@ -117,7 +118,7 @@ function runCtr(
   const failure = once(child, 'close').then(
     async ([code]) => (code === 0 ? null : (await complaint).trim() || 'ctr was stopped'),
     (error: NodeJS.ErrnoException) =>
-      error.code === 'ENOENT' ? "add the directory of its tool ctr to the peer's PATH" : error.message,
+      isMissingProgram(error) ? "add the directory of its tool ctr to the peer's PATH" : error.message,
   );
   return { child, failure };
 }
