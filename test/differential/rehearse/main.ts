@@ -1,6 +1,6 @@
 // Rehearses generated clusters, then causes each one's failure on a real Kubernetes with fake nodes, and compares.
-// The real outcome is judged here, from pods alone. Exits with 1 on a false "survives", on a fix that does harm, on false alarms in over 5 % of
-// the cases, or with `times` on an outage time that is off by over 10 %. Use a throwaway cluster without nodes.
+// The real outcome is judged here, from pods alone. Exits with 1 for the reasons in verdict.ts.
+// Use a throwaway cluster without nodes.
 //
 //     npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]
 //
@@ -16,6 +16,7 @@ import { rehearse } from '../../../sim/index.ts';
 import { connect } from '../client.ts';
 import { generateCase, timedCases } from './cases.ts';
 import { patch, startKubelets } from './kubelets.ts';
+import { failuresOf } from './verdict.ts';
 
 const [kubeconfig, amount = '40', firstSeed = '1'] = process.argv.slice(2);
 if (kubeconfig === undefined || !/^(times|\d+)$/.test(amount) || !/^\d+$/.test(firstSeed)) {
@@ -300,8 +301,6 @@ console.log(
     .map(([name, count]) => `${name}: ${count}`)
     .join(', '),
 );
-process.exit(
-  totals.falseSurvives + totals.harmfulFixes === 0 && totals.falseAlarms <= totals.cases / 20 && totals.wrongTimes === 0
-    ? 0
-    : 1,
-);
+const failures = failuresOf(totals, cases);
+for (const failure of failures) console.error(`FAILED: ${failure}`);
+process.exit(failures.length === 0 ? 0 : 1);
