@@ -6,6 +6,9 @@ export const workerLimits = {
   /** Members that a worker is told of, voters first. */
   membersKnownMax: 64,
 
+  /** For this many revisions after a worker has lost a right, using it counts as a race and not as an offence. */
+  staleRevisionsMax: 1_000,
+
   heartbeatMs: 2_000,
   /** A longer reason for not being ready is cut, so that the reasons of all workers fit one frame. */
   reasonLengthMax: 300,

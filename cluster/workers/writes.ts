@@ -5,10 +5,11 @@
 
 import { forbiddenLabels } from '../api/admission/noderestriction.ts';
 import { sameContent } from '../canonical.ts';
-import { objectKey, splitKey, uid } from '../ids.ts';
+import { objectKey, revision, splitKey, uid } from '../ids.ts';
 import type { ResourceName } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { fencingLimits } from '../limits/fencing.ts';
+import { workerLimits } from '../limits/workers.ts';
 import type { Op, Refusal } from '../objects/commands.ts';
 import { csiResources, csiVolumeOf } from '../objects/csi.ts';
 import { fencedPodAnnotation, fenceLeaseKey, leasedVolumesOf } from '../objects/fencing.ts';
@@ -35,6 +36,7 @@ import { get, list, podsOnNode } from '../state/query.ts';
 import { alreadyExists, notFound, unexpected } from '../state/refusals.ts';
 import { recordOf } from '../state/replicated-volumes.ts';
 import { withRestoredSettings } from '../state/restore.ts';
+import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
 import { unfinishedTask } from '../state/volume-tasks.ts';
 import { withEarlierEvent } from './events.ts';
@@ -52,10 +54,10 @@ interface Rule<T extends KubeObject> {
   /** Whether the object, as stored or as it is to be created, is this worker's to write. */
   owns(object: T, writer: Writer): boolean;
   /**
-   * Whether the right comes and goes with a pod, while the object stays the same. A worker may write before it hears
-   * that the pod has left, so a missing right is a conflict. This must not depend on what the worker may not see.
+   * Whether the right may have ended with a pod, while the object stayed the same. A worker may write before it hears
+   * of that, so it gets a conflict. This must not depend on what the worker may not see.
    */
-  followsPod?(object: T, writer: Writer): boolean;
+  mayHaveOwned?(object: T, writer: Writer): boolean;
   readonly creates?: true;
   readonly deletes?: true;
   /** A new object may have owners, which `allows` must check. */
@@ -89,7 +91,7 @@ const rules = new Map([
   rule<KubeEvent>(resources.events, { owns: (event, { node }) => event.reportingInstance === node, creates: true }),
   rule<Lease>(resources.leases, {
     owns: (lease, writer) => leasedPod(lease, writer) !== undefined,
-    followsPod: (lease, { node }) => nodesNamedBy(resources.leases, lease).includes(node),
+    mayHaveOwned: (lease, { node }) => nodesNamedBy(resources.leases, lease).includes(node),
     creates: true,
     fields: ['metadata.annotations', 'spec'],
     allows: allowsLease,
@@ -97,13 +99,13 @@ const rules = new Map([
   rule<PersistentVolume>(storage.volumes, {
     owns: (volume, { node, state }) =>
       (localVolumeOf(volume) ?? recordOf(state, volume.metadata.name)?.attachment)?.node === node,
-    followsPod: () => true,
+    mayHaveOwned: (_, writer) => hasLostWork(writer),
     fields: ['metadata.annotations', 'metadata.finalizers'],
     allows: allowsVolume,
   }),
   rule<PersistentVolumeClaim>(storage.claims, {
     owns: (claim, writer) => isRestoredBy(claim, writer) || isMountedByDriver(claim, writer),
-    followsPod: () => true,
+    mayHaveOwned: (_, writer) => hasLostWork(writer),
     allows: allowsClaim,
     fields: ['metadata.annotations', 'status.capacity', 'status.conditions', 'status.allocatedResourceStatuses'],
   }),
@@ -128,7 +130,7 @@ const rules = new Map([
   }),
   rule<VolumeTask>(volumeTasks, {
     owns: (task, { node, state }) => runsTask(task, node, state),
-    followsPod: ({ action }) => action === 'restore',
+    mayHaveOwned: ({ action }, writer) => action === 'restore' && hasLostWork(writer),
     fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository'],
     allows: allowsTask,
   }),
@@ -159,7 +161,7 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
         : op.op === 'update' && applies?.fields;
   if (applies === undefined || !isOpen) return forbidden('no node may');
   const notOwned = (object: KubeObject, hasChanged: boolean): Refusal =>
-    hasChanged || applies.followsPod?.(object, writer) === true
+    hasChanged || applies.mayHaveOwned?.(object, writer) === true
       ? { ...forbidden('it is no longer its own'), reason: 'Conflict' }
       : forbidden('it is not its own');
 
@@ -260,6 +262,15 @@ function allowsPod(pod: Pod, old: Pod | null): boolean {
 function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
   const key = keyOf(resources.leases, lease);
   return podsOnNode(state, node).find(({ metadata }) => fenceLeaseKey(metadata.uid) === key);
+}
+
+/** Whether a pod or a replicated volume has lately left the worker. */
+function hasLostWork({ state, node }: Writer): boolean {
+  const isOnNode = (object: Partial<Pod & VolumeRecord> | null): boolean =>
+    (object?.spec?.nodeName ?? object?.attachment?.node) === node;
+  return contentsOf(state)
+    .changes.after(revision(Math.max(0, state.revision - workerLimits.staleRevisionsMax)))
+    .some(({ type, object, previous }) => isOnNode(previous) && (type === 'DELETED' || !isOnNode(object)));
 }
 
 /** A lease holds up the failover of its pod and volumes, so it names only the worker's own, and for a bounded time. */

@@ -114,11 +114,11 @@ test("a worker may write only its own CSINode, and only the status of its own po
     );
   assert.equal(
     verdicts('core/persistentvolumeclaims', claim, { status: { ...claim.status, capacity: { storage: '2Gi' } } }),
-    ['allowed', 'Conflict'],
+    ['allowed', 'Forbidden'],
   );
   assert.equal(verdicts('core/persistentvolumeclaims', claim, { status: { ...claim.status, phase: 'Lost' } }), [
     'Forbidden',
-    'Conflict',
+    'Forbidden',
   ]);
   assert.equal(verdicts('storage.k8s.io/csinodes', csiNode, { spec: { drivers: [] } }), ['allowed', 'Forbidden']);
   assert.equal(

@@ -177,17 +177,30 @@ test("a worker can't cut a finalizer's wait short", () => {
   assert.equal(outcomes, ['Forbidden', 'allowed'], "a local volume's finalizer stays while the volume is in use");
 });
 
-test('a write that a pod entitled it to is a conflict once the pod has left', () => {
-  const leased = newFenceLease(own, { uid: 'lease', nowWallMs: 0 }, { seconds: 10, volumes: [] });
-  for (const [resource, object] of [
-    ['coordination.k8s.io/leases', leased],
-    ['core/persistentvolumeclaims', stored('core/persistentvolumeclaims/default/data')],
-    ['core/persistentvolumes', stored('core/persistentvolumes//data')],
-    ['_shoal/volumetasks', restore],
+test('a write that a pod entitled it to is a conflict soon after the pod has left, and forbidden otherwise', () => {
+  const reasonAfter = (change, revision, key, object = stored(key)) => {
+    const other = { ...emptyContents('10.96.0.0/16'), revision };
+    other.changes = other.changes.with([{ ...change, revision: 8 }]);
+    place(other, key, object);
+    return checkWrite(other, stored('_shoal/workers//a'), { op: 'update', key, object }).reason;
+  };
+  const deletion = (object) => ({ type: 'DELETED', object, previous: object });
+  const move = { type: 'MODIFIED', object: record, previous: withAt(record, 'attachment.node', 'a') };
+  for (const key of [
+    'core/persistentvolumeclaims/default/data',
+    'core/persistentvolumes//data',
+    keyOf('_shoal/volumetasks', restore),
   ]) {
-    const key = keyOf(resource, object);
-    assert.is(checkOn(key, object, { op: 'update', object }).reason, 'Conflict', key);
+    const reasons = [
+      reasonAfter(deletion(own), 9, key),
+      reasonAfter(move, 9, key),
+      reasonAfter(deletion(own), 2_000, key),
+      reasonAfter(deletion(stored('core/pods/default/foreign')), 9, key),
+    ];
+    assert.equal(reasons, ['Conflict', 'Conflict', 'Forbidden', 'Forbidden'], key);
   }
+  const leased = newFenceLease(own, { uid: 'lease', nowWallMs: 0 }, { seconds: 10, volumes: [] });
+  assert.is(reasonAfter(deletion(own), 9, keyOf('coordination.k8s.io/leases', leased), leased), 'Conflict');
 });
 
 const [ownPod, ownNode, volume] = ['core/pods/default/own', 'core/nodes//a', '_shoal/replicatedvolumes//data'];
@@ -274,13 +287,13 @@ for (const [what, expected, write] of [
   ],
   [
     "the use of a volume that it hasn't mounted",
-    'Conflict',
+    'Forbidden',
     () => update('core/persistentvolumes//other', 'metadata.annotations', { 'shoal.dev/use': '1 1' }),
   ],
   ["a volume's epoch", 'Forbidden', () => update(volume, 'epoch', 2)],
   ["a volume's attachment", 'Forbidden', () => update(volume, 'attachment.node', 'a')],
   ["another node's retired copy", 'Forbidden', () => update(volume, 'retired', [])],
-  ["another node's restore", 'Conflict', () => update('_shoal/volumetasks//restore-uid-data', 'phase', 'done')],
+  ["another node's restore", 'Forbidden', () => update('_shoal/volumetasks//restore-uid-data', 'phase', 'done')],
 ]) {
   test(`${what}: ${expected}`, () => assert.is(write(), expected));
 }
