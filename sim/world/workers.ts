@@ -87,7 +87,8 @@ export function workerLinks(links: WorkerLinks, world: MachineWorld, machine: Ma
 
 /** Returns the check that follows each event of a worker: it holds its own pods, and all that its agents read. */
 export function createWorkerCheck(report: Report, history: History, peers: number): (name: string, life: Life) => void {
-  const revisions = new WeakMap<Life, number>();
+  const revisions = new WeakMap<Life, number>(),
+    bound = new WeakMap<Life, BoundPods>();
   return (name, life) => {
     const state = life.peer.state(),
       { revision } = state,
@@ -102,15 +103,30 @@ export function createWorkerCheck(report: Report, history: History, peers: numbe
     const held = podsOnNode(state, name)
       .map((pod) => `${keyOf(resources.pods, pod)}@${pod.metadata.resourceVersion}`)
       .sort();
-    const own = [...history.listAt(`${resources.pods}/`, revision)]
-      .filter(([key]) => (history.objectAt(key, revision) as Pod | null)?.spec.nodeName === name)
-      .map(([key, version]) => `${key}@${version}`)
-      .sort();
+    if (!bound.has(life)) bound.set(life, followBoundPods(history, name));
+    const own = bound.get(life)?.(revision) ?? [];
     if (held.join() !== own.join())
       report(
         'workers-follow',
         `at revision ${revision}, ${name} holds [${held.join(', ')}]; expected [${own.join(', ')}]`,
       );
+  };
+}
+
+/** The pods of a node at a revision, as sorted `key@version`. The revision never goes back. */
+type BoundPods = (revision: number) => readonly string[];
+
+function followBoundPods(history: History, node: string): BoundPods {
+  const versions = new Map<string, string>();
+  let seen = 0;
+  return (upTo) => {
+    for (const { type, key, object, revision } of history.after(`${resources.pods}/`, seen, Infinity)) {
+      if (revision > upTo) break;
+      if (type === 'DELETED' || (object as Pod).spec.nodeName !== node) versions.delete(key);
+      else versions.set(key, `${key}@${object.metadata.resourceVersion}`);
+    }
+    seen = upTo;
+    return [...versions.values()].sort();
   };
 }
 

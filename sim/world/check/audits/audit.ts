@@ -146,6 +146,21 @@ export function firstFinding<T>(
 export const lasting = (toleratedMs: number, finding: Finding | null): Drift | null =>
   finding && { ...finding, toleratedMs };
 
+/** Skips a look at a node while its inputs are the very objects in which the last look found nothing. */
+export function skipUnchanged(): (
+  node: SimNode,
+  inputs: readonly unknown[],
+  look: () => Finding | null,
+) => Finding | null {
+  const passed = new Map<string, readonly unknown[]>();
+  return ({ name }, inputs, look) => {
+    if (passed.get(name)?.every((input, at) => input === inputs[at])) return null;
+    const finding = look();
+    if (finding === null) passed.set(name, inputs);
+    return finding;
+  };
+}
+
 /** Compares values as JSON, and describes the first that differs. */
 export function mismatch(
   subject: string,

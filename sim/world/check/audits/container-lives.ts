@@ -245,11 +245,12 @@ export function auditContainerLives(context: AuditContext): Audit {
         20_000,
         firstFinding('probes-as-told', latest.values(), ({ fact, node: home, streaks, endedMs }) => {
           const streak = home === node.name && endedMs === null ? streaks.get('readinessProbe') : undefined;
-          const pod = streak?.run === node.runOf(fact.pod) ? podOf(view, fact.pod) : null;
+          if (streak === undefined) return null;
+          const pod = streak.run === node.runOf(fact.pod) ? podOf(view, fact.pod) : null;
           const { failureThreshold = Infinity } =
             pod?.spec.containers.find(({ name }) => name === fact.name)?.readinessProbe ?? {};
           const isReady = pod?.status?.containerStatuses?.some(({ name, ready }) => name === fact.name && ready);
-          return isReady && (streak?.failures ?? 0) >= failureThreshold
+          return isReady && streak.failures >= failureThreshold
             ? `${fact.id} is still reported ready, although its readiness probe has reached failureThreshold`
             : null;
         }),

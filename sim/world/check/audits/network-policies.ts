@@ -6,7 +6,7 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { AllowRule, NetworkPlan } from '../../../../cluster/ports/pod-network.ts';
 import { isOver } from '../facts/phases.ts';
-import { firstFinding, lasting, mismatch } from './audit.ts';
+import { firstFinding, lasting, mismatch, skipUnchanged } from './audit.ts';
 import type { Audit } from './audit.ts';
 import { addressOf, isInRange, nameOf, selects } from '../facts/objects.ts';
 import type { View } from '../facts/view.ts';
@@ -27,26 +27,21 @@ interface Connection {
 }
 
 export function auditNetworkPolicies(): Audit {
-  /** By node: the inputs of the last look that found nothing. */
-  const passed = new Map<string, readonly unknown[]>();
+  const ifChanged = skipUnchanged();
   return {
     drift(node, view) {
       const plan = node.networkPlan();
-      const inputs = [
-        plan,
-        ...[resources.pods, resources.nodes, resources.namespaces, networkPolicies].map((resource) =>
-          view.list(resource),
-        ),
-      ];
-      if (passed.get(node.name)?.every((input, at) => input === inputs[at])) return null;
-      const pods = view
-        .list<Pod>(resources.pods)
-        .filter((pod) => pod.spec.nodeName === node.name && hasOwnAddress(pod));
-      const finding =
-        firstFinding(oracle, [plan], (own) =>
-          own === null ? 'the node has no network plan' : wrongNodes(view, own),
-        ) ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan));
-      if (finding === null) passed.set(node.name, inputs);
+      const read = [resources.pods, resources.nodes, resources.namespaces, networkPolicies];
+      const finding = ifChanged(node, [plan, ...read.map((resource) => view.list(resource))], () => {
+        const pods = view
+          .list<Pod>(resources.pods)
+          .filter((pod) => pod.spec.nodeName === node.name && hasOwnAddress(pod));
+        return (
+          firstFinding(oracle, [plan], (own) =>
+            own === null ? 'the node has no network plan' : wrongNodes(view, own),
+          ) ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan))
+        );
+      });
       return lasting(2_500, finding);
     },
   };

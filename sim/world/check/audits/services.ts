@@ -13,7 +13,7 @@ import type {
 } from '../../../../cluster/objects/types.ts';
 import type { Backend } from '../../../../cluster/ports.ts';
 import { isReady } from '../facts/phases.ts';
-import { firstFinding, lasting, mismatch } from './audit.ts';
+import { firstFinding, lasting, mismatch, skipUnchanged } from './audit.ts';
 import type { Audit, AuditContext, SimNode } from './audit.ts';
 import { addressOf, isInRange, isLeaving, nameOf, sorted } from '../facts/objects.ts';
 import type { View } from '../facts/view.ts';
@@ -24,12 +24,15 @@ const zoneLabel = 'topology.kubernetes.io/zone';
 export function auditServices({ nodes }: AuditContext): Audit {
   const servicesIn = (view: View): readonly Service[] =>
     view.list<Service>(resources.services).filter((each) => !isLeaving(view, each));
+  const ifChanged = skipUnchanged();
   return {
-    drift: (node, view) =>
-      lasting(
-        2_500,
+    drift(node, view) {
+      const read = [resources.services, resources.endpointSlices, resources.nodes, resources.namespaces];
+      const finding = ifChanged(node, [node.routes(), ...read.map((resource) => view.list(resource))], () =>
         firstFinding(oracle, servicesIn(view), (service) => wrongRoutes(view, node, service, null)),
-      ),
+      );
+      return lasting(2_500, finding);
+    },
     unsettled(view) {
       const down = nodes()
         .filter(({ lost }) => lost)
