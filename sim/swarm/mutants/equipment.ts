@@ -1,4 +1,4 @@
-// Deliberate bugs in the image store, in volume tasks and in device plugins.
+// Deliberate bugs in the image store, in volume tasks, in device plugins and in CSI.
 
 import type { Draw, Mutant } from './mutant.ts';
 
@@ -64,6 +64,20 @@ export const equipmentMutants: readonly Mutant[] = [
         file: 'actors/agents/kubelet/devices.ts',
         find: 'livePods: livePods(),',
         replace: 'livePods: [pod.metadata.uid],',
+      },
+    ],
+  },
+  {
+    name: 'disk-detached-while-in-use',
+    area: 'controllers',
+    oracle: 'attached-while-mounted',
+    draw: drawFor('attacher'),
+    what: 'a disk is detached before its node has unmounted it',
+    edits: [
+      {
+        file: 'actors/leader/controllers/volume/attachments.ts',
+        find: 'return !inUse.some((name) => isNameOf(attachment, name));',
+        replace: 'return true;',
       },
     ],
   },

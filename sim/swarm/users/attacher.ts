@@ -16,6 +16,8 @@ const storageApi = '/apis/storage.k8s.io/v1';
 const disks = ['disk-1', 'disk-2', 'disk-3'];
 /** A call that hangs takes two minutes to time out. */
 const hangMs = 125_000;
+/** Longer than the attacher's rounds, or a detachment that doesn't wait for the unmount would still come after it. */
+const unmountMsMax = 4_000;
 
 export function startAttacher(client: UserClient, world: World, csi: SimCsi, options: UserOptions): void {
   const { random } = client;
@@ -93,6 +95,7 @@ function runAttacher(client: UserClient, world: World, csi: SimCsi): void {
     for (const machine of world.machines.filter((each) => !known.has(each))) {
       known.add(machine);
       csi.node(machine.name).register({ name: driver });
+      csi.node(machine.name).delayUnmounts(client.random.between(2, unmountMsMax));
     }
     const attachments = list<VolumeAttachment>(world.checker.history.state, csiResources.attachments);
     for (const call of attachments.flatMap((each) => nextStep(each) ?? [])) client.call(call, () => {});

@@ -29,6 +29,8 @@ export interface SimCsiNode {
   unregister(driver: string): void;
   /** What the driver does with calls from now on. A call that hangs takes no effect, and times out. */
   behave(driver: string, behavior: 'works' | 'hangs' | 'refuses'): void;
+  /** An unmount takes this long from now on, as when it has to flush a disk. */
+  delayUnmounts(ms: number): void;
   mounts(): readonly CsiMount[];
   /** The mounts go, and their records stay. */
   powerOff(): void;
@@ -79,6 +81,7 @@ function createNode(name: string, observe: (call: CsiCall) => void): SimCsiNode 
     behaviors = new Map<string, string>(),
     mounts = new Map<string, CsiMount>();
   let runs = 0,
+    unmountMs = latencyMs,
     announce = (): void => {};
   const keyOf = ({ volume, pod }: CsiMountId): string => `${volume.driver}/${volume.handle}/${pod ?? 'staged'}`;
   const registered = (): RegisteredDriver[] => [...drivers.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -142,6 +145,7 @@ function createNode(name: string, observe: (call: CsiCall) => void): SimCsiNode 
       announce();
     },
     behave: (driver, behavior) => void behaviors.set(driver, behavior),
+    delayUnmounts: (ms) => void (unmountMs = ms),
     mounts: () => [...mounts.values()],
     powerOff() {
       for (const [key, mount] of mounts) mounts.set(key, { ...mount, isIntact: false });
@@ -155,7 +159,7 @@ function createNode(name: string, observe: (call: CsiCall) => void): SimCsiNode 
       if (drivers.size > 0) announce();
       return {
         call: (op, call) =>
-          later(latencyMs, () => {
+          later(call.call === 'unmount' ? unmountMs : latencyMs, () => {
             const reply = (event: CsiReply): void => deliver({ type: 'host', port: 'csi', op, event }),
               result = perform(call);
             if (result !== null) reply(result);
