@@ -89,6 +89,9 @@ test('a pod whose actor keeps failing runs on, and can be deleted', () => {
   barePod(scene, 'good', 'peer-2');
   scene.until('another pod', () => readyPods(scene, 'good').length === 1, 10_000);
 
+  // The world checks that it gets its grace period, which is over already by this node's clock.
+  scene.strike({ kind: 'clock-jump', peer: 2, skewMs: 100_000, forMs: 600_000 });
+  scene.pass(100);
   accepted(scene.call(1, 'DELETE', `${podsPath}/bad`), 200);
   scene.until('its deletion', () => !scene.pods().some(({ metadata }) => metadata.name === 'bad'), 60_000);
   assert.not(containers(scene).includes(before[0]), 'its container still runs');

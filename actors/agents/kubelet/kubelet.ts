@@ -105,7 +105,7 @@ export function createKubelet(
   const livePods = (): string[] => [...holders().map(({ metadata }) => metadata.uid), ...unowned];
   const devices = createDeviceManager(services, livePods, () => registration.changed(false));
   const registration = createRegistration(services, () => evictions.conditions(), devices.inventory);
-  const sweeper = createSweeper(services, (uid) => graceLeftMs(supervised.givenUp(uid), services.wallMs()));
+  const sweeper = createSweeper(services, (uid) => graceLeftMs(supervised.givenUp(uid)));
   const puller = createPuller(services, recorder);
   const volumes = createVolumeManager(services, recorder, puller.pull, supervised.servicesOf);
   const conditionsChanged = (): void => registration.changed(false);

@@ -4,7 +4,6 @@
 // sweep that fails is begun again by the next list.
 
 import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact, RuntimeCall, SandboxFact } from '../../../cluster/ports.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -60,8 +59,7 @@ export function createSweeper(services: PeerServices, graceMsOf: (uid: string) =
   };
 }
 
-export function graceLeftMs(pod: Pod | undefined, wallMs: number): number {
-  const deadline = pod?.metadata.deletionTimestamp;
-  const leftMs = deadline === undefined ? 0 : (parseTime(deadline) ?? 0) - wallMs;
-  return Math.min(leftMs, supervisionLimits.givenUpGraceMsMax);
+/** All of it, since the pod gets its signal only now. Its `deletionTimestamp` is by another peer's clock. */
+export function graceLeftMs(pod: Pod | undefined): number {
+  return Math.min((pod?.metadata.deletionGracePeriodSeconds ?? 0) * 1_000, supervisionLimits.givenUpGraceMsMax);
 }
