@@ -54,6 +54,14 @@ export const equipmentMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'late-backup-reports',
+    area: 'controllers',
+    oracle: 'one-backup-at-a-time',
+    draw: drawFor('archivist'),
+    what: 'a backup that was taken over from reports the result',
+    edits: [{ file: 'actors/member/serving/backup-schedule.ts', find: 'record.run?.id !== id)', replace: 'false)' }],
+  },
+  {
     name: 'devices-freed-while-in-use',
     area: 'controllers',
     oracle: 'devices-as-told',

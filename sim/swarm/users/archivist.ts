@@ -1,12 +1,15 @@
 // A user who backs up claims, restores them in place or under new names, moves local ones to replicated volumes, and
-// cancels some of that. Its class and its claims draw their options, and their numbers of copies change.
+// cancels some of that. Its class and its claims draw their options, their numbers of copies change, and it salvages
+// volumes from any copy.
 
+import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
 import { copiesAnnotation, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
 import { claimKey } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import { isFinished } from '../../../cluster/objects/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { get } from '../../../cluster/state/query.ts';
+import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import type { World } from '../../world/world.ts';
@@ -64,10 +67,18 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
     ],
   };
 
+  const anyVolume = (): string | undefined =>
+    get<PersistentVolumeClaim>(history.state, claimKey(namespace, anyClaim()))?.spec.volumeName;
+
+  function salvage(): Call {
+    const volume = anyVolume();
+    const holders = recordOf(history.state, volume ?? '')?.copies.map(({ node }) => node) ?? [];
+    return post(`${volumesPath}/salvage`, { volume, node: pick(random, [...holders, 'nobody']) });
+  }
+
   function changeCopies(): Call {
-    const volume = get<PersistentVolumeClaim>(history.state, claimKey(namespace, anyClaim()))?.spec.volumeName;
     const annotations = { [copiesAnnotation]: `${random.between(2, 5)}` };
-    return patch(`/api/v1/persistentvolumes/${volume}`, { metadata: { annotations } });
+    return patch(`/api/v1/persistentvolumes/${anyVolume()}`, { metadata: { annotations } });
   }
 
   const cancel = (): Call =>
@@ -75,14 +86,15 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
 
   world.replication.writeUntil(options.untilMs);
   inProject(client, options, namespace, 'scratch', ({ path, attempt, repeat }) => {
-    /** Plays a member's part in the cluster's own backup. One that never reports has to be taken over from. */
+    /** Plays a member's part in the cluster's own backup. By the time it reports, another may have taken over. */
     function takeScheduledBackup(): void {
       const destination = { key: 'a2V5', repository, directory: null };
-      attempt(patch(`${backupPath}/schedule`, { destination, times: '@yearly' }), () =>
+      const isSet = get(history.state, backupRecordKey(null)) !== null;
+      attempt(patch(`${backupPath}/schedule`, isSet ? { now: true } : { destination, times: '@yearly' }), () =>
         attempt(post(`${backupPath}/runs`, { node: pick(random, world.machines).name }), ({ object: run }) => {
           const result = { ...run, outcome: pick(random, ['complete', 'incomplete', 'failed']), message: '' };
-          if (random.chance(2, 3)) attempt(post(`${backupPath}/results`, result), () => {});
-          client.later(random.between(20_000, 90_000), takeScheduledBackup);
+          client.later(random.between(0, 40_000), () => attempt(post(`${backupPath}/results`, result), () => {}));
+          client.later(random.between(5_000, 30_000), takeScheduledBackup);
         }),
       );
     }
@@ -97,9 +109,10 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
         () => task('backup', { repository, pauseMsMax: 1_000 }),
         () => restore(random.chance(1, 2)),
         () => task('move', { className: pick(random, ['replicated', namespace]) }),
-        () => patch(path('statefulsets/db', 'apps/v1'), { spec: { replicas: random.between(2, 3) } }),
+        () => patch(path('statefulsets/db', 'apps/v1'), { spec: { replicas: random.between(1, 3) } }),
         () => remove(path(`pods/db-${random.below(3)}`)),
         changeCopies,
+        salvage,
         cancel,
       ])(),
     );

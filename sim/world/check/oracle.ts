@@ -120,6 +120,7 @@ export const oracles = {
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
   'data-moves-whole': 'a backup is of one instant, and no pod runs on a volume that a restore or a move has half filled',
+  'one-backup-at-a-time': 'one member takes a scheduled backup, and only its result is recorded',
   'attached-while-mounted': 'a CSI disk is attached to one node, and for as long as that has it mounted',
   'images-are-kept': 'no node deletes a listed copy of a pushed image, and lost copies are made again',
   'devices-as-told': 'a container gets the devices that it asks for, and shares none with another',

@@ -21,6 +21,7 @@ import { auditNetworkPolicies } from './network-policies.ts';
 import { auditPaths } from './paths.ts';
 import { auditPlacement } from './placement.ts';
 import { auditReplicatedVolumes } from './replicated-volumes.ts';
+import { auditScheduledBackups } from './scheduled-backups.ts';
 import { auditScratchObjects } from './scratch.ts';
 import { auditServices } from './services.ts';
 import { auditStatefulSets } from './stateful-sets.ts';
@@ -44,6 +45,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditMounts,
   auditReplicatedVolumes,
   auditVolumeTasks,
+  auditScheduledBackups,
   auditImages,
   auditDevices,
   auditContainerSpecs,

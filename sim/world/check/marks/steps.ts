@@ -24,6 +24,7 @@ export const stepMarks = {
   'volume-comparing': "a volume's copies vote on their differences",
   'volume-syncing': "a volume's copies are made equal before writes resume",
   'volume-learning': 'a copy catches up in the background',
+  'volume-salvaged': 'a volume starts again from one copy',
   'backup-uploading': "a claim's snapshot is on its way to the repository",
   'task-restarted': 'a node begins a backup, a restore or a move again',
   'swap-stopping': "a move or a restore in place stops the claim's pods",
@@ -82,6 +83,7 @@ function stepIn(resource: string, object: KubeObject): Step | null {
 
 function ofVolume({ phase, primary, copies, checkpoint }: VolumeRecord): Step | null {
   if (checkpoint === 0) return null;
+  if (copies[0]?.run === 'salvaged') return { mark: 'volume-salvaged', node: copies[0].node };
   if (phase === 'blocked' || phase === 'comparing' || phase === 'syncing')
     return { mark: `volume-${phase}`, node: primary };
   const learner = copies.find(({ role }) => role === 'learner');

@@ -135,6 +135,13 @@ export function createReplicationCheck(
     for (const file of filesOf(writeSet(record))) file.isRolledBack = false;
   }
 
+  /** Whoever salvages a copy that isn't in sync gives up the writes that it lacks. */
+  function beginSalvage({ metadata: { name }, copies: [source] }: VolumeRecord, before: VolumeRecord): void {
+    const old = before.copies.find(({ id }) => id === source?.id);
+    if (source?.run !== 'salvaged' || old?.inSync === true) return;
+    ledgerOf(name).floor.splice(0, coldBlock, ...(fileOf(name, source)?.durable.slice(0, coldBlock) ?? []));
+  }
+
   function checkRecord(record: VolumeRecord, before: VolumeRecord | null): void {
     const {
         metadata: { name },
@@ -144,6 +151,7 @@ export function createReplicationCheck(
       { floor } = ledgerOf(name);
     const hasOpened = record.phase === 'open' && before?.phase === 'marking';
     if (hasOpened) endRollback(before);
+    if (before !== null) beginSalvage(record, before);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
       if (fileOf(name, copy)?.isRolledBack === true) continue;
       const durable = fileOf(name, copy)?.durable,
