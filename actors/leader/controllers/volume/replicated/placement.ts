@@ -2,7 +2,7 @@
 // that is in sync is at hand.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, inSyncSet, isOpen, newCopy } from '../../../../../cluster/objects/replicated-volume.ts';
+import { copyOn, inSyncSet, isOpen, newCopy, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import { isUsable, rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
@@ -45,9 +45,11 @@ export const hasRoom = (node: NodeFacts, sizeBytes: number): boolean =>
 
 function withRedundancy(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { copies, minCopies } = facts.redundancy;
+  // An epoch that has begun can't take on more members.
+  const reachable = record.phase === 'blocked' ? Infinity : Math.max(record.requiredCopies, writeSet(record).length);
   const requiredCopies =
     record.checkpoint === 0
-      ? initialRequirement(minCopies, facts.candidates())
+      ? initialRequirement(Math.min(minCopies, reachable), facts.candidates())
       : Math.min(minCopies, Math.max(record.requiredCopies, isOpen(record) ? inSyncSet(record).length : 0));
   return { ...record, wantedCopies: copies, requiredCopies };
 }

@@ -92,6 +92,13 @@ test('an absent copy is rebuilt after five minutes, and retired only once its re
   assert.equal([nodes(done.copies), nodes(done.retired)], ['abd', 'c']);
 });
 
+test("nodes that join don't raise a new volume's minimum above the copies of the epoch that is opening", () => {
+  const alone = { ...recordWith(member('a')), checkpoint: 0, requiredCopies: 1 };
+  const opened = review({ ...alone, phase: 'marking' });
+  assert.equal([opened.phase, inSync(opened), opened.requiredCopies], ['open', 'a', 1]);
+  assert.is(review({ ...alone, phase: 'blocked' }).requiredCopies, 2);
+});
+
 test('a stale copy is never promoted, however long the others are away', () => {
   const next = review(
     { ...recordWith(member('a'), member('b'), stale('c')), phase: 'fencing' },
