@@ -41,8 +41,8 @@ function cluster(plan = {}, peers = 3) {
   return scene;
 }
 
-function barePod(scene, name, nodeName) {
-  const spec = { nodeName, containers: [{ name: 'app', image: 'shoal/app:1' }] };
+function barePod(scene, name, nodeName, more) {
+  const spec = { nodeName, containers: [{ name: 'app', image: 'shoal/app:1', ...more }] };
   accepted(scene.call(1, 'POST', podsPath, { metadata: { name, labels: { app: name } }, spec }), 201);
 }
 
@@ -74,7 +74,7 @@ test('a throw in each agent and controller in turn is reported, and disturbs no 
 
 test('a pod whose actor keeps failing runs on, and can be deleted', () => {
   const scene = cluster();
-  barePod(scene, 'bad', 'peer-2');
+  barePod(scene, 'bad', 'peer-2', { lifecycle: { preStop: { exec: { command: ['true'] } } } });
   scene.until('the pod', () => readyPods(scene, 'bad').length === 1, 10_000);
   const before = containers(scene);
   throwIn(scene, 'agents/kubelet pod default/bad', 600_000);

@@ -409,6 +409,7 @@ export function createChecker(
       }
       gossip.noted(note);
       serving.noted(note);
+      lifecycle.noted(note);
       marks.noted(note);
     },
     after(peer) {

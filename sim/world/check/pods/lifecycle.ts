@@ -22,6 +22,7 @@ import type { WorkersOracle } from '../workers.ts';
 
 export interface LifecycleOracle {
   readonly probed: ProbesOracle['probed'];
+  readonly noted: ProbesOracle['noted'];
   /** What truly happened to a container; `ip`: the address of its sandbox, where it starts. */
   happened(what: Observed, container: ContainerFact, ip: string): void;
   /** `seen`: up to which revision the leader's actors had seen everything; null: no command of theirs. */
@@ -41,6 +42,7 @@ export function createLifecycleOracle(
   const probes = createProbesOracle(report);
   return {
     probed: probes.probed,
+    noted: probes.noted,
     happened(what, container, ip) {
       reports.happened(what, container, ip);
       probes.happened(what, container);

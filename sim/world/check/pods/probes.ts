@@ -10,6 +10,7 @@ import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { Observed } from '../../ports/containers.ts';
+import type { Note } from '../../ports/trace.ts';
 import type { Report } from '../oracle.ts';
 
 export interface ProbesOracle {
@@ -17,6 +18,7 @@ export interface ProbesOracle {
   probed(request: ProbeRequest, result: ProbeResult | null): void;
   happened(what: Observed, container: ContainerFact): void;
   applied(changes: readonly Change[]): void;
+  noted(note: Note): void;
   /** `state`: as the calling kubelet knows it. */
   called(call: RuntimeCall, state: State): void;
 }
@@ -30,6 +32,9 @@ export function createProbesOracle(report: Report): ProbesOracle {
     passed = new Set<string>();
   const running = new Map<string, ContainerFact>(),
     signalled = new Set<string>();
+  /** A pod that is deleted while its actor keeps failing is swept up, in no order and without hooks. */
+  const failedPods = new Set<unknown>(),
+    sweptUids = new Set<unknown>();
 
   function checkStatus(key: string, pod: Pod, status: ContainerStatus): void {
     const { lifecycle, startupProbe, readinessProbe } = specOf(pod, status.name) ?? {};
@@ -45,6 +50,8 @@ export function createProbesOracle(report: Report): ProbesOracle {
   }
 
   function checkStop({ id, name }: ContainerFact, pod: Pod): void {
+    const { metadata } = pod;
+    if (sweptUids.has(metadata.uid) && failedPods.has(`pod ${metadata.namespace}/${metadata.name}`)) return;
     const spec = specOf(pod, name);
     // An HTTP hook is skipped if the pod has lost its address.
     const hook = spec?.lifecycle?.preStop;
@@ -74,6 +81,10 @@ export function createProbesOracle(report: Report): ProbesOracle {
           { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
         for (const status of [...initContainerStatuses, ...containerStatuses]) checkStatus(key, pod, status);
       }
+    },
+    noted({ area, what, fields }) {
+      if (area === 'supervisor' && what === 'failed') failedPods.add(fields['object']);
+      if (area === 'kubelet' && what === 'orphan') sweptUids.add(fields['uid']);
     },
     called(call, state) {
       if (call.call !== 'stop-container' || signalled.has(call.id)) return;
