@@ -2,7 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { database } from './replicated.ts';
+import { database, sets } from './replicated.ts';
+import { accepted } from './world.ts';
 
 const all = ['peer-1', 'peer-2', 'peer-3'];
 const cut = (node, forMs) => ({
@@ -118,6 +119,20 @@ test('a copy follows its node to a new address', () => {
   scene.strike({ kind: 'move', peer: 3, forMs: 1_000 });
   scene.until('a new address', () => ![before, undefined].includes(hostOf()), 60_000);
   scene.writes();
+  scene.healthy();
+});
+
+test('a copy that nobody writes to follows its node once a comparison has missed it', () => {
+  const scene = database();
+  const hostOf = () => scene.record().copies.find(({ node }) => node === 'peer-3').report.store?.address.host;
+  accepted(scene.call(1, 'DELETE', `${sets}/db`), 200);
+  scene.until('the unmount', () => scene.record().attachment === null, 30_000);
+  scene.healthy();
+  const before = hostOf();
+  scene.strike({ kind: 'move', peer: 3, forMs: 1_000 });
+  scene.pass(10_000);
+  accepted(scene.call(1, 'POST', '/shoal/v1/volumes/compare', { volume: scene.record().metadata.name }), 200);
+  scene.until('a new address', () => ![before, undefined].includes(hostOf()), 60_000);
   scene.healthy();
 });
 

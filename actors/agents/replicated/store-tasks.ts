@@ -33,8 +33,9 @@ export function storeTasks(view: View): readonly Task[] {
   }
   if (store !== null && store.copy !== copy?.id) return [{ key: 'store', command: { call: 'close-store' } }];
   if (record === null || copy === undefined) return [];
-  // The old address may still work, so a member keeps it until it fails.
-  if (store === null || (store.hasMoved && (copy.role !== 'member' || copy.fault !== null))) {
+  // The old address may still work, so a member keeps it until it fails. Without writes, only a comparison shows that.
+  const hasFailed = copy.fault !== null || record.comparison?.message.startsWith(`${node}: `) === true;
+  if (store === null || (store.hasMoved && (copy.role !== 'member' || hasFailed))) {
     // The leader learns of a copy's first run before anything is written to it.
     return [
       reported('store', null, {
