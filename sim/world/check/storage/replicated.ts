@@ -56,6 +56,7 @@ export function createReplicationCheck(
   function witness(node: string, volume: string, attachment: string): DiskWitness {
     const ledger = ledgerOf(volume),
       where = `${attachment} on ${node}`;
+    const { owner: predecessor } = ledger;
     /** By block: the last value that this attachment found or had acknowledged. */
     let known = allBlocks.map((block) => (block === coldBlock ? -Infinity : 0));
     const own: DiskWitness = {
@@ -64,6 +65,8 @@ export function createReplicationCheck(
           report('formatted-once', `${node} formatted volume ${volume}, which has been mounted before`);
       },
       mounted(blocks) {
+        // A mount that a cut has held up may end after its successor's. It has been fenced, so it must not write.
+        if (ledger.owner !== predecessor && ledger.owner?.witness !== own) return;
         for (const block of allBlocks) {
           const found = blocks[block] ?? 0,
             floor = ledger.floor[block] ?? 0;

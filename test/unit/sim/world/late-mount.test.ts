@@ -1,0 +1,26 @@
+// The check of replicated volumes, on a mount that ends after its successor's.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createReplicationCheck } from '../../../../sim/world/check/storage/replicated.ts';
+import { allBlocks } from '../../../../sim/world/ports/replicated/store.ts';
+
+test('an overtaken mount may find old blocks but must not write, and a later one must find the new ones', () => {
+  const reports = [];
+  const check = createReplicationCheck(
+    (oracle) => reports.push(oracle),
+    () => undefined,
+  );
+  const old = allBlocks.map((block) => (block === 0 ? 1 : 0));
+  const [overtaken, successor] = [check.witness('a', 'v', '1'), check.witness('b', 'v', '2')];
+  successor.mounted(old);
+  successor.acknowledged(1, successor.writes(1));
+  successor.flushes()();
+  overtaken.mounted(old);
+  assert.equal(reports, []);
+  overtaken.acknowledged(1, overtaken.writes(1));
+  check.witness('c', 'v', '3').mounted(old);
+  assert.equal(reports, ['one-volume-writer', 'synced-writes-survive']);
+});
+
+test.run();
