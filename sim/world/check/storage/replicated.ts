@@ -31,8 +31,8 @@ interface Ledger {
   readonly floor: number[];
   /** By block: what has been written since the last mount. A crash may leave any of these above the floor. */
   written: Set<number>[];
-  /** The witness of the latest mount, and where that is. */
-  owner: { readonly witness: DiskWitness; readonly where: string } | null;
+  /** The witness of the latest mount, where that is, and the order in which its front started. */
+  owner: { readonly witness: DiskWitness; readonly where: string; readonly order: number } | null;
 }
 
 export function createReplicationCheck(
@@ -40,6 +40,7 @@ export function createReplicationCheck(
   fileOf: (volume: string, copy: Copy) => CopyFile | undefined,
 ): ReplicationCheck {
   const ledgers = new Map<string, Ledger>();
+  let fronts = 0;
 
   function ledgerOf(volume: string): Ledger {
     const ledger = ledgers.get(volume) ?? {
@@ -56,7 +57,7 @@ export function createReplicationCheck(
   function witness(node: string, volume: string, attachment: string): DiskWitness {
     const ledger = ledgerOf(volume),
       where = `${attachment} on ${node}`;
-    const { owner: predecessor } = ledger;
+    const order = (fronts += 1);
     /** By block: the last value that this attachment found or had acknowledged. */
     let known = allBlocks.map((block) => (block === coldBlock ? -Infinity : 0));
     const own: DiskWitness = {
@@ -66,7 +67,7 @@ export function createReplicationCheck(
       },
       mounted(blocks) {
         // A mount that a cut has held up may end after its successor's. It has been fenced, so it must not write.
-        if (ledger.owner !== predecessor && ledger.owner?.witness !== own) return;
+        if (order < (ledger.owner?.order ?? 0)) return;
         for (const block of allBlocks) {
           const found = blocks[block] ?? 0,
             floor = ledger.floor[block] ?? 0;
@@ -81,7 +82,10 @@ export function createReplicationCheck(
         // A read can't tell damage, so the cold block is judged only as it is copied.
         known = blocks.with(coldBlock, -Infinity);
         ledger.floor.splice(0, blocks.length, ...known);
-        Object.assign(ledger, { written: allBlocks.map(() => new Set<number>()), owner: { witness: own, where } });
+        Object.assign(ledger, {
+          written: allBlocks.map(() => new Set<number>()),
+          owner: { witness: own, where, order },
+        });
       },
       writes(block) {
         ledger.lastValue += 1;

@@ -23,4 +23,19 @@ test('an overtaken mount may find old blocks but must not write, and a later one
   assert.equal(reports, ['one-volume-writer', 'synced-writes-survive']);
 });
 
+test("a mount is judged although its predecessor's ended after its front had started", () => {
+  const reports = [];
+  const check = createReplicationCheck(
+    (oracle) => reports.push(oracle),
+    () => undefined,
+  );
+  const old = allBlocks.map((block) => (block === 0 ? 1 : 0));
+  const [predecessor, successor] = [check.witness('a', 'v', '1'), check.witness('b', 'v', '2')];
+  predecessor.mounted(old);
+  predecessor.acknowledged(1, predecessor.writes(1));
+  predecessor.flushes()();
+  successor.mounted(old);
+  assert.equal(reports, ['synced-writes-survive']);
+});
+
 test.run();
