@@ -12,6 +12,8 @@ export const featureLevels = {
   nodeHealth: 3,
   /** Release 0.4.0: the records and messages behind checked volume copies and the state's limit. */
   checkedCopies: 4,
+  /** Release 0.5.0: the records, messages and rules of that release. `docs/operating/upgrading.md` lists them. */
+  release05: 5,
 } as const;
 
 export interface LevelRange {
@@ -24,7 +26,7 @@ export interface Release extends LevelRange {
 
 export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
 /** A test keeps the version equal to that of package.json. */
-export const thisRelease: Release = { version: '0.4.0', minLevel: 1, maxLevel: featureLevels.checkedCopies };
+export const thisRelease: Release = { version: '0.5.0', minLevel: 1, maxLevel: featureLevels.release05 };
 
 export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
 
