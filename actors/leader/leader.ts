@@ -64,6 +64,7 @@ import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
 import type { Predict } from './node/rebalance.ts';
+import { ingressBackendsController } from './controllers/ingress/backends.ts';
 import { isPaused } from './pause.ts';
 import { createRecorder } from '../core/recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
@@ -131,6 +132,7 @@ const definitions: readonly ControllerDefinition[] = [
   dnsServiceController,
   healthCheckPortsController,
   portConflictsController,
+  ingressBackendsController,
   disruptionController,
   podCollectionController,
   garbageController,

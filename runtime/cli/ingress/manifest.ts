@@ -5,7 +5,7 @@ import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
 import { ingressNames } from '../../../cluster/objects/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
-export const traefikImage = 'docker.io/library/traefik:v3.6.12';
+export const traefikImage = 'docker.io/library/traefik:v3.7.9';
 export const defaultClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
 export const managedByLabel = 'app.kubernetes.io/managed-by';
 
@@ -114,6 +114,13 @@ function container({ image, isDefault, extraArgs, acme }: ManifestOptions): obje
       '--ping=true',
       ...Object.entries(ports).map(([entryPoint, port]) => `--entrypoints.${entryPoint}.address=:${port}`),
       '--entrypoints.websecure.http.tls=true',
+      // The default ends every upload and stream after 60 s, whether or not it makes progress.
+      ...['web', 'websecure'].map((each) => `--entrypoints.${each}.transport.respondingtimeouts.readtimeout=0`),
+      // The node's rules drop a dead pod within seconds. Traefik's watch may pause for a minute after errors.
+      '--providers.kubernetesingress.nativelbbydefault=true',
+      // Those rules choose a pod for each connection, so a kept one would stay with a pod that is dead or not ready.
+      '--serverstransport.maxidleconnsperhost=-1',
+      '--serverstransport.forwardingtimeouts.dialtimeout=5s',
       `--providers.kubernetesingress.ingressendpoint.publishedservice=${namespace}/${name}`,
       // Without this, Traefik also serves the Ingresses that have no class.
       ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),

@@ -1,0 +1,67 @@
+// Traefik sends requests to a Service's cluster address, so that failover doesn't depend on its watch. This controller
+// annotates the backends that can't be served that way, and Traefik then picks their endpoints itself.
+
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import { ingresses, ingressNames, routesOf } from '../../../../cluster/objects/ingress.ts';
+import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import type { Service } from '../../../../cluster/objects/types.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { ControllerDefinition, Reconciliation } from '../controller.ts';
+
+const traefik = 'traefik.ingress.kubernetes.io/service.';
+const nativeAnnotation = `${traefik}nativelb`;
+/** Says why Shoal set the other annotation. Without it, that one is the user's. */
+const reasonAnnotation = 'shoal.dev/ingress-uses-endpoints';
+const proxyKey = objectKey(resources.services, ingressNames.namespace, ingressNames.proxy);
+
+export const ingressBackendsController: ControllerDefinition = {
+  name: 'ingress-backends',
+  component: 'ingress-controller',
+  keysOf(state, { key, type }) {
+    const { resource, namespace } = splitKey(key);
+    if (key === proxyKey && type !== 'MODIFIED') return allKeys(state);
+    const matters =
+      resource === ingresses || (resource === resources.services && list(state, ingresses, namespace).length > 0);
+    return matters ? [`namespace/${namespace}`] : [];
+  },
+  allKeys,
+  startsIdle: (state) => list(state, ingresses).length === 0,
+  reconcile,
+};
+
+function allKeys(state: State): readonly string[] {
+  return [...new Set(list(state, ingresses).map(({ metadata }) => `namespace/${metadata.namespace}`))];
+}
+
+function reconcile(state: State, key: string): Reconciliation {
+  const namespace = key.slice('namespace/'.length),
+    served = get(state, proxyKey) === null ? [] : list(state, ingresses, namespace);
+  const backends = new Set(served.flatMap(routesOf).map(({ service }) => service));
+  const steps = list<Service>(state, resources.services, namespace).flatMap((service) => {
+    const { [nativeAnnotation]: native, [reasonAnnotation]: noted, ...others } = service.metadata.annotations ?? {};
+    const isUsers = native !== undefined && (noted === undefined || native !== 'false');
+    const reason = backends.has(service.metadata.name) && !isUsers ? whyNotNative(service) : undefined;
+    if (reason === noted && (reason === undefined || native === 'false')) return [];
+    const annotations = {
+      ...others,
+      ...(isUsers && { [nativeAnnotation]: native }),
+      ...(reason !== undefined && { [nativeAnnotation]: 'false', [reasonAnnotation]: reason }),
+    };
+    const next = { ...service, metadata: { ...service.metadata, annotations } };
+    return [{ ops: [updateOp(resources.services, service, next)] }];
+  });
+  return { steps };
+}
+
+function whyNotNative({ metadata: { annotations = {} }, spec }: Service): string | undefined {
+  if (spec.clusterIP === 'None') return 'it has no cluster address';
+  if (Object.keys(annotations).some((name) => name.startsWith(`${traefik}sticky.`))) return 'it has sticky sessions';
+  if (spec.sessionAffinity === 'ClientIP') return 'its session affinity would send all visitors to one pod';
+  if (spec.internalTrafficPolicy === 'Local') return 'its cluster address leads only to pods on the same node';
+  const scheme = annotations[`${traefik}serversscheme`];
+  const isHttps = spec.ports?.every(({ port, name = '' }) => port === 443 || name.startsWith('https')) === true;
+  return (scheme === undefined ? isHttps : scheme !== 'http')
+    ? 'HTTP/2 would keep all requests on one connection'
+    : undefined;
+}
