@@ -35,6 +35,8 @@ export interface VolumeRecord extends KubeObject {
   readonly sizeBytes: number;
   /** The size of the file system; 0 until the volume has been formatted. */
   readonly formattedBytes: number;
+  /** Set if the volume is made for a restore. */
+  readonly layout?: FilesystemLayout;
   readonly wantedCopies: number;
   /** Writes wait while fewer copies take them. Below the class's minimum only until the volume has first had that many. */
   readonly requiredCopies: number;
@@ -68,6 +70,12 @@ export interface VolumeRecord extends KubeObject {
   readonly scrubAtMs?: number;
   /** Tells of the last vote that the primary won without a majority, until the next scrub. */
   readonly overruled?: string | null;
+}
+
+/** A file system that has grown has more inodes and a smaller journal than a new one of its size, so more fits in it. */
+export interface FilesystemLayout {
+  readonly inodes: number;
+  readonly journalMiB?: number;
 }
 
 /** Before the epoch goes on, its in-sync members give each block the contents that most of them have. */

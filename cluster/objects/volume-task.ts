@@ -5,6 +5,7 @@ import { objectKey, resourceName } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { newborn } from './objects.ts';
 import type { Birth } from './objects.ts';
+import type { FilesystemLayout } from './replicated-volume.ts';
 import { rfc3339 } from './time.ts';
 import type { KubeObject } from './types.ts';
 import type { VolumeSettings } from './volume-settings.ts';
@@ -147,6 +148,8 @@ export interface Snapshot {
   readonly bytes: number;
   /** Restic doesn't record the directory that it starts in. */
   readonly root: { readonly uid: number; readonly gid: number; readonly mode: number };
+  /** That of the file system that it was read from, for a replicated claim. */
+  readonly layout?: FilesystemLayout;
 }
 
 export interface Saved {

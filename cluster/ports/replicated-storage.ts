@@ -9,6 +9,7 @@
 import type {
   ComparisonResult,
   CopyFile,
+  FilesystemLayout,
   Progress,
   StoreAddress,
   Tick,
@@ -160,7 +161,7 @@ export type DeviceCall =
   /** Creates the block device on the running writer. Fails while there is a front of another attachment. */
   | { readonly call: 'start-front'; readonly attachment: string }
   /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
-  | { readonly call: 'format' }
+  | { readonly call: 'format'; readonly layout?: FilesystemLayout }
   /** Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. */
   | { readonly call: 'mount'; readonly grow: boolean }
   /** Writes out and flushes the file system, if one is mounted. */

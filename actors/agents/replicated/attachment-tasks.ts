@@ -154,7 +154,9 @@ function deviceTasks(
   if (front === null) return step({ call: 'start-front', attachment: attachment.id });
   if (record.formattedBytes > 0) return step({ call: 'mount', grow: record.formattedBytes < record.sizeBytes });
   // No pod gets the volume before the log knows that it is formatted, so until then it holds nobody's data.
-  return device.state === 'formatted' ? [] : step({ call: 'format' }, { state: 'formatted' });
+  return device.state === 'formatted'
+    ? []
+    : step({ call: 'format', ...(record.layout && { layout: record.layout }) }, { state: 'formatted' });
 }
 
 function vacate({ attachment, pods }: DeviceMemory, kill: boolean, flag: 'isCleared' | 'isVacated'): readonly Task[] {

@@ -2,6 +2,7 @@
 //
 // The mount may hang at any time, so the peer reads only the mount table, and leaves the rest to other processes.
 
+import type { FilesystemLayout } from '../../../cluster/objects/replicated-volume.ts';
 import type { FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
 import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
@@ -51,7 +52,8 @@ export async function attach(paths: VolumePaths, attachment: string): Promise<vo
   }
 }
 
-export const format = (paths: VolumePaths): Promise<void> => formatIfBlank(requireDevice(paths).device);
+export const format = (paths: VolumePaths, layout?: FilesystemLayout): Promise<void> =>
+  formatIfBlank(requireDevice(paths).device, layout);
 
 export async function mount(paths: VolumePaths, grow: boolean): Promise<void> {
   const { device, attachment, phase } = requireDevice(paths),

@@ -151,7 +151,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
       case 'start-front':
         return deviceLane(() => attach(paths, command.attachment));
       case 'format':
-        return deviceLane(() => format(paths));
+        return deviceLane(() => format(paths, command.layout));
       case 'mount':
         return deviceLane(() => mount(paths, command.grow));
       case 'sync':

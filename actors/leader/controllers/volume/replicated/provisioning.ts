@@ -24,6 +24,7 @@ import { levelOf } from '../../../../../cluster/state/level.ts';
 import { list } from '../../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
+import { unfinishedTask } from '../../../../../cluster/state/volume-tasks.ts';
 import type { Op } from '../../../../../cluster/state/types.ts';
 import { nothing } from '../../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../../controller.ts';
@@ -92,7 +93,12 @@ export function newReplicatedVolume(
   const metadata = { name, annotations, finalizers: [volumeProtection, replicatedDataFinalizer] };
   const volume = newborn({ apiVersion: 'v1', kind: 'PersistentVolume', metadata, spec }, { uid: newUid(), nowWallMs });
   const record = newRecord(name, { sizeBytes, wantedCopies: copies, requiredCopies }, { uid: newUid(), nowWallMs });
-  return { volume: boundVolume(volume, claim, nowWallMs), ops: [createOp(volumeRecords, record)] };
+  const restore = unfinishedTask(state, 'restore', claim.metadata.uid);
+  const layout = restore?.action === 'restore' ? restore.snapshot?.layout : undefined;
+  return {
+    volume: boundVolume(volume, claim, nowWallMs),
+    ops: [createOp(volumeRecords, { ...record, ...(layout && { layout }) })],
+  };
 }
 
 const resizePending = 'FileSystemResizePending';
