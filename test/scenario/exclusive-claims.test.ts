@@ -106,6 +106,20 @@ test('the old pod keeps running while any image of the new one is missing, also 
   scene.writes();
 });
 
+test('a pod that was evicted while its node was cut off ends as soon as the node learns of it', () => {
+  const scene = deployed();
+  const [{ metadata }] = scene.pods();
+  const isOld = (pod) => pod.metadata.uid === metadata.uid;
+  // Fencing stops its container, and the next one waits for a volume that has moved on.
+  scene.strike({ kind: 'partition', a: [2], b: [1, 3], direction: 'both', forMs: 18_000 });
+  scene.until('a failover', () => scene.pods().some((pod) => !isOld(pod) && isReady(pod)), 20_000);
+  const revision = scene.state().revision;
+  scene.until('the node to catch up', () => scene.world.machine(2).life.peer.log().commit >= revision, 40_000);
+  const sandboxes = () => scene.world.machine(2).host.inspect().sandboxes;
+  scene.until('its sandbox to go', () => sandboxes().length === 0, 1_000);
+  scene.writes();
+});
+
 test('a restarted peer still knows which pod has the claim', () => {
   const scene = deployed();
   scene.replace('a restart during a deletion', (path) => {

@@ -222,6 +222,7 @@ function dependencies(
       recorder.event(facts.pod, level, reason, message, null, field);
     },
     supersedeRuns() { facts.superseded = new Set(facts.containers.filter(({ fact }) => fact.state === 'exited').map(({ fact }) => fact.id)); },
+    cancelCreations: () => volumes.cancelCreations(facts.pod.metadata.uid),
     mountVolumes() {
       if (facts.volumes !== 'unknown') return;
       facts.volumes = 'mounting';

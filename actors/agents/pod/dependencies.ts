@@ -26,6 +26,8 @@ export interface PodDependencies {
   event(level: 'Normal' | 'Warning', reason: string, message: string, container?: string): void;
   /** Sets `facts.superseded` to all runs so far. */
   supersedeRuns?(): void;
+  /** Fails the create calls that still wait for a volume, which may never come. */
+  cancelCreations?(): void;
   /** Both are idempotent. `facts.volumes` shows their progress. */
   mountVolumes(): void;
   unmountVolumes(): void;

@@ -92,6 +92,7 @@ export const podMachine = setup({
       for (const { name } of [...initContainersOf(pod), ...pod.spec.containers]) containers.send(name, { type: 'pull' });
     },
     mountVolumes: ({ context }) => context.deps.mountVolumes(),
+    cancelCreations: ({ context }) => context.deps.cancelCreations?.(),
     unmountVolumes: ({ context }) => context.deps.unmountVolumes(),
 
     noteSandboxFailure: assign(({ context, event }) => {
@@ -250,7 +251,7 @@ export const podMachine = setup({
         },
         // Stops the containers without failing the pod. The peer starts them again after the reboot.
         shuttingDown: {
-          entry: ['limitGrace', 'stopContainers'],
+          entry: ['limitGrace', 'stopContainers', 'cancelCreations'],
           initial: 'containers',
           states: {
             containers: { always: { guard: 'onlySidecarsLeft', target: 'sidecars' } },
@@ -277,7 +278,7 @@ export const podMachine = setup({
       },
     },
     terminating: {
-      entry: ['limitGrace', 'stopContainers'],
+      entry: ['limitGrace', 'stopContainers', 'cancelCreations'],
       // A second deletion or an eviction can shorten the grace period.
       on: {
         'pod.deleted': { actions: ['limitGrace', 'stopContainers'] },

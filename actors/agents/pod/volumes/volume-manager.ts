@@ -25,6 +25,8 @@ export interface VolumeManager {
   setUp(pod: Pod, ready: () => void, failed?: MountFailed): void;
   /** Adds the container's mounts to its spec and creates it in the runtime. */
   createContainer(pod: Pod, podIP: string, spec: ContainerSpec, done: (result: RuntimeResult) => void): void;
+  /** Fails the calls of `createContainer` that still wait for a volume. The runtime hasn't heard of those. */
+  cancelCreations(uid: string): void;
   /** Call once none of the pod's containers will run again. It waits for CSI drivers. If the rest fails, `sweep` retries. */
   tearDown(uid: string, done: () => void): void;
   /** The pod's actor has failed. Its volumes stay on the node, as they do over a restart of the peer. */
@@ -55,6 +57,8 @@ export function createVolumeManager(
   const leftovers = new Set<string>();
   /** Pods that have ended but may still have leftovers. Those go even though the pod's object stays. */
   const ended = new Set<string>();
+  /** The calls of `createContainer` that wait for their pod's volumes. */
+  const creations = new Set<{ readonly uid: string; done(result: RuntimeResult): void }>();
   const csi = createCsiVolumes(services, recorder);
   const gate = createClaimGate(() => [...active.values()].map((volumes) => volumes.pod()));
   let listed = !hasVolumesPort(services),
@@ -127,6 +131,7 @@ export function createVolumeManager(
       active.delete(uid);
       if (hasVolumesPort(services)) leftovers.add(uid);
       volumes?.stop();
+      for (const creation of creations) if (creation.uid === uid) creations.delete(creation);
     },
     driversChanged: csi.driversChanged,
     setUp(pod, ready, failed) {
@@ -140,10 +145,13 @@ export function createVolumeManager(
         return ownerOf(pod).runtime({ call: 'create-container', container: spec }, done);
       }
       const volumes = volumesOf(pod);
+      const creation = { uid: pod.metadata.uid, done };
+      creations.add(creation);
       volumes.prepare(
         pod,
         podIP,
         (status) => {
+          if (!creations.delete(creation)) return;
           if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
           const plan = planMounts(pod, spec, status, hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'));
           if ('error' in plan) return done(configError(plan.error));
@@ -154,6 +162,12 @@ export function createVolumeManager(
         },
         spec.sandbox,
       );
+    },
+    cancelCreations(uid) {
+      for (const creation of [...creations].filter((each) => each.uid === uid)) {
+        creations.delete(creation);
+        creation.done(configError('the pod was stopped while it waited for its volumes'));
+      }
     },
     measure(uid, done) {
       const pod = active.get(uid)?.pod();
