@@ -87,6 +87,7 @@ export interface Problem {
     | 'NoPodSubnet'
     | 'PodNetwork'
     | 'TooFewVoters'
+    | 'VotersRelayed'
     | 'TooFewMembers'
     | 'Unreachable'
     | 'Behind'

@@ -15,4 +15,6 @@ export const relayLimits = {
   /** How often a relayed member is dialled directly again. The wait doubles after each failure. */
   directRetryMsMin: 5_000,
   directRetryMsMax: 120_000,
+  /** The same for a voter, without back-off. There are at most five. */
+  voterRetryMs: 1_000,
 } as const;

@@ -43,6 +43,8 @@ export interface NetworkPort extends ContactsPort {
   stats?(): NetworkStats;
   /** Copies of members that were refused recently. */
   duplicates?(): readonly DuplicateMember[];
+  /** The pairs of members that talk through a relay, where this peer is one of the two or the relay. */
+  relayed?(): readonly (readonly [PeerId, PeerId])[];
 }
 
 /** The connections between workers and members. A worker dials them, as a stranger would. */

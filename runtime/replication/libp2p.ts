@@ -183,6 +183,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     self, peerId: self,
     addresses, contacts: book.contacts,
     duplicates: instances.duplicates,
+    relayed: relays.pairs,
     workers: workers.port,
     remoteHost: (peer) => connectionsOf(peer).map(remoteHost).at(-1) ?? null,
     setMembers(list) {

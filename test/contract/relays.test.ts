@@ -69,6 +69,7 @@ test('a third member relays without a limit, keeps none of the bytes, and is lef
   }
   assert.ok(heldBytes() - before < (frames * frame.length) / 2, 'the relay holds on to what it has passed on');
   assert.is(relay.bytes, 0);
+  for (const { network } of [a, b, relay]) assert.equal(network.relayed()[0].toSorted(), [a.id, b.id].sort());
 
   a.network.setMembers([at(relay), at(b)]);
   const count = ({ network }) => network.stats().connections,
@@ -76,6 +77,7 @@ test('a third member relays without a limit, keeps none of the bytes, and is lef
   const circuits = between();
   await until('a direct connection', () => between() > circuits);
   await until('the circuits to close', () => between() === 1);
+  await until('all three to know that', () => [a, b, relay].every(({ network }) => network.relayed().length === 0));
   await running.splice(running.indexOf(relay), 1)[0].network.close();
   await reaches(a, b);
 });

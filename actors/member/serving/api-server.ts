@@ -8,6 +8,7 @@ import type { PathAgent } from '../../agents/paths/agent.ts';
 import { abridged } from '../status/abridged.ts';
 import { withFloatingIps } from '../status/floating-ip-status.ts';
 import { withPathProblems } from '../status/path-problems.ts';
+import { withRelayProblems } from '../status/relay-problems.ts';
 import type { Kubelet } from '../../agents/kubelet/kubelet.ts';
 import type { Callouts } from '../../core/callouts.ts';
 import type { Core } from '../../core/core.ts';
@@ -95,6 +96,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const additions: Readonly<Record<string, (status: PeerStatus) => PeerStatus>> = {
     workers: (before) => withWorkers(before, core, worker, observer.liveness),
     paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
+    relays: (before) => withRelayProblems(before, core.ports.network.relayed?.() ?? []),
     'floating addresses': (before) => withFloatingIps(before, observer),
   };
   const fullStatus = (): PeerStatus =>

@@ -21,7 +21,15 @@ export interface Circuits {
   onHop(stream: Stream, connection: Connection): Promise<void>;
   /** A relay brings a circuit from another member. */
   onStop(stream: Stream, connection: Connection): Promise<void>;
+  /** The two ends of each circuit that this peer carries. */
+  carried(): (readonly [RemotePeer, RemotePeer])[];
 }
+
+/** How the library's relay opens the second half of a circuit. `request.peer` is the member that asked for it. */
+type StopHop = (
+  hop: { readonly connection: Connection; readonly request: { readonly peer: { readonly id: Uint8Array } } },
+  options: unknown,
+) => Promise<Stream | undefined>;
 
 /** `direct` lists the open connections to members that no relay carries, the newest first. */
 export function createCircuits(given: CircuitComponents, direct: () => readonly Connection[]): Circuits {
@@ -39,8 +47,23 @@ export function createCircuits(given: CircuitComponents, direct: () => readonly 
   const transport = circuitRelayTransport()(components);
   // The library would register these two handlers itself, for any caller, if it were started.
   const handlers = { server, transport } as unknown as {
-    server: Pick<Circuits, 'onHop'>;
+    server: Pick<Circuits, 'onHop'> & { stopHop: StopHop };
     transport: Pick<Circuits, 'onStop'>;
+  };
+  const carried = new Map<Stream, readonly [RemotePeer, RemotePeer]>();
+  const stopHop = handlers.server.stopHop.bind(server);
+  handlers.server.stopHop = async (hop, options) => {
+    const stream = await stopHop(hop, options);
+    const from = direct().find(
+      ({ remotePeer }) => Buffer.compare(remotePeer.toMultihash().bytes, hop.request.peer.id) === 0,
+    );
+    if (stream?.status === 'open' && from !== undefined) {
+      carried.set(stream, [from.remotePeer, hop.connection.remotePeer]);
+      // A circuit is of no use once either end has closed it.
+      for (const end of ['close', 'remoteCloseWrite'] as const)
+        stream.addEventListener(end, () => carried.delete(stream));
+    }
+    return stream;
   };
 
   return {
@@ -57,6 +80,7 @@ export function createCircuits(given: CircuitComponents, direct: () => readonly 
         server.reservations.set(remotePeer, standingReservation(remoteAddr));
       return handlers.server.onHop(withOneReader(stream), connection);
     },
+    carried: () => [...carried].flatMap(([stream, ends]) => (stream.writeStatus === 'writable' ? [ends] : [])),
     onStop: (stream, connection) => handlers.transport.onStop(stream, connection),
   };
 }

@@ -1,6 +1,7 @@
 // Notes where each peer was last reached, and asks those that this peer dials which address they see it at.
 
 import { isIPv4 } from 'node:net';
+import { peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { connectionLimits } from '../../../cluster/limits/connections.ts';
@@ -10,7 +11,6 @@ import type { Contact, Contacts } from '../../../cluster/ports/contacts.ts';
 import { deviceOf, floatingAddresses } from '../../host/interfaces.ts';
 import { remoteHost } from './call-back.ts';
 import { exchange, read, write } from './json-exchange.ts';
-import { idOf } from './members.ts';
 import type { Connection, Stream } from './types.ts';
 
 /** One JSON frame each way: `{}`, answered with `{ seenAs }`. Anyone may ask. */
@@ -56,7 +56,7 @@ export function createContactBook(isMember: (connection: Connection) => boolean,
     contacts: () => (published ??= new Map(known)),
     isBehindNat: () => known.values().some(({ seenAs }) => seenAs !== null),
     connectionOpened(connection) {
-      const peer = idOf(connection.remotePeer),
+      const peer = peerId(connection.remotePeer.toString()),
         host = remoteHost(connection);
       if (!connection.direct || !isIPv4(host) || isLoopback(host)) return;
       if (connection.direction === 'outbound') return void ask(connection, peer, host);

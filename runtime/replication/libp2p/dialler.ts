@@ -1,7 +1,6 @@
 // Chooses between a direct connection to one member and a relayed one. A relayed one lasts only until a direct one works.
 
 import { backoffMs } from '../../../actors/core/backoff.ts';
-import { limits } from '../../../cluster/limits.ts';
 import { relayLimits } from '../../../cluster/limits/relay.ts';
 import type { Connection } from './types.ts';
 
@@ -10,6 +9,10 @@ export interface DiallerOptions {
   /** Absent where no relays are used. */
   relayed?: ((attempt: number) => Promise<Connection>) | undefined;
   hangUp(connection: Connection): void;
+  /** Makes one round trip on the connection. */
+  answers(connection: Connection): Promise<boolean>;
+  /** A quorum must not depend on a relay for long, so a voter is dialled directly more often. */
+  isVoter?(): boolean;
 }
 
 export interface Dialler {
@@ -21,14 +24,17 @@ export interface Dialler {
   tend(open: readonly Connection[]): void;
 }
 
-export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dialler {
+export function createDialler({ direct, relayed, hangUp, answers, isVoter }: DiallerOptions): Dialler {
   let failingSinceMs: number | null = null,
     attempts = 0,
-    wasRelayed = false;
+    wasRelayed = false,
+    isChecking = false;
   let directFailures = 0,
     directAtMs = 0;
   const directRetryMs = (): number =>
-    backoffMs(directFailures + 1, relayLimits.directRetryMsMin, relayLimits.directRetryMsMax);
+    isVoter?.() === true
+      ? relayLimits.voterRetryMs
+      : backoffMs(directFailures, relayLimits.directRetryMsMin, relayLimits.directRetryMsMax);
 
   const throughRelay = (): Promise<Connection | null> =>
     relayed?.(attempts++).catch(() => null) ?? Promise.resolve(null);
@@ -40,36 +46,36 @@ export function createDialler({ direct, relayed, hangUp }: DiallerOptions): Dial
     directAtMs = performance.now() + directRetryMs();
   }
 
+  /** A direct connection may be left over from before a power cut, so it must answer first. */
+  async function leaveRelays(candidate: Connection, open: readonly Connection[]): Promise<void> {
+    if (isChecking) return;
+    isChecking = true;
+    if (await answers(candidate)) for (const connection of open.filter((each) => !each.direct)) hangUp(connection);
+    else candidate.abort(new Error('no answer'));
+    isChecking = false;
+  }
+
   return {
-    async dial() {
+    dial() {
       const sinceMs = (failingSinceMs ??= performance.now());
-      const first = wasRelayed ? await throughRelay() : null;
-      return (
-        first ??
-        direct().catch(async (error: unknown) => {
-          const isDue = !wasRelayed && performance.now() - sinceMs >= relayLimits.afterMs;
-          return (isDue ? await throughRelay() : null) ?? Promise.reject(error);
-        })
-      );
+      const directly = direct();
+      const orDirectly = async (): Promise<Connection> => (await throughRelay()) ?? directly;
+      // The relay of last time may be dead, so the direct dial doesn't wait for it.
+      if (wasRelayed) return Promise.any([directly, orDirectly()]).catch(() => directly);
+      return directly.catch(() => (performance.now() - sinceMs >= relayLimits.afterMs ? orDirectly() : directly));
     },
     connected(connection) {
       failingSinceMs = null;
       attempts = 0;
-      if (!connection.direct && !wasRelayed) directAtMs = performance.now() + directRetryMs();
+      // The direct dial may have failed only because it began before the member was back.
+      if (!connection.direct && !wasRelayed) [directAtMs, directFailures] = [0, 0];
       wasRelayed = !connection.direct;
     },
     tend(open) {
       if (open.every((connection) => connection.direct)) return;
-      const directSinceMs = Math.max(
-        ...open.filter((connection) => connection.direct).map(({ timeline }) => timeline.open),
-      );
-      if (directSinceMs === -Infinity) return performance.now() >= directAtMs ? void retryDirect() : undefined;
-      for (const connection of open.filter((each) => !each.direct)) {
-        // An older direct connection may be dead, which takes its link this long to notice.
-        const { open: sinceMs } = connection.timeline;
-        if (directSinceMs >= sinceMs || Date.now() - sinceMs > limits.streamSilenceMsMax + limits.keepaliveMs)
-          hangUp(connection);
-      }
+      const [newest] = open.filter((each) => each.direct).sort((a, b) => b.timeline.open - a.timeline.open);
+      if (newest !== undefined) void leaveRelays(newest, open);
+      else if (performance.now() >= directAtMs) void retryDirect();
     },
   };
 }

@@ -15,8 +15,10 @@ import { limits } from '../../../cluster/limits.ts';
 import { connectionLimits } from '../../../cluster/limits/connections.ts';
 import type { NetworkMember } from '../../../cluster/ports.ts';
 import { parseAddress } from './addresses.ts';
+import { observedProtocol } from './contacts.ts';
 import { createDialler } from './dialler.ts';
 import type { Dialler } from './dialler.ts';
+import { exchange } from './json-exchange.ts';
 import { createLink } from './link.ts';
 import type { Link } from './link.ts';
 import type { Relays } from './relays.ts';
@@ -97,7 +99,10 @@ export function createMembers(options: MembersOptions): Members {
       },
     });
     const { relays } = options;
-    const dialler = createDialler({ direct: () => dial(member), relayed: relays && ((attempt) => relays.dial(member.remote, attempt)), hangUp });
+    const dialler = createDialler({
+      direct: () => dial(member), relayed: relays && ((attempt) => relays.dial(member.remote, attempt)), hangUp, isVoter: () => member.voter,
+      answers: async (connection) => await exchange(connection, observedProtocol, {}, limits.dialTimeoutMs) !== null,
+    });
     const member: Member = {
       id, link, dialler, voter: false, remote: peerIdFromString(id), addresses: [], kept: false, connecting: false,
       failedDials: 0, retryAtMs: 0, idleTicks: 0, pinned: false, queuedAtMs: 0,

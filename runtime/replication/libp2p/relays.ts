@@ -2,6 +2,8 @@
 // else. The relay library is loaded when the first circuit is asked for.
 
 import type { Libp2p } from 'libp2p';
+import { peerId } from '../../../cluster/ids.ts';
+import type { PeerId } from '../../../cluster/ids.ts';
 import { relayLimits } from '../../../cluster/limits/relay.ts';
 import type { CircuitComponents, Circuits } from './circuits.ts';
 import type { Connection, RemotePeer, Stream } from './types.ts';
@@ -20,12 +22,14 @@ export interface Relays {
   listen(): Promise<void>;
   /** `attempt` counts the failures so far, so that each call asks other relays. */
   dial(to: RemotePeer, attempt: number): Promise<Connection>;
+  /** The pairs of members that use a circuit which ends at this peer or passes through it. */
+  pairs(): readonly (readonly [PeerId, PeerId])[];
 }
 
 export function createRelays({ node, components, isMember, isVoter }: RelaysOptions): Relays {
-  let loading: Promise<Circuits> | undefined;
+  let loading: Promise<Circuits> | undefined, loaded: Circuits | undefined;
   const circuits = (): Promise<Circuits> =>
-    (loading ??= import('./circuits.ts').then(({ createCircuits }) => createCircuits(components(), direct)));
+    (loading ??= import('./circuits.ts').then(({ createCircuits }) => (loaded = createCircuits(components(), direct))));
 
   /** After a power cut, a member's older connections look as open as its new one. */
   function direct(): readonly Connection[] {
@@ -61,6 +65,14 @@ export function createRelays({ node, components, isMember, isVoter }: RelaysOpti
         options = { maxInboundStreams: max, maxOutboundStreams: max };
       await node().handle(hopProtocol, handler('onHop'), options);
       await node().handle(stopProtocol, handler('onStop'), options);
+    },
+    pairs() {
+      if (loaded === undefined) return [];
+      const own = node()
+        .getConnections()
+        .filter((each) => each.status === 'open' && !each.direct)
+        .map(({ remotePeer }) => [node().peerId, remotePeer] as const);
+      return [...own, ...loaded.carried()].map(([a, b]) => [peerId(a.toString()), peerId(b.toString())]);
     },
     async dial(to, attempt) {
       const errors: unknown[] = [];
