@@ -8,6 +8,7 @@
 //     node test/run.ts --rewrite                       redraws the transcripts: only the files that hold some
 //
 // As root, SHOAL_TEST_USER=NAME also runs the files whose behaviour depends on root as that user.
+// With SHOAL_PROGRAMS=required, a test that is skipped for a missing program fails.
 
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';

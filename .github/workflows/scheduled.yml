@@ -56,6 +56,9 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Install what the tests need
         run: |
           sudo env "PATH=$PATH" .ci/run --install
@@ -73,12 +76,13 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Install what the trials need
+        run: sudo env "PATH=$PATH" .ci/run --install
+      - name: Check out 0.4.0, for the rolling upgrade
         run: |
-          sudo env "PATH=$PATH" .ci/run --install
-          sudo apt-get install -y --no-install-recommends postgresql
-      - name: Check out 0.3.0, for the rolling upgrade
-        run: |
-          git worktree add --detach ../previous 5345a715
+          git worktree add --detach ../previous 3f52f7fe
           cd ../previous && npm ci
       - run: sudo env "PATH=$PATH" "SHOAL_PREVIOUS=$PWD/../previous" npm run trial

@@ -12,14 +12,14 @@ const direct = {
   close: async () => {},
 };
 
-/** Installs packages, so it needs the real network. It isolates its peers itself. */
-const needsUplink = 'test/e2e/package.test.ts';
+/** These download packages, so they need the real network. They isolate their peers themselves. */
+const needUplink = ['test/e2e/package.test.ts', 'test/e2e/three-commands.test.ts'];
 
 export const canIsolate = hostsObstacle() === null;
 
 export async function placeFor(files, user) {
   const docker = !user && files.some((file) => /needingDocker|probeDocker/.test(readFileSync(file, 'utf8')));
-  if (!canIsolate || files.includes(needsUplink) || !(docker || user || /^test\/(e2e|contract)\//.test(files[0])))
+  if (!canIsolate || needUplink.includes(files[0]) || !(docker || user || /^test\/(e2e|contract)\//.test(files[0])))
     return direct;
   const {
     all: [host],

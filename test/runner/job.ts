@@ -40,8 +40,21 @@ export async function runJob({ files, kind, user }, slot) {
   const [code] = await once(child, 'close');
   clearTimeout(timer);
   await place.close();
-  return { ...count(output, code), output, seconds: (performance.now() - startMs) / 1000 };
+  const counts = count(output, code);
+  if (process.env['SHOAL_PROGRAMS'] === 'required' && !user) {
+    for (const why of avoidableSkips(output)) {
+      counts.failed += 1;
+      output += `\n   FAIL  nothing may be skipped here: ${why}\n`;
+    }
+  }
+  return { ...counts, output, seconds: (performance.now() - startMs) / 1000 };
 }
+
+/** Installing a program can't change the version of the machine's compilers and time zones, or its control groups. */
+const avoidableSkips = (output) =>
+  [...output.matchAll(/\bSKIP (.*)/g)]
+    .map(([, why]) => why)
+    .filter((why) => !/only their checksums|^limits: /.test(why));
 
 /** Reads uvu's closing lines. A job that ends badly, or runs no test, counts as one failure. */
 function count(output, code) {

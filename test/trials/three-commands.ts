@@ -1,189 +1,58 @@
 // Three commands put a web application with PostgreSQL on HTTPS on three fresh machines, which are then cut off in turn.
-// Each time it must answer again within 25 s, with every row and the same certificate. Needs root on Debian, with the
-// packages of .ci/run, openssh-server, sudo, pebble and postgresql, and with traefik and Docker Compose 2 on the PATH.
-// It builds a release first, unless its argument names a folder with one.
+// Each time it must answer again within 25 s, with every row and the same certificate.
+//
+//     npm run trial three-commands -- [RELEASE_FOLDER] [--cuts 3]
 
-import { execFileSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import { loadavg } from 'node:os';
-import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import * as assert from 'uvu/assert';
-import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { printTable } from '../../bench/figures.ts';
-import { hostArchitecture } from '../../runtime/host/architecture.ts';
-import { until } from '../e2e/cluster.ts';
-import { startPebble } from './acme/pebble.ts';
-import { makeTraefik } from './acme/traefik.ts';
-import { startMachines } from './hosts/machines.ts';
+import { say, startGuestbook } from './guestbook/stage.ts';
 import type { Machine } from './hosts/machines.ts';
 
-const virtualIP = '10.88.0.100',
-  domain = 'guestbook.example.test';
-const recoveryMsMax = 25_000,
-  /** The application is back once it has failed no request for this long. */
-  steadyMs = 15_000,
-  requestEveryMs = 500,
-  patienceMs = 120_000;
+const recoveryMsMax = 25_000;
+const { values, positionals } = parseArgs({
+  options: { cuts: { type: 'string', default: '3' } },
+  allowPositionals: true,
+});
+const guestbook = await startGuestbook(['qemu-system-common', 'qemu-utils', 'restic', 'iputils-arping']);
 
-interface Answer {
-  readonly body: string;
-  readonly certificate: string;
-}
-
-const machines = await startMachines(['a', 'b', 'c'], ['qemu-system-common', 'qemu-utils', 'restic', 'iputils-arping']);
-const { servers, laptop, router } = machines;
-const pebble = await startPebble(router, { ports: [14000, 15000, 53, 8055] });
-const onLaptop = (script: string): Promise<string> => laptop.ok(laptop.shell(script, 'you'));
-const say = (text: string): void => console.log(`${(performance.now() / 1000).toFixed(0).padStart(4)} s  ${text}`);
-const acknowledged: string[] = [];
-
-/** Shows the command and its output, as the user would see them. */
-async function type(command: string): Promise<void> {
-  say(`$ ${command}`);
-  const child = laptop.spawn(laptop.shell(`cd guestbook; ${command} 2>&1`, 'you')),
-    closed = once(child, 'close');
-  for await (const line of createInterface({ input: child.stdout })) say(`    ${line}`);
-  assert.is((await closed)[0], 0, `the exit code of ${command}`);
-}
-
-async function request(method: 'GET' | 'POST'): Promise<Answer> {
-  const curl = [
-    'curl',
-    '-sS',
-    '--fail-with-body',
-    '-m',
-    '5',
-    '--cacert',
-    pebble.rootFile,
-    '--resolve',
-    `${domain}:443:${virtualIP}`,
-  ];
-  const output = await router.ok([...curl, '-X', method, '-w', '|%{certs}', `https://${domain}/cgi-bin/rows`]);
-  return {
-    body: output.slice(0, output.indexOf('|')).trim(),
-    certificate: new X509Certificate(output.slice(output.indexOf('-----BEGIN'))).fingerprint256,
-  };
-}
-
-/** Waits until nothing is wrong, and returns what each machine holds. */
-async function healthyRoles(): Promise<Map<Machine, string[]>> {
-  const { members, floatingIPs } = await until(
-    'a cluster without problems',
-    async () => {
-      await sleep(2_000);
-      const status = JSON.parse(await onLaptop('shoal status -o json')) as PeerStatus;
-      assert.equal(
-        [status.survives, ...status.problems.map(({ message }) => message)],
-        [1],
-        JSON.stringify(status.problems),
-      );
-      assert.match(await onLaptop('shoal volume'), /replicated .* 3\/3/);
-      await request('GET');
-      return status;
-    },
-    patienceMs,
-  );
-  const pods = await onLaptop('kubectl -n guestbook get pods -o wide');
-  const rolesOf = ({ name }: Machine): string[] => [
-    ...['db', 'web'].filter((service) => new RegExp(`^${service}-.* Running .* ${name} `, 'm').test(pods)),
-    ...(floatingIPs?.some(({ holder }) => holder === name) ? ['virtual IP'] : []),
-    ...(members.some((member) => member.name === name && member.leader) ? ['leader'] : []),
-  ];
-  return new Map(servers.map((server) => [server, rolesOf(server)]));
-}
-
-/** Adds rows at a steady rate, from before the cut until the application is steady again. Returns when it came back. */
-async function recoveryMs(victim: Machine, certificate: string): Promise<number> {
-  const calls: { startMs: number; endMs: number; answer: Answer | null }[] = [],
-    running: Promise<unknown>[] = [];
-  const cutMs = performance.now() + 2_000,
-    lastFailureMs = (): number =>
-      Math.max(cutMs, ...calls.filter(({ answer }) => answer === null).map(({ startMs }) => startMs));
-  const reasons = new Map<string, number>();
-  setTimeout(victim.cut, cutMs - performance.now());
-  while (performance.now() < Math.min(lastFailureMs() + steadyMs, cutMs + patienceMs)) {
-    const startMs = performance.now();
-    running.push(
-      request('POST')
-        .catch((error: Error) => {
-          const reason = /curl: \(\d+\) \D*(\d{3}$)?/m.exec(error.message)?.[0] ?? error.message;
-          reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
-          return null;
-        })
-        .then((answer) => calls.push({ startMs, endMs: performance.now(), answer })),
-    );
-    await sleep(requestEveryMs);
-  }
-  await Promise.all(running);
-  for (const [reason, count] of reasons) say(`${count} requests failed: ${reason}`);
-  for (const answer of calls.flatMap((call) => call.answer ?? [])) {
-    assert.is(answer.certificate, certificate, `the certificate without ${victim.name}`);
-    acknowledged.push(answer.body);
-  }
-  const later = calls.filter(({ startMs }) => startMs > lastFailureMs());
-  return Math.min(...later.map(({ endMs }) => endMs)) - cutMs;
-}
-
-async function expectRows(when: string): Promise<void> {
-  const stored = new Set((await until('the rows', () => request('GET'), patienceMs)).body.split('\n'));
-  assert.is(new Set(acknowledged).size, acknowledged.length, `a row's number was given out twice ${when}`);
-  assert.equal(
-    acknowledged.filter((id) => !stored.has(id)),
-    [],
-    `rows were lost ${when}`,
-  );
+/** Each machine has its turn once in three cuts. Among those left, the web pod's goes first, and then the database's. */
+function nextVictim(roles: Map<Machine, string[]>, left: Set<Machine>): Machine {
+  if (left.size === 0) for (const server of roles.keys()) left.add(server);
+  const holding = (role: string): Machine | undefined => [...left].find((server) => roles.get(server).includes(role));
+  const victim = holding('web') ?? holding('db') ?? [...left][0];
+  left.delete(victim);
+  return victim;
 }
 
 try {
-  const release = resolve(process.argv[2] ?? join(router.dir, 'release'));
-  if (process.argv[2] === undefined)
-    execFileSync('npm', ['run', 'release', '--', '--arch', hostArchitecture(), '--out', release], { stdio: 'inherit' });
-  await Promise.all([
-    pebble.point(domain, virtualIP),
-    // There is no registry to pull these images from.
-    ...servers.map(({ docker }) => makeTraefik(docker)),
-    onLaptop(`cp -R ${join(import.meta.dirname, 'guestbook')} .; guestbook/make-postgres.sh`),
-    laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`)),
-  ]);
-
-  await type(`shoal add you@a you@b you@c --virtual-ip ${virtualIP} --release ${release} --yes`);
-  await type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
-  await type('shoal deploy');
-  const { certificate } = await until('an answer over HTTPS', () => request('GET'), patienceMs);
-
+  await guestbook.deploy(positionals[0] && resolve(positionals[0]));
   const rows: string[][] = [],
-    left = new Set(servers);
+    left = new Set<Machine>();
   let longestMs = 0;
-  while (left.size > 0) {
-    // The database's machine is the hardest case, so it goes whenever it hasn't had its turn.
-    const roles = await healthyRoles(),
-      [victim] = [...left].toSorted(
-        (x, y) => Number(roles.get(y)?.includes('db')) - Number(roles.get(x)?.includes('db')),
-      );
-    const held = roles.get(victim)?.join(', ') || '-';
-    left.delete(victim);
+  while (rows.length < Number(values.cuts)) {
+    const roles = await guestbook.healthyRoles(),
+      victim = nextVictim(roles, left);
+    const held = roles.get(victim).join(', ') || '-';
     say(`cutting off ${victim.name} (${held})`);
-    const ms = await recoveryMs(victim, certificate),
+    const ms = await guestbook.recoveryMs(victim),
       seconds = (ms / 1000).toFixed(1);
     say(`it answered again after ${seconds} s`);
-    await expectRows(`without ${victim.name}`);
-    rows.push([victim.name, held, seconds, String(acknowledged.length), loadavg()[0].toFixed(1)]);
+    await guestbook.expectRows(`without ${victim.name}`);
+    rows.push([victim.name, held, seconds, String(guestbook.rows()), loadavg()[0].toFixed(1)]);
     longestMs = Math.max(longestMs, ms);
     victim.heal();
   }
-  await healthyRoles();
-  await expectRows('after the last machine came back');
+  await guestbook.healthyRoles();
+  await guestbook.expectRows('after the last machine came back');
   printTable('Recovery', ['cut off', 'it held', 'answers after (s)', 'rows, all kept', 'load'], rows);
-  assert.is(pebble.orders(), 1, 'the number of orders');
+  assert.is(guestbook.orders(), 1, 'the number of orders');
   assert.ok(longestMs <= recoveryMsMax, `the longest recovery took ${Math.round(longestMs)} ms`);
 } catch (error) {
-  for (const server of servers) console.log(`\n── ${server.name} ──\n${server.log().slice(-4_000)}`);
-  console.log(await onLaptop('kubectl get pods,events -A -o wide --request-timeout=10s').catch(String));
+  await guestbook.printLogs();
   throw error;
 } finally {
-  pebble.close();
-  await machines.close();
+  await guestbook.close();
 }

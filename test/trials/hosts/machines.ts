@@ -108,7 +108,7 @@ function makeRepository(dir: string, packages: readonly string[]): string {
   mkdirSync(dir);
   const run = (program: string, ...args: string[]): string =>
     execFileSync(program, args, { cwd: dir, encoding: 'utf8' });
-  run('apt-get', '-qq', '-o', 'APT::Sandbox::User=root', 'download', ...packages);
+  if (packages.length > 0) run('apt-get', '-qq', '-o', 'APT::Sandbox::User=root', 'download', ...packages);
   const entries = readdirSync(dir).map(
     (file) =>
       `${run('dpkg-deb', '--field', file)}Filename: ./${file}\nSize: ${run('stat', '-c', '%s', file)}SHA256: ${run('sha256sum', file).slice(0, 64)}\n`,

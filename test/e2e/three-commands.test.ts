@@ -1,0 +1,35 @@
+// The README's headline: a compose file with a database is served over HTTPS from three machines, and loses no row when
+// the database's machine is cut off. `npm run trial three-commands` cuts off each in turn, and judges the times.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { startGuestbook } from '../trials/guestbook/stage.ts';
+import { needingHosts } from './hosts.ts';
+
+const programs = ['traefik', 'docker-compose', 'pebble', 'sshd', 'sudo', 'dpkg', 'qemu-storage-daemon', 'arping'];
+const missing = programs.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0);
+if (!existsSync('/usr/lib/postgresql')) missing.push('postgresql');
+if (missing.length > 0) console.log(`SKIP the three commands need ${missing.join(', ')}`);
+const onMachines = missing.length === 0 ? needingHosts(test) : (name) => test.skip(name);
+
+onMachines('three commands serve a site that survives the loss of its database host', async () => {
+  const guestbook = await startGuestbook([]);
+  try {
+    await guestbook.deploy();
+    const [victim] = [...(await guestbook.healthyRoles())].find(([, roles]) => roles.includes('db'));
+    const ms = await guestbook.recoveryMs(victim);
+    assert.ok(Number.isFinite(ms), 'the site came back');
+    console.log(`FIGURE the site answered again after ${(ms / 1000).toFixed(1)} s`);
+    await guestbook.expectRows(`without ${victim.name}`);
+    assert.is(guestbook.orders(), 1, 'the number of orders');
+  } catch (error) {
+    await guestbook.printLogs();
+    throw error;
+  } finally {
+    await guestbook.close();
+  }
+});
+
+test.run();

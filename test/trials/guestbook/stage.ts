@@ -1,0 +1,173 @@
+// The README's three commands: they put a guestbook with PostgreSQL on HTTPS, on three fresh machines. Needs root on
+// Debian, and what `.ci/run --install` installs.
+
+import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import * as assert from 'uvu/assert';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
+import { hostArchitecture } from '../../../runtime/host/architecture.ts';
+import { until } from '../../e2e/cluster.ts';
+import { startPebble } from '../acme/pebble.ts';
+import { makeTraefik } from '../acme/traefik.ts';
+import { startMachines } from '../hosts/machines.ts';
+import type { Machine } from '../hosts/machines.ts';
+
+const virtualIP = '10.88.0.100',
+  domain = 'guestbook.example.test';
+/** The application is back once it has failed no request for this long. */
+const steadyMs = 15_000,
+  requestEveryMs = 500,
+  patienceMs = 120_000;
+
+interface Answer {
+  readonly body: string;
+  readonly certificate: string;
+}
+
+export const say = (text: string): void =>
+  console.log(`${(performance.now() / 1000).toFixed(0).padStart(4)} s  ${text}`);
+
+/** The servers lack the `removed` packages, so `shoal add` has to install them. */
+export async function startGuestbook(removed: readonly string[]) {
+  const machines = await startMachines(['a', 'b', 'c'], removed);
+  const { servers, laptop, router } = machines;
+  const pebble = await startPebble(router, { ports: [14000, 15000, 53, 8055] });
+  const onLaptop = (script: string): Promise<string> => laptop.ok(laptop.shell(script, 'you'));
+  const acknowledged: string[] = [];
+  let certificate = '';
+
+  /** Shows the command and its output, as the user would see them. */
+  async function type(command: string): Promise<void> {
+    say(`$ ${command}`);
+    const child = laptop.spawn(laptop.shell(`cd guestbook; ${command} 2>&1`, 'you')),
+      closed = once(child, 'close');
+    for await (const line of createInterface({ input: child.stdout })) say(`    ${line}`);
+    assert.is((await closed)[0], 0, `the exit code of ${command}`);
+  }
+
+  async function request(method: 'GET' | 'POST'): Promise<Answer> {
+    const curl = [
+      'curl',
+      '-sS',
+      '--fail-with-body',
+      '-m',
+      '5',
+      '--cacert',
+      pebble.rootFile,
+      '--resolve',
+      `${domain}:443:${virtualIP}`,
+    ];
+    const output = await router.ok([...curl, '-X', method, '-w', '|%{certs}', `https://${domain}/cgi-bin/rows`]);
+    return {
+      body: output.slice(0, output.indexOf('|')).trim(),
+      certificate: new X509Certificate(output.slice(output.indexOf('-----BEGIN'))).fingerprint256,
+    };
+  }
+
+  /** Waits until nothing is wrong, and returns what each machine holds. */
+  async function healthyRoles(): Promise<Map<Machine, string[]>> {
+    const { members, floatingIPs } = await until(
+      'a cluster without problems',
+      async () => {
+        await sleep(2_000);
+        const status = JSON.parse(await onLaptop('shoal status -o json')) as PeerStatus;
+        assert.equal(
+          [status.survives, ...status.problems.map(({ message }) => message)],
+          [1],
+          JSON.stringify(status.problems),
+        );
+        assert.match(await onLaptop('shoal volume'), /replicated .* 3\/3/);
+        await request('GET');
+        return status;
+      },
+      patienceMs,
+    );
+    const pods = await onLaptop('kubectl -n guestbook get pods -o wide');
+    const rolesOf = ({ name }: Machine): string[] => [
+      ...['db', 'web'].filter((service) => new RegExp(`^${service}-.* Running .* ${name} `, 'm').test(pods)),
+      ...(floatingIPs?.some(({ holder }) => holder === name) ? ['virtual IP'] : []),
+      ...(members.some((member) => member.name === name && member.leader) ? ['leader'] : []),
+    ];
+    return new Map(servers.map((server) => [server, rolesOf(server)]));
+  }
+
+  /** Adds rows at a steady rate, from before the cut until the application is steady again. Returns when it came back. */
+  async function recoveryMs(victim: Machine): Promise<number> {
+    const calls: { startMs: number; endMs: number; answer: Answer | null }[] = [],
+      running: Promise<unknown>[] = [];
+    const cutMs = performance.now() + 2_000,
+      lastFailureMs = (): number =>
+        Math.max(cutMs, ...calls.filter(({ answer }) => answer === null).map(({ startMs }) => startMs));
+    const reasons = new Map<string, number>();
+    setTimeout(victim.cut, cutMs - performance.now());
+    while (performance.now() < Math.min(lastFailureMs() + steadyMs, cutMs + patienceMs)) {
+      const startMs = performance.now();
+      running.push(
+        request('POST')
+          .catch((error: Error) => {
+            const reason = /curl: \(\d+\) \D*(\d{3}$)?/m.exec(error.message)?.[0] ?? error.message;
+            reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
+            return null;
+          })
+          .then((answer) => calls.push({ startMs, endMs: performance.now(), answer })),
+      );
+      await sleep(requestEveryMs);
+    }
+    await Promise.all(running);
+    for (const [reason, count] of reasons) say(`${count} requests failed: ${reason}`);
+    for (const answer of calls.flatMap((call) => call.answer ?? [])) {
+      assert.is(answer.certificate, certificate, `the certificate without ${victim.name}`);
+      acknowledged.push(answer.body);
+    }
+    const later = calls.filter(({ startMs }) => startMs > lastFailureMs());
+    return Math.min(...later.map(({ endMs }) => endMs)) - cutMs;
+  }
+
+  async function expectRows(when: string): Promise<void> {
+    const stored = new Set((await until('the rows', () => request('GET'), patienceMs)).body.split('\n'));
+    assert.is(new Set(acknowledged).size, acknowledged.length, `a row's number was given out twice ${when}`);
+    assert.equal(
+      acknowledged.filter((id) => !stored.has(id)),
+      [],
+      `rows were lost ${when}`,
+    );
+  }
+
+  /** Without a folder that holds a release, it builds one. */
+  async function deploy(given?: string): Promise<void> {
+    const release = given ?? join(router.dir, 'release');
+    if (given === undefined)
+      await promisify(execFile)('npm', ['run', 'release', '--', '--arch', hostArchitecture(), '--out', release]);
+    await Promise.all([
+      pebble.point(domain, virtualIP),
+      // There is no registry to pull these images from.
+      ...servers.map(({ docker }) => makeTraefik(docker)),
+      onLaptop(`cp -R ${import.meta.dirname} .; guestbook/make-postgres.sh`),
+      laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`)),
+    ]);
+    await type(`shoal add you@a you@b you@c --virtual-ip ${virtualIP} --release ${release} --yes`);
+    await type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
+    await type('shoal deploy');
+    ({ certificate } = await until('an answer over HTTPS', () => request('GET'), patienceMs));
+  }
+
+  async function printLogs(): Promise<void> {
+    for (const server of servers) console.log(`\n── ${server.name} ──\n${server.log().slice(-4_000)}`);
+    const kubectl = (args: string): Promise<string> => onLaptop(`kubectl --request-timeout=10s ${args}`).catch(String);
+    console.log(await kubectl('get pods,events -A -o wide'));
+    console.log(await kubectl('-n shoal-ingress logs -l app.kubernetes.io/name --prefix --tail=20'));
+  }
+
+  async function close(): Promise<void> {
+    pebble.close();
+    await machines.close();
+  }
+
+  const rows = (): number => acknowledged.length;
+  return { deploy, healthyRoles, recoveryMs, expectRows, rows, orders: pebble.orders, printLogs, close };
+}
