@@ -5,17 +5,18 @@
 // What always holds: the bytes and their order are those that TLS was given.
 
 import { tls } from '@libp2p/tls';
-
-type Encrypter = ReturnType<ReturnType<typeof tls>>;
-type Secured = Awaited<ReturnType<Encrypter['secureOutbound']>>;
+import { isTcp, secureSocket } from './socket-tls.ts';
+import type { Encrypter, Secured } from './socket-tls.ts';
 
 export function channel(): (...components: Parameters<ReturnType<typeof tls>>) => Encrypter {
   return (...components) => {
     const inner = tls()(...components);
     return {
       protocol: inner.protocol,
-      secureOutbound: async (...connection) => joining(await inner.secureOutbound(...connection)),
-      secureInbound: async (...connection) => joining(await inner.secureInbound(...connection)),
+      secureOutbound: async (plain, options) =>
+        joining(await (isTcp(plain) ? secureSocket(...components, plain, false, options) : inner.secureOutbound(plain, options))),
+      secureInbound: async (plain, options) =>
+        joining(await (isTcp(plain) ? secureSocket(...components, plain, true, options) : inner.secureInbound(plain, options))),
     };
   };
 }
