@@ -17,6 +17,7 @@ export const kinds = {
   claim: { apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
 } as const satisfies Record<string, Kind>;
 export const replicaSetKind = { apiVersion: 'apps/v1', kind: 'ReplicaSet' };
+export const podKind = { apiVersion: 'v1', kind: 'Pod' };
 
 /** Every object of the kinds above in the project's namespace, whoever made it. */
 export async function listInstalled(client: Client, namespace: string): Promise<KubeObject[]> {

@@ -1,0 +1,106 @@
+// Lets one command at a time change a project. The lock is a Lease in the project's namespace.
+//
+// No two clocks are compared. A waiter takes over once it has seen the Lease unchanged for its whole duration, and a
+// holder that hasn't renewed it lately, because it was suspended or cut off, must do so before its next write.
+
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { ApiError } from '../../../sdk/client.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { managedByLabel, manager } from './translate/context.ts';
+
+export interface LockOptions {
+  /** The command, as others who wait for it will see it. */
+  readonly holder: string;
+  /** Called once for each holder that this command has to wait for. */
+  waiting(text: string): void;
+  readonly durationMs?: number;
+}
+
+export class LockLost extends Error {}
+
+/** How long a killed command blocks the next one. */
+const durationMsDefault = 15_000;
+
+/** Waits for the lock, and runs `work` with a client that refuses to write once the lock is lost. */
+export async function withProjectLock<T>(
+  client: Client,
+  namespace: string,
+  options: LockOptions,
+  work: (locked: Client) => Promise<T>,
+): Promise<T> {
+  const { durationMs = durationMsDefault } = options;
+  const identity = `${options.holder} on ${hostname()} (${randomUUID().slice(0, 8)})`;
+  const lease = {
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { name: manager, namespace, labels: { [managedByLabel]: manager } },
+  };
+  let renewedMs = 0,
+    renewal: Promise<void> | undefined;
+
+  /** False if another command wrote first. */
+  async function claim(seen: KubeObject | null, holderIdentity: string): Promise<boolean> {
+    const sentMs = performance.now(),
+      renewTime = new Date().toISOString().replace('Z', '000Z');
+    const spec = { holderIdentity, renewTime, leaseDurationSeconds: Math.ceil(durationMs / 1000) };
+    try {
+      await (seen === null ? client.create({ ...lease, spec }) : client.update({ ...seen, spec }));
+    } catch (error) {
+      if (error instanceof ApiError && error.code === 409) return false;
+      throw error;
+    }
+    renewedMs = sentMs;
+    return true;
+  }
+
+  async function acquire(): Promise<void> {
+    for (let last = null as KubeObject | null, sinceMs = 0; ; await sleep(durationMs / 30)) {
+      const seen = await client.get<KubeObject>(lease),
+        holder = holderOf(seen);
+      if (seen?.metadata.resourceVersion !== last?.metadata.resourceVersion) sinceMs = performance.now();
+      if (holder === '' || performance.now() - sinceMs > durationMs) {
+        if (await claim(seen, identity)) return;
+      } else if (holder !== holderOf(last)) options.waiting(`waiting for ${holder}, which is changing ${namespace}`);
+      last = seen;
+    }
+  }
+
+  async function handTo(next: string): Promise<void> {
+    const seen = await client.get(lease);
+    if (holderOf(seen) === identity && (await claim(seen, next))) return;
+    renewedMs = -Infinity;
+    throw new LockLost(`another command has taken over the project ${namespace}, so this one has stopped`);
+  }
+
+  const renew = (): Promise<void> => (renewal ??= handTo(identity).finally(() => (renewal = undefined)));
+  const guarded =
+    <Args extends unknown[], Result>(write: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result> => {
+      if (performance.now() - renewedMs > durationMs / 2) await renew();
+      return write(...args);
+    };
+
+  await acquire();
+  const timer = setInterval(() => void renew().catch(() => undefined), durationMs / 5);
+  try {
+    const { create, update, apply, patch, patchStatus, delete: remove, request } = client;
+    const writes = { create, update, apply, patch, patchStatus, delete: remove, request };
+    return await work({
+      ...client,
+      ...Object.fromEntries(
+        Object.entries(writes).map(([name, write]) => [name, guarded(write as () => Promise<unknown>)]),
+      ),
+    });
+  } finally {
+    clearInterval(timer);
+    await renewal?.catch(() => undefined);
+    // If this fails, the lock expires.
+    await handTo('').catch(() => undefined);
+  }
+}
+
+const holderOf = (lease: KubeObject | null): string => textAt(lease, 'spec.holderIdentity');

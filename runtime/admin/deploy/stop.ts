@@ -1,0 +1,54 @@
+// Stops a Deployment or a Job, and waits until nothing of it can write to a volume any more.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { podKind, replicaSetKind } from './installed.ts';
+import type { Manifest } from './translate/context.ts';
+
+/** A Deployment is scaled to 0 and remembers its replicas. A Job is deleted. Safe to repeat. */
+export async function stopWorkload(
+  client: Client,
+  workload: Manifest | KubeObject,
+  timeoutMs = 10 * 60_000,
+): Promise<void> {
+  const { name, namespace } = workload.metadata;
+  if (workload.kind === 'Job') await client.delete(workload);
+  else {
+    const live = await client.get<Deployment>(workload),
+      replicas = live?.spec.replicas ?? 1;
+    const annotations = { [stoppedReplicasAnnotation]: `${replicas}` };
+    if (live !== null && replicas > 0)
+      await client.patch(workload, { metadata: { annotations }, spec: { replicas: 0 } });
+  }
+  for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(300)) {
+    // A ReplicaSet that hasn't been scaled down yet could still create a pod.
+    const { items: sets } = await client.list<ReplicaSet>(replicaSetKind, { namespace });
+    const isScaling = sets.some(
+      (set) =>
+        workload.kind === 'Deployment' &&
+        controllerOf(set)?.name === name &&
+        (set.spec.replicas !== 0 || (set.status?.observedGeneration ?? 0) < (set.metadata.generation ?? 0)),
+    );
+    const left = podsOf(workload, (await client.list<Pod>(podKind, { namespace })).items).find(mayRun);
+    if (!isScaling && left === undefined) return;
+    if (performance.now() > deadlineMs)
+      throw new Error(
+        `${name} has not stopped${left?.spec.nodeName ? ` on ${left.spec.nodeName}` : ''}; see \`shoal status\`, and try again`,
+      );
+  }
+}
+
+export const mayRun = ({ status }: Pod): boolean => status?.phase !== 'Succeeded' && status?.phase !== 'Failed';
+
+/** Goes by names, so that it also finds the pods of a workload that has just been deleted. */
+export function podsOf({ kind, metadata: { name } }: Manifest | KubeObject, pods: readonly Pod[]): Pod[] {
+  return pods.filter((pod) => {
+    const owner = controllerOf(pod);
+    return kind === 'Job'
+      ? owner?.kind === 'Job' && owner.name === name
+      : owner?.kind === 'ReplicaSet' && owner.name.replace(/-[^-]*$/, '') === name;
+  });
+}
