@@ -1,6 +1,6 @@
 // Annotations that give a pod or a Deployment the behaviour of a container under Docker Compose. They need feature level 5.
 
-import type { KubeObject, Pod } from './types.ts';
+import type { ObjectMeta, Pod } from './types.ts';
 
 /** On a Deployment whose replicas were set to 0 because it was stopped or has finished: how many it had. */
 export const stoppedReplicasAnnotation = 'shoal.dev/stopped-replicas';
@@ -14,12 +14,12 @@ export const dockerResolverAnnotation = 'shoal.dev/docker-resolver';
 /** The node's devices for the pod's containers, as `SOURCE:TARGET:PERMISSIONS,…`. The pod needs a hostPath volume of /dev. */
 export const devicesAnnotation = 'shoal.dev/devices';
 
-/** With "true", the pod's containers never start. Each waits with the reason below, and its image's `ImageConfig` as JSON. */
+/** With "true", the pod's containers never start. Each waits with the reason below, and an `InspectedImage` in JSON as the message. */
 export const inspectImageAnnotation = 'shoal.dev/inspect-image';
 export const imageInspectedReason = 'ImageInspected';
 
-export const isMarked = ({ metadata }: Pick<KubeObject, 'metadata'>, annotation: string): boolean =>
-  metadata.annotations?.[annotation] === 'true';
+export const isMarked = ({ metadata }: { readonly metadata?: Partial<ObjectMeta> }, annotation: string): boolean =>
+  metadata?.annotations?.[annotation] === 'true';
 
 /** The pod has ended by itself, and is not to be replaced. */
 export const isFinished = (pod: Pod): boolean =>

@@ -11,6 +11,7 @@ import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
 import { jobVerdict, rolloutVerdict } from './verdict.ts';
 import type { Verdict } from './verdict.ts';
+import { stopWorkload } from './stop.ts';
 
 export interface RolloutOptions {
   /** The namespace's objects before the first write. */
@@ -59,6 +60,7 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
 
   async function enter(task: Task, phase: 'seeding' | 'rolling'): Promise<void> {
     const { secrets, network, workload, seed } = task.unit;
+    if (workload.kind === 'Job') await stopWorkload(client, workload, options.timeoutMs);
     for (const object of phase === 'seeding' && seed ? [seed.job] : [...secrets, ...network, workload])
       await write(client, object);
     Object.assign(task, { phase, verdict: starting, phaseSinceMs: performance.now(), stateSinceMs: performance.now() });

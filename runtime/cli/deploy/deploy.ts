@@ -28,6 +28,7 @@ import { createHttpTransport } from '../../client/transport.ts';
 import { pushUntagged } from '../image-push.ts';
 import { createProgress } from '../progress.ts';
 import { addressLines, failureText, warn } from './report.ts';
+import { withProjectLock } from '../../admin/deploy/lock.ts';
 
 export interface DeployFlags extends ClientFlags, ComposeFlags {
   readonly pull?: boolean;
@@ -74,7 +75,9 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     imageOf: (service) => pinned.get(imageNameOf(project, service)) ?? '',
   });
   announceVolumes(plan, installed, settled);
-  await release(client, { plan, recorded: plan, installed }, flags, compose.allServices);
+  await withProjectLock(client, plan.namespace, { holder: 'shoal deploy', waiting: console.error }, (locked) =>
+    release(locked, { plan, recorded: plan, installed }, flags, compose.allServices),
+  );
 }
 
 function checkedPlan(project: Project, surroundings: Surroundings): Plan {
