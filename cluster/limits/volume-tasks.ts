@@ -19,6 +19,18 @@ export const volumeTaskLimits = {
   unreadableMsMax: 600_000,
   /** How long a move waits for its new volume, while the application still runs. */
   prepareMsMax: 300_000,
+  /** The time that a backup hook gets: as in Velero by default, and at most enough for a large dump. */
+  hookMsDefault: 30_000,
+  hookMsMax: 3_600_000,
+  /** To write out a file system before its snapshot. After that the snapshot is taken anyway, as an incomplete one. */
+  syncMsMax: 120_000,
+  /** The post hooks run at the latest this long after the pre hooks, even without a quorum. */
+  holdMsMax: 30 * 60_000,
+  /** A restore starts again elsewhere once its node has not been ready for this long. A peer restarts sooner. */
+  lostNodeMs: 20_000,
+  /** How long restic is tried again while another cluster's backup or prune has locked the repository. */
+  lockWaitMsMax: 300_000,
+  lockRetryMs: 5_000,
   /** A finished task stays this long for a client that has lost its connection. */
   retentionMs: 3_600_000,
   /** Characters of a program's error output that are kept. */

@@ -23,14 +23,25 @@ export const taskLabel = 'shoal.dev/volume-task';
 export const restoredAnnotation = 'shoal.dev/restored-at';
 
 /**
- *     backup:                  running → uploading → done
+ *     backup:                  preparing → running → uploading → done
+ *     quiesce:                 running → holding → releasing → done
  *     restore, check, images:  running → done
  *     move:                    preparing → stopping → running → copied → done
  *     replace:                 preparing → stopping → done
  *
- * The node takes a task out of `running` and `uploading`, and the leader out of the others. A restore never fails.
+ * The node takes a task out of `running`, `uploading` and `releasing`, and the leader out of the others. A restore
+ * never fails. A backup that needs no quiescing skips `preparing`, and a quiesce task without hooks doesn't hold.
  */
-export type TaskPhase = 'preparing' | 'stopping' | 'running' | 'uploading' | 'copied' | 'done' | 'failed';
+export type TaskPhase =
+  | 'preparing'
+  | 'stopping'
+  | 'running'
+  | 'holding'
+  | 'releasing'
+  | 'uploading'
+  | 'copied'
+  | 'done'
+  | 'failed';
 
 interface TaskBase extends KubeObject {
   readonly phase: TaskPhase;
@@ -56,6 +67,38 @@ export interface BackupTask extends ClaimTask {
   /** For the snapshot, besides the claim's name. */
   readonly tags?: readonly string[];
   readonly saved?: Saved;
+  /** The names of its quiesce tasks. */
+  readonly quiescing?: readonly string[];
+  readonly hasHooks?: boolean;
+  /** Tells of hooks that were not run. */
+  readonly warnings?: readonly string[];
+}
+
+/**
+ * Prepares one node's pods for a backup's snapshot, from feature level 5. If it has `failed`, the snapshot must not
+ * count. If it is `done` with a message, the snapshot is usable but the backup is incomplete.
+ */
+export interface QuiesceTask extends TaskBase {
+  readonly action: 'quiesce';
+  /** The name of the backup's task. */
+  readonly backup: string;
+  readonly namespace: string;
+  readonly hooks: readonly BackupHook[];
+  /** The replicated volume to sync. */
+  readonly volume: string | null;
+  /** The replicated volumes that the hooks could freeze. */
+  readonly freezable: readonly string[];
+  /** The failures of optional hooks. */
+  readonly warnings: readonly string[];
+}
+
+export interface BackupHook {
+  readonly when: 'pre' | 'post';
+  readonly pod: { readonly name: string; readonly uid: string };
+  readonly container: string;
+  readonly command: readonly string[];
+  readonly timeoutMs: number;
+  readonly isOptional: boolean;
 }
 
 export interface RestoreSource {
@@ -95,6 +138,8 @@ export interface ReplaceTask extends Swap {
 export interface RepositoryTask extends TaskBase {
   readonly action: 'check' | 'images';
   readonly repository: Repository | null;
+  /** A check first drops from the repository's index the data that it has lost. */
+  readonly repairs?: boolean;
   readonly blobs: readonly string[];
   readonly tags: readonly string[];
   readonly saved?: Saved;
@@ -102,7 +147,7 @@ export interface RepositoryTask extends TaskBase {
 
 export type SwapTask = MoveTask | ReplaceTask;
 export type VolumeTask = BackupTask | RestoreTask | SwapTask;
-export type Task = VolumeTask | RepositoryTask;
+export type Task = VolumeTask | RepositoryTask | QuiesceTask;
 
 export const isOfClaim = (task: Task): task is VolumeTask => 'claim' in task;
 export const isSwap = (task: Task): task is SwapTask => task.action === 'move' || task.action === 'replace';
@@ -181,7 +226,7 @@ export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => pha
 export function finished<T extends Task>(task: T, problem: string | null, nowWallMs: number): T {
   return {
     ...task,
-    ...(!isSwap(task) && { repository: null }),
+    ...('repository' in task && { repository: null }),
     phase: problem === null ? 'done' : 'failed',
     message: problem ?? '',
     finishedAt: rfc3339(nowWallMs),

@@ -7,6 +7,11 @@ export interface VolumeTasksPort {
   call(op: string, call: TaskCall): void;
   /** Ends the session: stops its programs, resumes what it paused and deletes its snapshot. Once that is done, a pending call fails and the next session can begin. */
   end(): void;
+  /**
+   * Thaws the file systems of these replicated volumes when the result is called, when the peer dies, or when hooks
+   * of this length and the longest hold have passed. It belongs to no session.
+   */
+  guardThaw?(volumes: readonly string[], hooksMs: number): () => void;
 }
 
 export type TaskCall = CaptureCall | UploadCall | RestoreCall | CopyCall | RepositoryCall;
@@ -38,6 +43,7 @@ export interface UploadCall {
 export interface RepositoryCall {
   readonly call: 'check' | 'images';
   readonly repository: Repository;
+  readonly repairs?: boolean;
   readonly blobs: readonly string[];
   readonly tags: readonly string[];
 }
@@ -59,4 +65,5 @@ export interface CopyCall {
 
 export type TaskReply =
   | { readonly ok: true; readonly saved?: Saved }
-  | { readonly ok: false; readonly message: string };
+  /** `isInterrupted`: the snapshot was lost while it was sent, so another must be taken. */
+  | { readonly ok: false; readonly message: string; readonly isInterrupted?: boolean };

@@ -85,6 +85,7 @@ export interface RepositoryRequest {
   readonly action: RepositoryTask['action'];
   readonly node: string;
   readonly repository: Repository;
+  readonly repairs?: boolean;
   readonly blobs?: readonly string[];
   readonly tags?: readonly string[];
 }

@@ -1,10 +1,12 @@
 // The claims of volume tasks, and the pods that must wait for them.
 
+import { objectKey } from '../ids.ts';
+import { isReadyNode } from '../objects/conditions.ts';
 import { resources } from '../objects/objects.ts';
 import { isEnded } from '../objects/pod-state.ts';
 import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
-import type { Pod } from '../objects/types.ts';
+import type { Node, Pod } from '../objects/types.ts';
 import { claimText, isFinished, isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
 import type { ClaimReference, SwapTask, Task, VolumeTask } from '../objects/volume-task.ts';
 import { get, list } from './query.ts';
@@ -42,6 +44,11 @@ export function moveTargetClaim(state: State, task: SwapTask): PersistentVolumeC
 export function unfinishedTask(state: State, action: 'restore' | 'move', claimUid: string): VolumeTask | null {
   const task = get<VolumeTask>(state, taskKey(taskNameFor(action, claimUid)));
   return task === null || isFinished(task) ? null : task;
+}
+
+export function isNodeReady(state: State, name: string | null): boolean {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name ?? ''));
+  return node !== null && isReadyNode(node);
 }
 
 /** No pod may mount the claim, because it is about to get another volume. */

@@ -74,16 +74,24 @@ export const isStorageReport = having({
 export const isAddressCheck = having({ phase: oneOf('active', 'refused'), usedBy: optional(text) });
 
 export const isTaskProgress = having({
-  phase: oneOf('running', 'uploading', 'copied', 'done', 'failed'),
+  phase: oneOf('running', 'holding', 'releasing', 'uploading', 'copied', 'done', 'failed'),
   attempts: count,
   message: text,
   finishedAt: optional(text),
+  warnings: optional(listOf(text)),
   saved: optional(
     having({
       repositoryId: text,
       consistency: oneOf('point-in-time', 'file-by-file'),
       pausedMs: count,
-      snapshot: orNull(having({ id: text, bytes: count, root: having({ uid: count, gid: count, mode: count }) })),
+      snapshot: orNull(
+        having({
+          id: text,
+          bytes: count,
+          root: having({ uid: count, gid: count, mode: count }),
+          layout: optional(having({ inodes: count, journalMiB: optional(count) })),
+        }),
+      ),
     }),
   ),
 });

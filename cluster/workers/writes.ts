@@ -131,7 +131,7 @@ const rules = new Map([
   rule<VolumeTask>(volumeTasks, {
     owns: (task, { node, state }) => runsTask(task, node, state),
     mayHaveOwned: ({ action }, writer) => action === 'restore' && hasLostWork(writer),
-    fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository'],
+    fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository', 'warnings'],
     allows: allowsTask,
   }),
   rule<FloatingIp>(floatingIps, {
@@ -355,7 +355,7 @@ function allowsRecord(record: VolumeRecord, old: VolumeRecord | null, { node }: 
 function allowsTask(task: VolumeTask, old: VolumeTask | null, { node }: Writer): boolean {
   const repository = at(task, 'repository');
   return (
-    (old?.phase === 'running' || old?.phase === 'uploading') &&
+    ['running', 'holding', 'releasing', 'uploading'].includes(old?.phase ?? '') &&
     isTaskProgress(task) &&
     task.node === node &&
     (sameContent(repository, at(old, 'repository')) || (repository === null && isFinished(task)))

@@ -8,6 +8,7 @@ import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { HostEvent } from '../../cluster/ports.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../cluster/ports/volume-tasks.ts';
 import { toolEnvironment } from '../host/launcher.ts';
+import { guardThaw } from './tasks/thaw-guard.ts';
 
 export interface VolumeTasksOptions {
   /** The peer's directory. */
@@ -39,6 +40,7 @@ export function createVolumeTasks({ dir, pidsOf, deliver }: VolumeTasksOptions):
       session?.end();
       session = null;
     },
+    guardThaw: (volumes, hooksMs) => guardThaw(dir, volumes, hooksMs),
   };
 }
 

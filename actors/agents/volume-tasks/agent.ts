@@ -3,7 +3,7 @@
 import { keyOf } from '../../../cluster/objects/objects.ts';
 import { claimText, isFinished, isOfClaim, volumeTasks } from '../../../cluster/objects/volume-task.ts';
 import type { Task } from '../../../cluster/objects/volume-task.ts';
-import { list } from '../../../cluster/state/query.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import { claimOfTask } from '../../../cluster/state/volume-tasks.ts';
 import type { Unit } from '../../core/failures.ts';
 import { startRoot } from '../../core/root.ts';
@@ -14,6 +14,7 @@ import type { Agent } from '../agent.ts';
 import { jobOf } from './jobs.ts';
 import { taskMachine } from './machine.ts';
 import type { Turn } from './machine.ts';
+import { quiesceMachine } from './quiesce-machine.ts';
 
 interface TaskActor {
   review(): void;
@@ -49,7 +50,12 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
     };
     // Anyone who may see the node sees this id, so it doesn't name the claim.
     const id = `volume-tasks/${task.action}-${uid.slice(0, 8)}`;
-    const actor = startRoot(taskMachine, { id, clock: own.clock, input: { services: own, key, uid, turn } });
+    // A restarted actor must see whether its task has begun.
+    const current = get<Task>(own.state(), key) ?? task;
+    const actor =
+      current.action === 'quiesce'
+        ? startRoot(quiesceMachine, { id, clock: own.clock, input: { services: own, key, task: current } })
+        : startRoot(taskMachine, { id, clock: own.clock, input: { services: own, key, uid, turn } });
     return {
       review: () => actor.send({ type: 'review' }),
       stop() {

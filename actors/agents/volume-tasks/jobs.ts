@@ -15,20 +15,20 @@ export interface Job {
   readonly kind: 'local' | 'replicated' | 'none';
   readonly handle: string;
   /** The work is void if this changes: the copy has been fenced, or the volume mounted anew. */
-  readonly tenure: string;
+  readonly mountEpoch: string;
 }
 
 /** Null if the task is another node's, or has to wait. */
 export function jobOf(state: State, task: Task, node: string): Job | null {
   if (task.phase !== 'running' && task.phase !== 'uploading') return null;
   if (task.action !== 'restore' && task.node !== node) return null;
-  if (!isOfClaim(task)) return { kind: 'none', handle: '', tenure: '' };
+  if (!isOfClaim(task)) return { kind: 'none', handle: '', mountEpoch: '' };
   const volume = boundVolumeOf(state, task.action === 'move' ? moveTargetClaim(state, task) : claimOfTask(state, task));
   if (volume === null) return null;
   const local = localVolumeOf(volume);
   if (local === null) return task.action === 'backup' ? copyJob(state, volume, node) : mountJob(state, volume, node);
   const exists = task.action === 'backup' || volume.metadata.annotations?.[dataAnnotation] === 'created';
-  return local.node === node && exists ? { kind: 'local', handle: local.handle, tenure: local.handle } : null;
+  return local.node === node && exists ? { kind: 'local', handle: local.handle, mountEpoch: local.handle } : null;
 }
 
 /** Whether a backup that has no job will never get one. */
@@ -45,11 +45,11 @@ function copyJob(state: State, { metadata: { name } }: PersistentVolume, node: s
     copy = record && copyOn(record, node);
   if (record === null || copy?.inSync !== true || copy.suspect || !copy.report?.store) return null;
   const isSettled = record.phase === 'blocked' || (['open', 'checkpointing'].includes(record.phase) && isServing(copy));
-  return isSettled ? { kind: 'replicated', handle: name, tenure: `${record.epoch}/${copy.run}` } : null;
+  return isSettled ? { kind: 'replicated', handle: name, mountEpoch: `${record.epoch}/${copy.run}` } : null;
 }
 
 function mountJob(state: State, { metadata: { name } }: PersistentVolume, node: string): Job | null {
   const attachment = recordOf(state, name)?.attachment;
   const isMounted = attachment?.node === node && attachment.report?.state === 'mounted' && attachment.pods.length > 0;
-  return isMounted ? { kind: 'replicated', handle: name, tenure: attachment.id } : null;
+  return isMounted ? { kind: 'replicated', handle: name, mountEpoch: attachment.id } : null;
 }

@@ -89,12 +89,15 @@ const chart = setup({
     hasTurn: ({ context }) => context.turn.isFree(),
     hasJob: ({ context }) => jobNow(context, stored(context)) !== null,
     isSuperseded: ({ context }) => latest(context) === null,
-    holdsTenure: ({ context }) => jobNow(context, latest(context))?.tenure === context.begun?.job.tenure,
+    holdsMountEpoch: ({ context }) => jobNow(context, latest(context))?.mountEpoch === context.begun?.job.mountEpoch,
     isRestore: ({ context }) => stored(context)?.action === 'restore',
     isBackup: ({ context }) => stored(context)?.action === 'backup',
+    isPreparing: ({ context }) => stored(context)?.phase === 'preparing',
     isMove: ({ context }) => stored(context)?.action === 'move',
     isLocal: ({ context }) => context.begun?.job.kind === 'local',
     isExhausted: ({ context }) => (context.begun?.task.attempts ?? 0) >= volumeTaskLimits.attemptsMax,
+    isPastHooks: ({ context: { begun } }) =>
+      begun?.task.action === 'backup' && begun.task.hasHooks === true && begun.task.phase === 'uploading',
     pausesPods: ({ context: { begun } }) =>
       begun?.task.action === 'backup' && begun.job.kind === 'local' && begun.task.pauseMsMax > 0,
     hasNewContainer: ({ context, event }) =>
@@ -116,6 +119,9 @@ const chart = setup({
     noteSaved: assign(({ event }) => (event.type === 'succeeded' ? { change: steps.saved(event.saved) } : {})),
     noteLostCopy: assign({ change: () => steps.failed('the copy is no longer in sync') }),
     noteUnreadable: assign({ change: () => steps.failed('the copy has not been fit to read; see `shoal volume`') }),
+    noteLostSnapshot: assign({
+      change: () => steps.failed('its snapshot was lost after the hooks had run; try again'),
+    }),
     noteExhaustion: assign({
       change: () =>
         steps.failed('it was interrupted again and again, by containers that started or by the loss of a copy'),
@@ -130,7 +136,7 @@ const chart = setup({
   delays: {
     rest: ({ context }) => context.restMs,
     retry: volumeTaskLimits.retryMs,
-    patience: volumeTaskLimits.unreadableMsMax,
+    unreadableTimeout: volumeTaskLimits.unreadableMsMax,
   },
 });
 
@@ -166,7 +172,7 @@ const backingUp = chart.createStateConfig({
     confirming: {
       ...writing,
       entry: 'noteCaptured',
-      on: { written: [{ guard: 'holdsTenure', target: '#sending' }, { target: '#resting' }] },
+      on: { written: [{ guard: 'holdsMountEpoch', target: '#sending' }, { target: '#resting' }] },
     },
   },
 });
@@ -215,8 +221,12 @@ export const taskMachine = chart.createMachine({
         ],
       },
       after: {
-        patience: [
-          { guard: and(['isBackup', not('hasJob')]), target: 'abandoning', actions: 'noteUnreadable' },
+        unreadableTimeout: [
+          {
+            guard: and(['isBackup', not('isPreparing'), not('hasJob')]),
+            target: 'abandoning',
+            actions: 'noteUnreadable',
+          },
           { target: 'waiting', reenter: true },
         ],
       },
@@ -234,9 +244,10 @@ export const taskMachine = chart.createMachine({
         claiming: { invoke: { src: 'claim', input }, on: { written: 'choosing', refused: '#resting' } },
         choosing: {
           always: [
-            { guard: not('holdsTenure'), target: '#resting' },
+            { guard: not('holdsMountEpoch'), target: '#resting' },
             { guard: 'isRestore', target: 'working.restoring' },
             { guard: 'isExhausted', target: 'reporting', actions: 'noteExhaustion' },
+            { guard: 'isPastHooks', target: 'reporting', actions: 'noteLostSnapshot' },
             { guard: 'isBackup', target: 'working.backingUp' },
             { guard: 'isMove', target: 'working.moving' },
             { target: 'sending' },
@@ -245,7 +256,7 @@ export const taskMachine = chart.createMachine({
         // The work is void if the volume stops being what it was. After these states it no longer matters.
         working: {
           initial: 'backingUp',
-          on: { review: { guard: not('holdsTenure'), target: '#resting' } },
+          on: { review: { guard: not('holdsMountEpoch'), target: '#resting' } },
           states: { backingUp, restoring, moving },
         },
         sending: {

@@ -76,7 +76,7 @@ export const findMount: Step = ({ services: { host }, job }, answer) =>
   host?.ports.replicatedStorage?.call(
     host.expect('replicatedStorage', volumeTaskLimits.restoreRetryMs, (reply) => {
       const front = reply !== null && 'status' in reply ? reply.status?.front : null;
-      if (front?.attachment !== job.tenure || front.path === null || front.failure !== null)
+      if (front?.attachment !== job.mountEpoch || front.path === null || front.failure !== null)
         return answer({ type: 'interrupted' });
       answer({ type: 'mounted', path: front.path });
     }),
@@ -102,12 +102,16 @@ export const transfer: Step = ({ services, task, job, mountPath }, answer) => {
     return call(services, { call: 'copy', handle, path: mountPath }, answer);
   }
   if (task.action === 'restore' && task.snapshot === null) return answer({ type: 'succeeded' });
-  if (task.action === 'replace' || task.repository === null) return answer({ type: 'interrupted' });
+  if (!('repository' in task) || task.repository === null) return answer({ type: 'interrupted' });
   const { repository } = task;
   if (task.action === 'backup')
     return call(services, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [] }, answer);
   if (task.action !== 'restore')
-    return call(services, { call: task.action, repository, blobs: task.blobs, tags: task.tags }, answer);
+    return call(
+      services,
+      { call: task.action, repository, blobs: task.blobs, tags: task.tags, ...(task.repairs && { repairs: true }) },
+      answer,
+    );
   const target = mountPath === null ? { handle: job.handle } : { path: mountPath };
   if (task.snapshot !== null) call(services, { call: 'restore', repository, snapshot: task.snapshot, target }, answer);
 };
@@ -116,6 +120,7 @@ function call({ host }: PeerServices, request: TaskCall, answer: Answer): void {
   host?.ports.volumeTasks?.call(
     host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
       if (reply?.ok === true) answer({ type: 'succeeded', saved: reply.saved });
+      else if (reply?.isInterrupted === true) answer({ type: 'interrupted' });
       else answer({ type: 'failed', problem: reply?.message ?? 'it took too long' });
     }),
     request,

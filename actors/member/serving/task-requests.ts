@@ -41,8 +41,16 @@ export function newRepositoryTask(state: State, request: unknown, birth: Birth):
   const repository = parseRepository(at(request, 'repository'));
   if (repository === null || !isRepositoryRequest(request))
     return badRequest('this task needs a "node", and a "repository" with a location and a password');
-  const { action, node, blobs = [], tags = [] } = request;
-  const task = { ...newTaskFields(`${action}-${birth.uid}`, birth), action, node, repository, blobs, tags };
+  const { action, node, blobs = [], tags = [], repairs } = request;
+  const task = {
+    ...newTaskFields(`${action}-${birth.uid}`, birth),
+    action,
+    node,
+    repository,
+    blobs,
+    tags,
+    ...(repairs === true && { repairs }),
+  };
   return levelProblem(state) ?? unreadyNode(state, node) ?? task;
 }
 
@@ -61,7 +69,12 @@ export const isRestoreRequest = (value: unknown): value is RestoreRequest =>
     claim: text,
     inPlace: flag,
     snapshot: orNull(
-      having({ id: matching(/^[0-9a-f]{8,64}$/), bytes: count, root: having({ uid: count, gid: count, mode: count }) }),
+      having({
+        id: matching(/^[0-9a-f]{8,64}$/),
+        bytes: count,
+        root: having({ uid: count, gid: count, mode: count }),
+        layout: optional(having({ inodes: count, journalMiB: optional(count) })),
+      }),
     ),
     template: having({ className: text, size: text, accessModes: listOf(text), labels: textMap, annotations: textMap }),
     volume: optional(having({ reclaimPolicy: oneOf('Retain', 'Delete'), labels: textMap, annotations: textMap })),

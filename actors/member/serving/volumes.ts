@@ -24,6 +24,7 @@ import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { json, serveDecision } from './decisions.ts';
 import type { Decision, DecisionHooks } from './decisions.ts';
+import { withQuiescing } from './quiesce-requests.ts';
 import { planRestore } from './restore-requests.ts';
 import { newRepositoryTask } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
@@ -71,7 +72,8 @@ function planTask(core: Core, body: unknown): TaskPlan | Problem {
     return problem(409, 'Conflict', 'too many volume tasks are under way; try again later');
   if (action === 'restore') return planRestore(state, body, birth);
   const task = (action === 'check' || action === 'images' ? newRepositoryTask : newTask)(state, body, birth());
-  return isProblem(task) ? task : { task, with: [] };
+  if (isProblem(task)) return task;
+  return task.action === 'backup' ? withQuiescing(state, task, birth) : { task, with: [] };
 }
 
 function startTask(core: Core, body: unknown): Decision {
@@ -109,6 +111,8 @@ function cancel(core: Core, task: Task): Decision {
         "a restore can't be cancelled, since its pods would start on part of their data",
       ),
     };
+  if (task.action === 'quiesce' && !isFinished(task))
+    return { response: failure(409, 'Conflict', 'this task ends with its backup, once the post hooks have run') };
   if (!isSwap(task)) return { ops: [deleteOp(volumeTasks, task)], response };
   if (isFinished(task)) return { response };
   return {
@@ -137,7 +141,7 @@ function compare(core: Core, name: string): Decision {
 function summaryOf(task: VolumeTask): TaskSummary;
 function summaryOf(task: Task): object;
 function summaryOf(task: Task): object {
-  if (isSwap(task)) return task;
+  if (!('repository' in task)) return task;
   const { repository: _, ...summary } = task;
   return summary;
 }

@@ -1,35 +1,36 @@
 // The leader's part of volume tasks: it gets their volumes mounted, fails those that can't go on, and clears away.
 
-import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
-import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
 import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/storage.ts';
 import { parseTime } from '../../../../cluster/objects/time.ts';
-import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
+import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { withSettings } from '../../../../cluster/objects/volume-settings.ts';
 import {
   finished,
   isFinished,
   isOfClaim,
   isSwap,
+  taskKey,
   taskLabel,
   volumeTasks,
 } from '../../../../cluster/objects/volume-task.ts';
 import type { RestoreTask, Task } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { boundVolumeOf, claimOfTask, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
+import { boundVolumeOf, claimOfTask, isNodeReady, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { keysOfAll, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 import { advanceMove } from './move.ts';
+import { advanceBackup, advanceQuiesce } from './quiesce.ts';
 import { advanceReplace } from './replace.ts';
 import { clearTarget } from './swap.ts';
 
@@ -43,12 +44,16 @@ export const volumeTaskController: ControllerDefinition = {
 
 const awaited: ReadonlySet<string> = new Set([resources.pods, resources.nodes, storage.claims, volumeRecords]);
 
-function affectedTasks(state: State, { key, type }: Change): readonly string[] {
+function affectedTasks(state: State, { key, type, object }: Change): readonly string[] {
   const { resource } = splitKey(key);
   // A restore in place waits for the task that fills its new volume to go.
-  if (resource === volumeTasks) return type === 'DELETED' ? keysOfAll(state, volumeTasks) : [key];
+  if (resource === volumeTasks)
+    return type === 'DELETED' ? keysOfAll(state, volumeTasks) : [key, ...partnersOf(object as Task).map(taskKey)];
   return awaited.has(resource) ? keysOfAll(state, volumeTasks) : [];
 }
+
+const partnersOf = (task: Task): readonly string[] =>
+  task.action === 'quiesce' ? [task.backup] : task.action === 'backup' ? (task.quiescing ?? []) : [];
 
 function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
   const task = get<Task>(state, key as ObjectKey);
@@ -56,8 +61,10 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   const configuring = task.action === 'restore' ? configureVolume(state, task) : null;
   if (configuring !== null) return configuring;
   if (isFinished(task)) return clearAway(state, task, context);
+  if (task.action === 'quiesce') return advanceQuiesce(state, task, context);
   const obstacle = obstacleOf(state, task);
   if (obstacle !== null) return writeOne(updateOp(volumeTasks, task, finished(task, obstacle, context.nowWallMs)));
+  if (task.action === 'backup') return advanceBackup(state, task, context);
   if (task.action === 'move') return advanceMove(state, task, context);
   if (task.action === 'replace') return advanceReplace(state, task, context);
   return task.action === 'restore' ? keepMounted(state, task, context) : nothing;
@@ -70,8 +77,7 @@ function obstacleOf(state: State, task: Task): string | null {
     if (claim === null || (isSwap(task) && isDeleting(claim))) return 'its claim was deleted';
   }
   if (task.action === 'restore' || task.action === 'replace' || task.phase === 'copied') return null;
-  const node = get<Node>(state, objectKey(resources.nodes, '', task.node ?? ''));
-  return node !== null && isReadyNode(node) ? null : `node ${task.node} is not ready`;
+  return isNodeReady(state, task.node) ? null : `node ${task.node} is not ready`;
 }
 
 /** Gives the new volume what had been set on the old one. Null if there is nothing to give, or no volume yet. */

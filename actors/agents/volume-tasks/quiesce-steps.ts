@@ -1,0 +1,63 @@
+// The calls of a quiesce task. Each reports what went wrong; quiesce-machine.ts decides what follows.
+
+import { probeLimits } from '../../../cluster/limits/probes.ts';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { goDuration } from '../../../cluster/objects/time.ts';
+import type { BackupHook, QuiesceTask } from '../../../cluster/objects/volume-task.ts';
+import type { PeerServices } from '../../core/services.ts';
+
+export interface Outcome {
+  readonly failures: readonly string[];
+  /** The failures of optional hooks. */
+  readonly warnings: readonly string[];
+}
+
+type Done = (outcome: Outcome) => void;
+
+const fine: Outcome = { failures: [], warnings: [] };
+
+/** One at a time. A failure ends the pre hooks, but every post hook runs. */
+export function runHooks(services: PeerServices, task: QuiesceTask, when: BackupHook['when'], done: Done): void {
+  function next([hook, ...rest]: readonly BackupHook[], { failures, warnings }: Outcome): void {
+    if (hook === undefined || (when === 'pre' && failures.length > 0)) return done({ failures, warnings });
+    runHook(services, hook, (why) => {
+      const detail = why?.trim().slice(-volumeTaskLimits.messageCharsMax).replace(/\s+/g, ' ').toWellFormed();
+      const found = why === null ? [] : [`the ${when} hook of pod ${hook.pod.name} failed${detail && `: ${detail}`}`];
+      if (hook.isOptional) next(rest, { failures, warnings: [...warnings, ...found] });
+      else next(rest, { failures: [...failures, ...found], warnings });
+    });
+  }
+  next(
+    task.hooks.filter((hook) => hook.when === when),
+    fine,
+  );
+}
+
+function runHook(services: PeerServices, hook: BackupHook, done: (failure: string | null) => void): void {
+  const { host } = services;
+  const { command, timeoutMs } = hook;
+  services.runtime({ call: 'list' }, (result) => {
+    if (!result.ok) return done(result.failure.message);
+    const container = result.list?.containers.find(
+      ({ pod, name, state }) => pod.uid === hook.pod.uid && name === hook.container && state === 'running',
+    );
+    if (container === undefined) return done(`its container ${hook.container} is not running`);
+    if (host?.ports.probes === undefined) return done("this node can't run commands in containers");
+    const op = host.expect('probes', timeoutMs + probeLimits.replySlackMs, (reply) =>
+      done(reply?.outcome === 'success' ? null : (reply?.message ?? 'the container runtime did not answer')),
+    );
+    const { id, sandbox } = container;
+    host.ports.probes.run(op, { container: id, sandbox, podIP: '', action: { type: 'exec', command }, timeoutMs });
+  });
+}
+
+export function syncVolume({ host }: PeerServices, { volume }: QuiesceTask, done: Done): void {
+  if (volume === null || host?.ports.replicatedStorage === undefined) return done(fine);
+  const { syncMsMax } = volumeTaskLimits;
+  const op = host.expect('replicatedStorage', syncMsMax, (reply) => {
+    if (reply !== null && 'ok' in reply && reply.ok) return done(fine);
+    const why = reply !== null && 'message' in reply ? reply.message : `it took more than ${goDuration(syncMsMax)}`;
+    done({ ...fine, failures: [`its file system could not be synced, so recent writes may be missing: ${why}`] });
+  });
+  host.ports.replicatedStorage.call(op, { call: 'sync', volume });
+}

@@ -1,0 +1,49 @@
+// Keeps a backup and its quiesce tasks in step: the snapshot waits for them, and they hold until it has been taken.
+
+import { objectKey } from '../../../../cluster/ids.ts';
+import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { finished, isFinished, taskKey, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
+import type { BackupTask, QuiesceTask, Task } from '../../../../cluster/objects/volume-task.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { claimOfTask, isNodeReady } from '../../../../cluster/state/volume-tasks.ts';
+import { nothing } from '../controller.ts';
+import type { ReconcileContext, Reconciliation } from '../controller.ts';
+import { writeOne } from '../steps.ts';
+
+export function advanceBackup(state: State, task: BackupTask, { nowWallMs }: ReconcileContext): Reconciliation {
+  if (!needsQuiet(state, task)) return nothing;
+  const helpers = (task.quiescing ?? []).flatMap((name) => get<QuiesceTask>(state, taskKey(name)) ?? []);
+  const failed = helpers.find((helper) => helper.phase === 'failed' || (!isFinished(helper) && helper.message !== ''));
+  if (failed !== undefined) return change(task, finished(task, failed.message, nowWallMs));
+  const isQuiet = task.phase === 'preparing' && helpers.every(({ phase }) => phase !== 'running');
+  return isQuiet ? change(task, { ...task, phase: 'running' }) : nothing;
+}
+
+export function advanceQuiesce(state: State, task: QuiesceTask, { nowWallMs }: ReconcileContext): Reconciliation {
+  const backup = get<BackupTask>(state, taskKey(task.backup));
+  const isNeeded = backup !== null && needsQuiet(state, backup);
+  if (!isNeeded && task.phase === 'holding') return change(task, { ...task, phase: 'releasing' });
+  if (!isNeeded && task.attempts === 0) return change(task, finished(task, null, nowWallMs));
+  if (isNodeReady(state, task.node)) return nothing;
+  if (task.hooks.length === 0) {
+    const message = `node ${task.node} is not ready, so writes that were not synced may be missing`;
+    return change(task, { ...finished(task, null, nowWallMs), message });
+  }
+  // While one of its pods exists, the task stays, so that the node runs the post hooks when it returns.
+  const message = `node ${task.node} is not ready, so it can't run the hooks`;
+  const hasPods = task.hooks.some(
+    ({ pod }) => get(state, objectKey(resources.pods, task.namespace, pod.name))?.metadata.uid === pod.uid,
+  );
+  if (!hasPods) return change(task, finished(task, message, nowWallMs));
+  return task.message === '' ? change(task, { ...task, message }) : nothing;
+}
+
+function needsQuiet(state: State, task: BackupTask): boolean {
+  if (task.phase !== 'uploading') return !isFinished(task);
+  // Without a pause, a local claim has no snapshot: the upload reads the live files.
+  return task.pauseMsMax === 0 && recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '') === null;
+}
+
+const change = (task: Task, next: Task): Reconciliation => writeOne(updateOp(volumeTasks, task, next));
