@@ -20,6 +20,8 @@ export type TaskCall = CaptureCall | UploadCall | RestoreCall | CopyCall | Repos
 export interface CaptureCall {
   readonly call: 'capture';
   readonly repository: Repository;
+  /** Those of the upload, with the claim first. A local claim that has no room for a copy is sent at once. */
+  readonly tags?: readonly string[];
   readonly source:
     /** The containers are paused while the directory is copied. With a limit of 0 it is neither paused nor copied. */
     | {

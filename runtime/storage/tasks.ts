@@ -2,12 +2,14 @@
 // and so also when the peer dies. A lock keeps the next session waiting until it has.
 
 import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { HostEvent } from '../../cluster/ports.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../cluster/ports/volume-tasks.ts';
 import { toolEnvironment } from '../host/launcher.ts';
+import { scratchOf } from './tasks/scratch.ts';
 import { guardThaw } from './tasks/thaw-guard.ts';
 
 export interface VolumeTasksOptions {
@@ -29,6 +31,8 @@ const program = join(import.meta.dirname, 'tasks', `main${extname(import.meta.fi
 
 export function createVolumeTasks({ dir, pidsOf, deliver }: VolumeTasksOptions): VolumeTasksPort {
   let session: Session | null = null;
+  // A session's end also removes what an earlier one has left.
+  if (existsSync(scratchOf(dir))) startSession(dir).end();
   return {
     call(op, call) {
       const source = call.call === 'capture' ? call.source : null;
@@ -60,6 +64,7 @@ function startSession(dir: string): Session {
   ];
   const child = spawn('flock', command, { cwd: '/', env, detached: true });
   let pending: { readonly request: SessionRequest; done(reply: TaskReply): void } | null = null;
+  let hasWorked = false;
   let errors = '',
     failure: string | null = null;
 
@@ -80,6 +85,8 @@ function startSession(dir: string): Session {
   child.on('close', () => {
     // A session that was killed could not resume what it had paused.
     for (const pid of pending?.request.pids.flat() ?? []) resume(pid);
+    // Nor could it drop its snapshot, which would keep growing.
+    if (hasWorked && child.exitCode !== 0) startSession(dir).end();
     failure ??= `the helper process has ended: ${errors.trim() || 'it was killed'}`;
     reply({ ok: false, message: failure });
   });
@@ -87,6 +94,7 @@ function startSession(dir: string): Session {
   return {
     send(request, done) {
       pending = { request, done };
+      hasWorked = true;
       if (failure === null) child.stdin.write(`${JSON.stringify(request)}\n`);
       else setImmediate(reply, { ok: false, message: failure });
     },

@@ -89,7 +89,7 @@ export const capture: Step = ({ services, task, job: { kind, handle }, container
   const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
   const source =
     kind === 'local' ? { kind, handle, containers: running, pauseMsMax } : ({ kind: 'replicated', handle } as const);
-  call(services, { call: 'capture', repository, source }, answer);
+  call(services, { call: 'capture', repository, source, tags: [claimText(task.claim), ...(task.tags ?? [])] }, answer);
 };
 
 /** The step that takes long: it moves the task's data. */

@@ -3,6 +3,7 @@
 import { createInterface } from 'node:readline';
 import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
 import type { SessionRequest } from '../tasks.ts';
+import { SnapshotInterrupted } from './live-snapshot.ts';
 import { createSession } from './session.ts';
 
 const ending = new AbortController();
@@ -17,7 +18,11 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => i
 input.on('line', (line) => {
   work = session
     .run(JSON.parse(line) as SessionRequest)
-    .catch((error: Error): TaskReply => ({ ok: false, message: error.message }))
+    .catch((error: Error): TaskReply => ({
+      ok: false,
+      message: error.message,
+      ...(error instanceof SnapshotInterrupted && { isInterrupted: true }),
+    }))
     .then((reply) => void process.stdout.write(`${JSON.stringify(reply)}\n`));
 });
 input.on('close', () => {

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { isPathRepository, resticMissing, withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
@@ -71,6 +72,25 @@ export async function unlockRepository(repository: Repository, signal: AbortSign
   await run(repository, restic('unlock'), { signal });
 }
 
+/**
+ * A backup sends only what the index doesn't list, so it would rest on packs that are gone or cut short. This has
+ * restic forget those.
+ */
+export async function dropLostPacks(repository: Repository, signal?: AbortSignal): Promise<void> {
+  const text = 'restic --no-cache --no-lock check 2>&1 | grep -m1 -E "$1" || true';
+  const found = await run(repository, script(text, 'pack .*(does not exist|unexpected file size)'), { signal });
+  if (found === '') return;
+  await run(repository, restic('rebuild-index', '--quiet'), { signal }).catch((error: Error) => {
+    throw new Error(`it has lost data (${found.trim()}), and its index can't be repaired: ${error.message}`);
+  });
+}
+
+/** Files, directories and links. */
+export async function countFiles(repository: Repository, snapshot: string): Promise<number> {
+  const stats = await run(repository, restic('--no-lock', 'stats', '--json', snapshot), {});
+  return (JSON.parse(stats.trim().split('\n').at(-1) ?? '') as { total_file_count: number }).total_file_count;
+}
+
 /** Removes the snapshots and the data that only they have. */
 export async function forgetSnapshots(
   repository: Repository,
@@ -101,13 +121,13 @@ export async function fetchFile(repository: Repository, snapshot: string, name: 
  * the same through a write. So every file is read. Only new contents are sent.
  */
 const saveScript = `cd "$1"; stat -c '%u %g %a' .
-[ -z "$(find . -mindepth 1 -print -quit)" ] || exec restic --no-cache backup --json --quiet --force --host shoal --tag "$2" .`;
+[ -z "$(find . -mindepth 1 -print -quit)" ] || exec restic --no-cache backup --json --quiet "$3" --host shoal --tag "$2" .`;
 
 /**
  * Runs in a mount namespace of its own, so the mount ends with restic. The host's unmounts must reach that namespace,
  * or a long backup would keep other volumes' devices busy. Mounting replays the journal, as after a power cut.
  */
-const mountScript = 'mount -t ext4 -o loop,nodev,nosuid,noexec "$3" "${1%/data}"; ';
+const mountScript = 'mount -t ext4 -o loop,nodev,nosuid,noexec "$4" "${1%/data}"; ';
 
 export interface Source {
   readonly directory: string;
@@ -115,6 +135,8 @@ export interface Source {
   readonly image?: string;
   /** Files may vanish while they are read. */
   readonly isLive?: boolean;
+  /** A snapshot of this very directory. Files whose inodes and change times are the same are not read again. */
+  readonly parent?: string | undefined;
 }
 
 /** Null if the directory is empty, which restic can't record. `tags` are separated by commas. */
@@ -124,11 +146,12 @@ export async function saveSnapshot(
   tags: string,
   signal: AbortSignal,
 ): Promise<Snapshot | null> {
-  const { directory, image } = source;
+  const { directory, image, parent } = source;
+  const args = [directory, tags, parent === undefined ? '--force' : `--parent=${parent}`];
   const command =
     image === undefined
-      ? script(saveScript, directory, tags)
-      : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, tags, image)];
+      ? script(saveScript, ...args)
+      : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, ...args, image)];
   const [first = '', ...lines] = (
     await run(repository, command, { signal, tolerated: source.isLive === true ? [3] : [] })
   )
@@ -165,12 +188,18 @@ export async function restoreSnapshot(
 
 const restic = (...args: readonly string[]): string[] => ['restic', '--no-cache', ...args];
 
+/** Waits for a lock, since the clusters that share a repository back up and prune at the same times. */
 async function run(repository: Repository, command: readonly string[], options: ProgramOptions): Promise<string> {
-  try {
-    return await runChecked(command, { ...options, env: environmentOf(repository) });
-  } catch (error) {
-    if (error instanceof MissingProgram && command[0] === 'restic') throw new Error(resticMissing);
-    throw new Error(withoutCredentials((error as Error).message));
+  const { lockWaitMsMax, lockRetryMs } = volumeTaskLimits;
+  for (let leftMs = options.timeoutMs ?? lockWaitMsMax; ; leftMs -= lockRetryMs) {
+    try {
+      return await runChecked(command, { ...options, env: environmentOf(repository) });
+    } catch (error) {
+      if (error instanceof MissingProgram && command[0] === 'restic') throw new Error(resticMissing);
+      const { message } = error as Error;
+      if (leftMs <= 0 || !message.includes('is already locked')) throw new Error(withoutCredentials(message));
+    }
+    await sleep(lockRetryMs, undefined, { signal: options.signal });
   }
 }
 

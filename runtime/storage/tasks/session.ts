@@ -1,10 +1,9 @@
-// What a session does for each call. Snapshots are kept beside the volumes, where there is most room and a copy may
-// be a reflink. Their paths are the same each time, because restic groups snapshots by path.
+// What a session does for each call. A snapshot's paths are the same each time, because restic groups them by path.
 
-import { existsSync, mkdirSync, realpathSync, statfsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { mebibytes } from '../../../cluster/objects/volume-files.ts';
-import type { Repository, Saved } from '../../../cluster/objects/volume-task.ts';
+import type { Repository, Saved, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import type {
   CaptureCall,
   RepositoryCall,
@@ -16,11 +15,21 @@ import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
 import type { SessionRequest } from '../tasks.ts';
 import { saveBlobs } from './image-blobs.ts';
+import { dropLiveSnapshot, savedRangesSuffix, takeLiveSnapshot } from './live-snapshot.ts';
+import type { LiveSnapshot } from './live-snapshot.ts';
 import { whilePaused } from './pause.ts';
 import { runChecked, script } from './programs.ts';
-import { checkWritable, findRepository, openRepository, restoreSnapshot, saveSnapshot } from './restic.ts';
+import {
+  checkWritable,
+  dropLostPacks,
+  findRepository,
+  openRepository,
+  restoreSnapshot,
+  saveSnapshot,
+} from './restic.ts';
 import type { Source } from './restic.ts';
-import { snapshotStore } from './store-snapshot.ts';
+import { freeBytes, reserveBytes, scratchOf } from './scratch.ts';
+import { layoutOf, snapshotStore } from './store-snapshot.ts';
 
 export interface Session {
   run(request: SessionRequest): Promise<TaskReply>;
@@ -29,7 +38,7 @@ export interface Session {
 
 interface Captured extends Omit<Saved, 'snapshot'> {
   readonly repository: Repository;
-  readonly source: Source;
+  readonly source: Source | { readonly sent: Snapshot | null };
 }
 
 /**
@@ -46,15 +55,31 @@ fi`;
 const replaceScript = `cd "$2"; find . -mindepth 1 -delete; set -- "$1" . "$3"; ${copyScript}; sync -f .
 tar -C "$1" --numeric-owner --warning=no-file-ignored -cf - . | tar --numeric-owner -df -`;
 
-/** A snapshot leaves this share of the disk free, which keeps the node above its eviction threshold. */
-const freeShareMin = 0.1;
+/**
+ * A write through a mapping, or in the same tick as the last one, leaves the change time as it is. So every file that
+ * has changed since the stamp $2 gets a new one, which makes restic read it again.
+ */
+const markChangedScript = 'find "$1" -type f -newerct "@$(($(stat -c %Y "$2") - 1))" -exec touch -a -c {} +';
+
+const unpausedAdvice = 'pass --max-pause 0s to read the files while the pods run';
 
 export function createSession(dir: string, signal: AbortSignal): Session {
-  const scratch = join(dir, 'volumes', 'shoal-snapshot');
+  const scratch = scratchOf(dir);
   let captured: Captured | null = null;
+  let live: LiveSnapshot | null = null;
 
   async function close(): Promise<void> {
-    if (existsSync(scratch)) await runChecked(['find', scratch, '-xdev', '-delete']);
+    await live?.close();
+    live = null;
+    if (!existsSync(scratch)) return;
+    for (const name of readdirSync(scratch).filter((each) => each.endsWith(savedRangesSuffix))) {
+      const handle = basename(name, savedRangesSuffix);
+      await dropLiveSnapshot(volumePaths(dir, handle));
+      await runChecked(['umount', '--lazy', '--no-canonicalize', join(realpathSync(scratch), `${handle}.img`)]).catch(
+        () => {},
+      );
+    }
+    await runChecked(['find', scratch, '-xdev', '-delete']);
   }
 
   async function emptyScratch(name: string): Promise<string> {
@@ -69,59 +94,83 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     return realpathSync(path);
   }
 
-  function requireRoom(bytes: number, advice = ''): void {
-    const { bavail, bsize, blocks } = statfsSync(scratch);
-    const roomBytes = Math.max(0, (bavail - Math.min(blocks * freeShareMin, bavail / 2)) * bsize);
-    if (bytes > roomBytes)
+  const roomBytes = (): number => freeBytes(scratch) - reserveBytes(scratch);
+
+  function requireRoom(bytes: number, advice: string): void {
+    if (bytes > roomBytes())
       throw new Error(
-        `the snapshot needs ${mebibytes(bytes)} in ${scratch}, which can spare ${mebibytes(roomBytes)}${advice}`,
+        `the snapshot needs ${mebibytes(bytes)} in ${scratch}, which can spare ${mebibytes(roomBytes())}${advice}`,
       );
   }
 
-  async function capture({ repository, source }: CaptureCall, pids: SessionRequest['pids']): Promise<Captured> {
-    const known = { repository, repositoryId: await openRepository(repository, signal), pausedMs: 0 };
+  async function capture(
+    { repository, source, tags = [] }: CaptureCall,
+    pids: SessionRequest['pids'],
+  ): Promise<Captured> {
+    const repositoryId = await openRepository(repository, signal);
+    const known = { repository, repositoryId, pausedMs: 0, consistency: 'point-in-time' } as const;
     if (source.kind === 'local' && source.pauseMsMax === 0) {
       return { ...known, consistency: 'file-by-file', source: { directory: localPath(source.handle), isLive: true } };
     }
     const root = await emptyScratch(source.handle),
       directory = join(root, 'data');
-    if (source.kind === 'local') {
-      const pausedMs = await copyPaused(localPath(source.handle), directory, pids, source.pauseMsMax);
-      return { ...known, pausedMs, consistency: 'point-in-time', source: { directory } };
+    if (source.kind === 'replicated')
+      return { ...known, source: { directory, image: await snapshotCopy(source.handle, root) } };
+
+    const from = localPath(source.handle);
+    if (pids.some((each) => each.length === 0))
+      throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${unpausedAdvice}`);
+    const usedBytes = Number.parseInt(await runChecked(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024;
+    if (usedBytes <= roomBytes()) {
+      mkdirSync(directory);
+      const pausedMs = await paused(pids, source.pauseMsMax, (bounded) =>
+        runChecked(script(copyScript, from, directory, 'auto'), { signal: bounded }),
+      );
+      return { ...known, pausedMs, source: { directory } };
     }
-    const paths = volumePaths(dir, source.handle),
+
+    // There is no room for a copy. Most data is sent while the pods run, and only what has changed while they pause.
+    const stamp = join(root, 'began');
+    await runChecked(script('touch "$1"; sync -f "$2"', stamp, from), { signal });
+    const firstTags = ['shoal-first-pass', ...tags.slice(1)].join();
+    const first =
+      pids.length === 0 ? null : await saveSnapshot(repository, { directory: from, isLive: true }, firstTags, signal);
+    let sent: Snapshot | null = null;
+    const pausedMs = await paused(pids, source.pauseMsMax, async (bounded) => {
+      await runChecked(script(markChangedScript, from, stamp), { signal: bounded });
+      sent = await saveSnapshot(repository, { directory: from, parent: first?.id }, tags.join(), bounded);
+    });
+    return { ...known, pausedMs, source: { sent } };
+  }
+
+  /** Returns the image. A full copy is preferred, because its upload outlasts new epochs and slows no write. */
+  async function snapshotCopy(handle: string, root: string): Promise<string> {
+    const paths = volumePaths(dir, handle),
       { size } = statSync(requireStore(paths).file),
       image = `${root}.img`;
-    requireRoom(size);
-    await runChecked(['fallocate', '--length', String(size), image], { signal });
-    await snapshotStore(paths, image, signal);
-    return { ...known, consistency: 'point-in-time', source: { directory, image } };
+    if (size <= roomBytes()) {
+      await runChecked(['fallocate', '--length', String(size), image], { signal });
+      await snapshotStore(paths, image, signal);
+    } else {
+      const reserve = reserveBytes(scratch);
+      live = await takeLiveSnapshot(paths, root, size, () => freeBytes(scratch) > reserve);
+    }
+    return image;
   }
 
   /** Returns how long the pods were paused. */
-  async function copyPaused(
-    from: string,
-    to: string,
+  async function paused(
     pids: SessionRequest['pids'],
     pauseMsMax: number,
+    work: (bounded: AbortSignal) => Promise<unknown>,
   ): Promise<number> {
-    const advice = 'pass --max-pause 0s to read the files while the pods run';
-    if (pids.some((each) => each.length === 0))
-      throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${advice}`);
-    requireRoom(
-      Number.parseInt(await runChecked(['du', '-sk', from], { signal, tolerated: [1] }), 10) * 1024,
-      `; ${advice}`,
-    );
-    mkdirSync(to);
     const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax),
       bounded = AbortSignal.any([signal, ...(limit ? [limit] : [])]);
     const startMs = performance.now();
-    await whilePaused(pids.flat(), bounded, () =>
-      runChecked(script(copyScript, from, to, 'auto'), { signal: bounded }),
-    ).catch((error: Error) => {
+    await whilePaused(pids.flat(), bounded, () => work(bounded)).catch((error: Error) => {
       if (limit?.aborted !== true) throw error;
       throw new Error(
-        `its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed; raise --max-pause, or ${advice}`,
+        `its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed; raise --max-pause, or ${unpausedAdvice}`,
       );
     });
     return pids.length === 0 ? 0 : Math.round(performance.now() - startMs);
@@ -130,7 +179,15 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   async function upload({ claim, tags = [] }: UploadCall): Promise<Saved> {
     if (captured === null) throw new Error('there is no snapshot to upload');
     const { repository, source, ...saved } = captured;
-    return { ...saved, snapshot: await saveSnapshot(repository, source, [claim, ...tags].join(), signal) };
+    if ('sent' in source) return { ...saved, snapshot: source.sent };
+    const bounded = AbortSignal.any([signal, ...(live ? [live.lost] : [])]);
+    try {
+      const snapshot = await saveSnapshot(repository, source, [claim, ...tags].join(), bounded);
+      if (snapshot === null || source.image === undefined) return { ...saved, snapshot };
+      return { ...saved, snapshot: { ...snapshot, layout: await layoutOf(source.image) } };
+    } finally {
+      await live?.confirm();
+    }
   }
 
   async function restore({ repository, snapshot, target }: RestoreCall): Promise<void> {
@@ -152,6 +209,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   async function useRepository(call: RepositoryCall): Promise<Saved> {
     const { repository } = call;
     const repositoryId = await openRepository(repository, signal);
+    if (call.repairs === true) await dropLostPacks(repository, signal);
     if (call.call === 'check') await checkWritable(repository, signal);
     const snapshot = call.call === 'images' ? await saveBlobs(repository, dir, call, signal) : null;
     return { repositoryId, snapshot, consistency: 'point-in-time', pausedMs: 0 };
