@@ -78,6 +78,8 @@ export interface Problem {
     | 'VolumeRestoring'
     | 'BackupFailed'
     | 'BackupOverdue'
+    | 'BackupHookFailed'
+    | 'ClaimsNotBackedUp'
     | 'CertificateNotIssued'
     | 'CertificateExpiring'
     | 'InternalError'

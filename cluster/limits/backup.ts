@@ -21,6 +21,10 @@ export const backupLimits = {
   overdueMs: 3_600_000,
   /** Characters of a result's message that are kept. */
   messageCharsMax: 1_500,
+  /** Claims that a result names as not saved. The backup itself lists them all. */
+  skippedMax: 100,
+  /** Earlier clusters whose backups a restored one reads as its own. */
+  ancestorsMax: 32,
   /** Anything shorter could be guessed by whoever gets hold of a backup. */
   keyBytesMin: 16,
   /** Anything longer is some other file, named by mistake. */

@@ -55,7 +55,23 @@ export interface BackupOutcome {
   readonly outcome: 'complete' | 'incomplete' | 'failed';
   /** What went wrong. After a complete backup, that can only be the removal of old ones. */
   readonly message: string;
+  /** The claims that can't be saved. Users see such a backup as partial, but it is not tried again, and it is kept. */
+  readonly skipped?: readonly UnsavedClaim[];
+  /** Tells of optional hooks that failed, and of hooks that were not run. */
+  readonly hookWarning?: string;
 }
+
+export interface UnsavedClaim {
+  /** As `namespace/name`. */
+  readonly claim: string;
+  readonly reason: string;
+}
+
+export const outcomeWord = ({ outcome, skipped = [] }: BackupOutcome): BackupOutcome['outcome'] | 'partial' =>
+  outcome === 'complete' && skipped.length > 0 ? 'partial' : outcome;
+
+export const unsavedText = (claims: readonly UnsavedClaim[]): string =>
+  claims.map(({ claim, reason }) => `${claim} (${reason})`).join(', ');
 
 export interface BackupResult extends BackupOutcome, Omit<BackupRun, 'id'> {
   readonly finishedAtMs: number;

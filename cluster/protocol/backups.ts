@@ -14,7 +14,9 @@ import type {
   BackupResult,
   BackupRun,
   BackupSchedule,
+  UnsavedClaim,
 } from '../objects/backup-record.ts';
+import type { ClusterIdentity } from '../state/restore.ts';
 
 export const backupPath = '/shoal/v1/backup';
 
@@ -24,6 +26,15 @@ export interface BackupPlan {
   readonly images: readonly PlannedImage[];
   /** What a backup should hold but can't, and why. */
   readonly leftOut?: readonly string[];
+  /** These two are absent before release 0.5.0. */
+  readonly cluster?: ClusterIdentity;
+  readonly claims?: readonly PlannedClaim[];
+}
+
+export interface PlannedClaim extends UnsavedClaim {
+  readonly volume: string;
+  /** `excluded`: left out on purpose. `skipped`: it has data that can't be saved. */
+  readonly fate: 'saved' | 'excluded' | 'skipped';
 }
 
 export interface PlannedImage {

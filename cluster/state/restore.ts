@@ -37,6 +37,22 @@ export function withRestoredSettings<T extends { metadata: { name: string; label
 /** Its `creationTimestamp` is the time of the restore. */
 export const restoreMarkKey: ObjectKey = objectKey(resourceName('_shoal/settings'), '', 'restore');
 
+export interface ClusterIdentity {
+  readonly id: string;
+  /** The clusters that it was restored from, oldest first, each with the time of that restore. */
+  readonly ancestors: readonly { readonly id: string; readonly untilMs: number }[];
+}
+
+/** A restore keeps the uid of `kube-system`, so a restored cluster is known by its mark. */
+export function identityOf(state: State): ClusterIdentity {
+  const founder = get(state, objectKey(resources.namespaces, '', 'kube-system'))?.metadata.uid.slice(0, 8) ?? '';
+  const mark = get<KubeObject & Partial<ClusterIdentity>>(state, restoreMarkKey);
+  if (mark === null) return { id: founder, ancestors: [] };
+  // Marks before release 0.5.0 name no ancestors.
+  const { ancestors = [{ id: founder, untilMs: parseTime(mark.metadata.creationTimestamp) ?? 0 }] } = mark;
+  return { id: mark.metadata.uid.slice(0, 8), ancestors };
+}
+
 /** True for a while after a node has joined a freshly restored cluster, whose replicas all began on the first nodes. */
 export function isSpreadingAfterRestore(state: State, nowWallMs: number): boolean {
   const restoredMs = parseTime(get(state, restoreMarkKey)?.metadata.creationTimestamp);

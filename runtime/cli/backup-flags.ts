@@ -97,7 +97,8 @@ export const addSourceFlags: AddFlags = (command) =>
   withPassword(
     command
       .option('--repository <url>', "the restic repository (default: the file's, or $RESTIC_REPOSITORY)")
-      .option('--backup <name>', 'which backup in the repository, from `shoal backup list` (default: the newest)'),
+      .option('--backup <name>', 'which backup in the repository, from `shoal backup list` (default: the newest)')
+      .option('--from-cluster <id>', "take another cluster's backup; `shoal backup list` shows the ids"),
   );
 
 const withPassword: AddFlags = (command) =>

@@ -6,6 +6,7 @@ import { isPathRepository, withoutCredentials } from '../../cluster/objects/volu
 import type { Repository } from '../../cluster/objects/volume-task.ts';
 import { backupPath } from '../../cluster/protocol/backups.ts';
 import type { BackupPlan, BackupStatus, ScheduleChange } from '../../cluster/protocol/backups.ts';
+import { fetchPlan } from '../admin/backup/contents.ts';
 import { readKeyFile } from '../admin/backup/key.ts';
 import { checkEveryNode } from '../admin/backup/repository-checks.ts';
 import { repositoryAt } from '../admin/backup/repository.ts';
@@ -99,9 +100,13 @@ async function show(client: Client): Promise<void> {
   if (!status?.schedule) return console.log('There is no backup schedule. Set one with --key-file and --repository.');
   const { times, timeZone, keep, repository, directory } = status.schedule;
   const places = [repository, directory].filter((place) => place !== null).join(' and ');
-  console.log(`Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} complete ones are kept.`);
+  const { cluster } = await fetchPlan(client);
+  const of = cluster === undefined ? '' : ` This is cluster ${cluster.id}.`;
+  console.log(`Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} good ones are kept.${of}`);
   console.log(describeBackups(status));
-  if (status.last?.message) console.log(`- ${status.last.message}`);
+  const { message, hookWarning, skipped = [] } = status.last ?? {};
+  const unsaved = skipped.map(({ claim, reason }) => `claim ${claim} is not saved: ${reason}`);
+  for (const note of [message, hookWarning, ...unsaved]) if (note) console.log(`- ${note}`);
 }
 
 async function awaitBackup(client: Client, requestedAtMs: number): Promise<void> {

@@ -1,6 +1,8 @@
 // `shoal backup`: writes, verifies and lists backups.
 
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
+import { unsavedText } from '../../cluster/objects/backup-record.ts';
+import type { UnsavedClaim } from '../../cluster/objects/backup-record.ts';
 import { localVolumeOf, storage } from '../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
 import { resources } from '../../cluster/objects/objects.ts';
@@ -10,6 +12,7 @@ import { mebibytes } from '../../cluster/objects/volume-files.ts';
 import { claimText, withoutCredentials } from '../../cluster/objects/volume-task.ts';
 import type { TaskSummary } from '../../cluster/state/volume-listing.ts';
 import { list } from '../../cluster/state/query.ts';
+import { identityOf } from '../../cluster/state/restore.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { volumeSummaries } from '../../cluster/state/volume-summaries.ts';
 import { saveContents } from '../admin/backup/contents.ts';
@@ -20,6 +23,7 @@ import { createKeyFile, readKeyFile } from '../admin/backup/key.ts';
 import { obstacles } from '../admin/backup/obstacles.ts';
 import { openBackup } from '../admin/backup/open.ts';
 import type { SourceFlags } from '../admin/backup/open.ts';
+import { identify } from '../admin/backup/origin.ts';
 import { repositoryAt } from '../admin/backup/repository.ts';
 import type { RepositoryFlags } from '../admin/backup/repository.ts';
 import { isHeldByPod } from '../admin/backup/restored-state.ts';
@@ -49,7 +53,8 @@ const repositoryHint = "--repository URL or $RESTIC_REPOSITORY; `shoal backup sc
 export async function save(file: string, flags: SaveFlags): Promise<void> {
   const { volumes, repository, claim, maxPause, repositoryPasswordFile } = flags;
   const hasContents = [volumes, repository, claim, maxPause, repositoryPasswordFile].some((flag) => flag !== undefined);
-  const contents = hasContents ? await saveClaims(file, flags) : undefined;
+  const flaws: string[] = [];
+  const contents = hasContents ? await saveClaims(file, flags, (flaw) => flaws.push(flaw)) : undefined;
   const { objects, revision } = await download(file, flags, contents);
   const note =
     contents === undefined
@@ -59,9 +64,15 @@ export async function save(file: string, flags: SaveFlags): Promise<void> {
   for (const name of imageNames(contents)) console.log(`Saved image ${name}.`);
   console.log(`Saved ${objects} objects at revision ${revision} to ${file}.\n${note}`);
   for (const why of contents?.missing ?? []) console.error(`Warning: the backup is incomplete: ${why}.`);
+  for (const warning of contents?.hookWarnings ?? []) console.error(`Warning: ${warning}.`);
+  for (const { claim, reason } of contents?.skipped ?? [])
+    console.error(`Warning: claim ${claim} is not saved: ${reason}.`);
+  const excluded = claim === undefined ? (contents?.excluded ?? []) : [];
+  if (excluded.length > 0) console.log(`Excluded on purpose: ${unsavedText(excluded)}.`);
+  if (flaws.length > 0) throw new Error('the backup was written, but it is incomplete');
 }
 
-async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
+async function saveClaims(file: string, flags: SaveFlags, flawed: (message: string) => void): Promise<Contents> {
   const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
   if (!location)
     throw new WrongCall('to include volumes, name a restic repository with --repository or $RESTIC_REPOSITORY');
@@ -77,6 +88,7 @@ async function saveClaims(file: string, flags: SaveFlags): Promise<Contents> {
   }
   return saveContents(client, {
     repository,
+    flawed,
     claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)),
     pauseMsMax: flags.maxPause ?? volumeTaskLimits.pauseMsDefault,
     running: (task) => {
@@ -116,19 +128,23 @@ export function withSource<Flags extends VerifyFlags>(file: string | undefined, 
 export async function listStored(flags: KeyFlags & RepositoryFlags): Promise<void> {
   const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
   if (!location) throw new WrongCall(`name a repository with ${repositoryHint}`);
-  const backups = await listBackups(repositoryAt(location, null, flags, await readKeyFile(flags.keyFile)));
-  const rows = backups
-    .filter(({ state }) => state !== null)
-    .map(({ name, schedule, isComplete, isPruned, claims }) => [
+  const key = await readKeyFile(flags.keyFile);
+  const repository = repositoryAt(location, null, flags, key);
+  const backups = (await listBackups(repository)).filter(({ state }) => state !== null);
+  const rows = (await identify(repository, backups, key)).map(
+    ({ name, schedule, isComplete, isPruned, claims, skipped, cluster, nodes }) => [
       name,
-      isComplete ? 'complete' : isPruned ? 'partly removed' : 'incomplete',
+      isComplete ? (skipped > 0 ? 'partial' : 'complete') : isPruned ? 'partly removed' : 'incomplete',
       String(claims.size),
       schedule,
-    ]);
+      cluster.id,
+      nodes.join(),
+    ],
+  );
   console.log(
     rows.length === 0
       ? 'The repository holds no scheduled backup.'
-      : table(['BACKUP', 'STATE', 'CLAIMS', 'SCHEDULE'], rows),
+      : table(['BACKUP', 'STATE', 'CLAIMS', 'SCHEDULE', 'CLUSTER', 'NODES'], rows),
   );
 }
 
@@ -153,18 +169,22 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
     .map(({ claim, node, directory }) => [claim, node, directory]);
   return [
     `${file} is intact: ${state.objects.size} objects at revision ${state.revision}, saved ${rfc3339(createdAt.getTime())}.`,
+    `It is of cluster ${identityOf(state).id}.`,
     contents === undefined ? volumesNote : `The contents of claims are in ${withoutCredentials(contents.location)}.`,
     ...(contents?.missing?.map((why) => `It is incomplete: ${why}.`) ?? []),
     ...section(
       'These claims get new volumes on the nodes that run their pods:',
-      ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY'],
+      ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY', 'FROM VOLUME'],
       contents?.claims.map((claim) => [
         claimText(claim),
         claim.snapshot?.id.slice(0, 8) ?? '-',
         mebibytes(claim.snapshot?.bytes ?? 0),
         claim.consistency,
+        claim.volume ?? '-',
       ]) ?? [],
     ),
+    ...unsaved('These claims are not saved:', [...(contents?.failed ?? []), ...(contents?.skipped ?? [])]),
+    ...unsaved('These claims are excluded on purpose:', contents?.excluded ?? []),
     ...section(
       'These pushed images come back:',
       ['IMAGE'],
@@ -211,6 +231,13 @@ const imageNames = (contents: Contents | undefined): string[] =>
 
 const section = (title: string, head: string[], rows: string[][]): string[] =>
   rows.length === 0 ? [] : [title, table(head, rows)];
+
+const unsaved = (title: string, claims: readonly UnsavedClaim[]): string[] =>
+  section(
+    title,
+    ['CLAIM', 'REASON'],
+    claims.map(({ claim, reason }) => [claim, reason]),
+  );
 
 function nodeRows(state: State): string[][] {
   return savedNodes(state).flatMap(({ metadata, labels, taints }) => {

@@ -9,11 +9,13 @@ import { settingsOf } from '../../cluster/objects/volume-settings.ts';
 import { claimText, isFinished, restoredAnnotation } from '../../cluster/objects/volume-task.ts';
 import type { ReplaceTask } from '../../cluster/objects/volume-task.ts';
 import { get } from '../../cluster/state/query.ts';
+import { identityOf } from '../../cluster/state/restore.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type { RestoreRequest, TaskSummary, VolumeList } from '../../cluster/state/volume-listing.ts';
 import { boundVolumeOf, moveTargetOf } from '../../cluster/state/volume-tasks.ts';
 import { openBackup } from '../admin/backup/open.ts';
 import type { SourceFlags } from '../admin/backup/open.ts';
+import { fetchIdentity } from '../admin/backup/origin.ts';
 import { ownAnnotations } from '../admin/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
@@ -65,7 +67,12 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
   const exists = (await client.send('GET', claimPath(claim))).status === 200;
   if (exists && claim !== source) throw new Error(`claim ${claim} already exists; choose another name for --as`);
   const repository = flags.repository ?? (from === undefined ? await scheduledRepository(client) : undefined);
-  const { title, backup, contents, lost } = await openBackup(from, { ...flags, keyFile, repository }, source);
+  const own = await fetchIdentity(client);
+  const { title, backup, contents, lost } = await openBackup(
+    from,
+    { ...flags, keyFile, repository },
+    { own, claim: source },
+  );
 
   const [namespace = '', name = ''] = source.split('/');
   const saved = contents?.claims.find((each) => claimText(each) === source);
@@ -96,7 +103,9 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
   await client.json('POST', tasksPath, { ...request, dryRun: true });
   if (!exists) await requireAdmission(client, request);
   const size = saved.snapshot === null ? 'empty' : mebibytes(saved.snapshot.bytes);
-  console.log(`${title}, written at ${rfc3339(backup.createdAt.getTime())}, has ${source}: ${size}.`);
+  const { id } = identityOf(backup.state);
+  const origin = `${id === own.id ? 'this cluster' : `cluster ${id}`} at ${rfc3339(backup.createdAt.getTime())}`;
+  console.log(`${title}, written by ${origin}, has ${source}: ${size}, from volume ${old.spec.volumeName}.`);
   if (exists && flags.yes !== true)
     await agreed(claim, `The pods that use ${claim} will be restarted on that data. Its present volume is kept. `);
   return client.json<TaskSummary>('POST', tasksPath, request);

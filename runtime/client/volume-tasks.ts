@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { isFinished } from '../../cluster/objects/volume-task.ts';
+import type { BackupTask, QuiesceTask } from '../../cluster/objects/volume-task.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type {
   RepositoryTaskSummary,
@@ -73,17 +74,64 @@ export async function runTask<Request extends TaskRequest>(
   }
 }
 
+export interface BackupEnd {
+  readonly task: TaskSummary & { action: 'backup' };
+  /** The snapshot is usable, but a post hook or the sync has failed. */
+  readonly flaws: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Like `runTask`, but also waits for the post hooks, after a failure too, so that the next claim's hooks follow them. */
+export async function runBackup(
+  client: Client,
+  request: TaskRequest & { action: 'backup' },
+  { running, signal }: TaskWatch,
+): Promise<BackupEnd> {
+  let names: readonly string[] = [];
+  function started(task: Pick<BackupTask, 'metadata' | 'quiescing'> | null): void {
+    names = task?.quiescing ?? names;
+    running?.(task);
+  }
+  const [result] = await Promise.allSettled([
+    runTask(client, request, { running: started, ...(signal && { signal }) }),
+  ]);
+  const helpers: QuiesceTask[] = [];
+  for (const name of names) {
+    const path = `${volumesPath}/tasks/${name}`;
+    const helper = await poll(
+      () => fetchTask<QuiesceTask>(client, path),
+      (task) => {
+        signal?.throwIfAborted();
+        // An unfinished one has a message while its node is away.
+        return task === null || isFinished(task) || task.message !== '' ? task : undefined;
+      },
+    );
+    if (helper !== null) helpers.push(helper);
+    await client.send('DELETE', path).catch(() => null);
+  }
+  if (result.status === 'rejected') throw result.reason;
+  const failed = helpers.find(({ phase }) => phase === 'failed');
+  if (failed !== undefined) throw new Error(failed.message);
+  return {
+    task: result.value,
+    flaws: helpers.flatMap(({ message }) => message || []),
+    warnings: [result.value, ...helpers].flatMap(({ warnings = [] }) => warnings),
+  };
+}
+
+const fetchTask = <Task>(client: Client, path: string): Promise<Task | null> =>
+  client.json<Task>('GET', path).catch((error: Error) => {
+    if (error.message.startsWith('no such path')) return null;
+    throw error;
+  });
+
 /** Resolves with the task once it is done, and rejects with its message if it fails. */
 export function followTask<Task extends TaskSummary | RepositoryTaskSummary>(
   client: Client,
   task: Task,
   seen: (task: Task) => void = () => {},
 ): Promise<Task> {
-  const fetch = (): Promise<Task | null> =>
-    client.json<Task>('GET', taskPath(task)).catch((error: Error) => {
-      if (error.message.startsWith('no such path')) return null;
-      throw error;
-    });
+  const fetch = (): Promise<Task | null> => fetchTask<Task>(client, taskPath(task));
   return poll(fetch, (current) => {
     if (current?.metadata.uid !== task.metadata.uid) throw new Error('it was cancelled');
     if (current.phase === 'failed') throw new Error(current.message);

@@ -13,7 +13,17 @@ import { fullName, shortName } from '../../../cluster/objects/image-name.ts';
 import { owningPeer } from '../../../cluster/objects/node-network.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { count, flag, having, matching, oneOf, optional, orNull, text } from '../../../cluster/objects/shape.ts';
+import {
+  count,
+  flag,
+  having,
+  listOf,
+  matching,
+  oneOf,
+  optional,
+  orNull,
+  text,
+} from '../../../cluster/objects/shape.ts';
 import { blobId, blobsOf } from '../../../cluster/objects/stored-images.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
@@ -21,8 +31,10 @@ import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
 import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
+import { plannedClaims } from '../../../cluster/state/backup-claims.ts';
 import { imageNamed, usesByPods, usesByWorkloads } from '../../../cluster/state/images.ts';
 import { get, list } from '../../../cluster/state/query.ts';
+import { identityOf } from '../../../cluster/state/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { mayStartBackup, timeAfter } from '../status/backup-times.ts';
 import { nodeOf } from '../status/member-nodes.ts';
@@ -64,14 +76,16 @@ function planOf(state: State): BackupPlan {
       nodes: image.copies.filter((node) => ready.has(node)),
     });
   }
-  return { nodes, images: [...images.values()] };
+  return { nodes, images: [...images.values()], cluster: identityOf(state), claims: plannedClaims(state) };
 }
 
 /** Below level 4, nodes can neither check a repository nor send images. */
 function planBeforeUpgrade(state: State): BackupPlan {
   const why = `that needs feature level ${featureLevels.checkedCopies}; ${finishUpgradeHint}`;
-  const names = planOf(state).images.map(({ name }) => name);
+  const plan = planOf(state);
+  const names = plan.images.map(({ name }) => name);
   return {
+    ...plan,
     nodes: [],
     images: [],
     leftOut: names.length === 0 ? [] : [`can't back up pushed images (${names.join(', ')}): ${why}`],
@@ -145,6 +159,8 @@ const isReport = (value: unknown): value is ResultReport =>
     startedAtMs: count,
     outcome: oneOf('complete', 'incomplete', 'failed'),
     message: text,
+    skipped: optional(listOf(having({ claim: text, reason: text }))),
+    hookWarning: optional(text),
   })(value);
 
 function recordResult(state: State, report: unknown, birth: Birth): Decision {
@@ -154,8 +170,14 @@ function recordResult(state: State, report: unknown, birth: Birth): Decision {
   const record = recordOf(state, id === undefined ? node : null, birth);
   if (id === undefined ? nodeOf(state, node) === null : record.run?.id !== id)
     return { response: failure(409, 'Conflict', `${node} is not taking this backup`) };
-  const message = report.message.slice(0, backupLimits.messageCharsMax).toWellFormed();
-  const next = withResult(record, { node, startedAtMs, finishedAtMs: birth.nowWallMs, outcome, message });
+  const cut = (words: string): string => words.slice(0, backupLimits.messageCharsMax).toWellFormed();
+  const skipped = report.skipped?.slice(0, backupLimits.skippedMax);
+  const notes = {
+    message: cut(report.message),
+    ...(skipped && { skipped: skipped.map(({ claim, reason }) => ({ claim: cut(claim), reason: cut(reason) })) }),
+    ...(report.hookWarning && { hookWarning: cut(report.hookWarning) }),
+  };
+  const next = withResult(record, { node, startedAtMs, finishedAtMs: birth.nowWallMs, outcome, ...notes });
   const orphans = list<BackupRecord>(state, backupRecords).filter(({ owner }) => owner && !nodeOf(state, owner));
   return { ops: [writeOp(record, next), ...orphans.map((each) => deleteOp(backupRecords, each))], response: json({}) };
 }

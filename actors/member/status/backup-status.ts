@@ -1,12 +1,15 @@
 // The scheduled backups and their problems, as `shoal status` and the dashboard show them.
 
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { backupRecords } from '../../../cluster/objects/backup-record.ts';
-import type { BackupRecord } from '../../../cluster/objects/backup-record.ts';
+import { backupRecords, unsavedText } from '../../../cluster/objects/backup-record.ts';
+import type { BackupRecord, BackupResult } from '../../../cluster/objects/backup-record.ts';
+import { claimKey } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { BackupStatus } from '../../../cluster/protocol/backups.ts';
-import { list } from '../../../cluster/state/query.ts';
+import { backupAnnotation, fateOf } from '../../../cluster/state/backup-claims.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
 import { dueAtMs, timeAfter } from './backup-times.ts';
@@ -15,7 +18,17 @@ import { nodeOf } from './member-nodes.ts';
 export function backupStatuses(state: State, nowMs: number): BackupStatus[] {
   return list<BackupRecord>(state, backupRecords)
     .filter(({ owner, schedule }) => (owner === null ? schedule !== null : nodeOf(state, owner) !== null))
-    .map((record) => statusOf(record, nowMs));
+    .map((record) => statusOf({ ...record, last: record.last && withoutExcluded(state, record.last) }, nowMs));
+}
+
+/** A skipped claim stops counting as soon as it is excluded or deleted. */
+function withoutExcluded(state: State, { skipped = [], ...result }: BackupResult): BackupResult {
+  const left = skipped.filter(({ claim }) => {
+    const [namespace, name = ''] = claim.split('/');
+    const found = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
+    return found !== null && fateOf(state, found).fate !== 'excluded';
+  });
+  return left.length === 0 ? result : { ...result, skipped: left };
 }
 
 function statusOf(record: BackupRecord, nowMs: number): BackupStatus {
@@ -32,7 +45,12 @@ function statusOf(record: BackupRecord, nowMs: number): BackupStatus {
 }
 
 export function backupProblems(statuses: readonly BackupStatus[], nowMs: number): Problem[] {
-  return statuses.flatMap((status) => [...ofResult(status), ...ofDelay(status, nowMs)]);
+  return statuses.flatMap((status) => [
+    ...ofResult(status),
+    ...ofHooks(status),
+    ...ofSkipped(status),
+    ...ofDelay(status, nowMs),
+  ]);
 }
 
 const subjectOf = (owner: string | null): string => (owner === null ? 'backup' : `backup/${owner}`);
@@ -43,13 +61,28 @@ function ofResult({ owner, last, completeAtMs }: BackupStatus): Problem[] {
   const backup = `The backup of ${rfc3339(last.startedAtMs)} on ${last.node}`;
   const cause = last.message.replace(/\.$/, '');
   if (last.outcome === 'complete')
-    return [{ ...problem, message: `${backup} is complete, but old backups were not removed: ${cause}.` }];
+    return [{ ...problem, message: `${backup} was taken, but old backups were not removed: ${cause}.` }];
   const message = [
     `${backup} ${last.outcome === 'failed' ? 'failed' : 'is incomplete'}: ${cause}.`,
     completeAtMs === null ? 'There is no complete backup.' : `The last complete one is of ${rfc3339(completeAtMs)}.`,
     ...(owner === null ? ['Fix the cause, then run `shoal backup schedule --now`.'] : []),
   ];
   return [{ ...problem, message: message.join(' ') }];
+}
+
+function ofHooks({ owner, last }: BackupStatus): Problem[] {
+  if (!last?.hookWarning) return [];
+  const message = `In the backup of ${rfc3339(last.startedAtMs)}, ${last.hookWarning}.`;
+  return [{ reason: 'BackupHookFailed', subject: subjectOf(owner), message }];
+}
+
+function ofSkipped({ owner, last }: BackupStatus): Problem[] {
+  const skipped = last?.skipped ?? [];
+  if (skipped.length === 0) return [];
+  const message =
+    `The last backup did not save ${unsavedText(skipped)}. Back up such a claim by other means, then exclude it ` +
+    `with \`kubectl annotate pvc NAME ${backupAnnotation}=false\`.`;
+  return [{ reason: 'ClaimsNotBackedUp', subject: subjectOf(owner), message }];
 }
 
 function ofDelay({ owner, running, nextAtMs }: BackupStatus, nowMs: number): Problem[] {

@@ -1,14 +1,17 @@
 // The contents of claims and the pushed images in a backup: has the nodes save them, and records the snapshots.
 
-import { claimText, isFinished, isPathRepository } from '../../../cluster/objects/volume-task.ts';
+import { backupLimits } from '../../../cluster/limits/backup.ts';
+import type { BackupOutcome, UnsavedClaim } from '../../../cluster/objects/backup-record.ts';
+import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
 import type { ClaimReference, Repository, Saved, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
-import type { BackupPlan, PlannedImage } from '../../../cluster/protocol/backups.ts';
+import type { BackupPlan, PlannedClaim, PlannedImage } from '../../../cluster/protocol/backups.ts';
 import type { Client } from '../../client/requests.ts';
-import { listVolumes, runTask } from '../../client/volume-tasks.ts';
+import { listVolumes, runBackup, runTask } from '../../client/volume-tasks.ts';
 import type { TaskWatch } from '../../client/volume-tasks.ts';
 import { findRepository, listSnapshots } from '../../storage/tasks/restic.ts';
-import { requireShared } from './repository-checks.ts';
+import { prepareRepository } from './repository-checks.ts';
+import { clusterTag, volumeTag } from './tags.ts';
 
 export interface Contents {
   readonly location: string;
@@ -18,9 +21,19 @@ export interface Contents {
   readonly images?: readonly SavedImages[];
   /** Why the backup is incomplete. */
   readonly missing?: readonly string[];
+  /** From release 0.5.0, every claim is in `claims` or in one of these three lists. */
+  readonly excluded?: readonly UnsavedClaim[];
+  /** Those that no backup could have saved. They don't make it incomplete. */
+  readonly skipped?: readonly UnsavedClaim[];
+  readonly failed?: readonly UnsavedClaim[];
+  /** Tells of optional hooks that failed, and of hooks that were not run. */
+  readonly hookWarnings?: readonly string[];
 }
 
-export interface SavedClaim extends ClaimReference, Omit<Saved, 'repositoryId'> {}
+export interface SavedClaim extends ClaimReference, Omit<Saved, 'repositoryId'> {
+  /** The name of the PersistentVolume that it was read from. Absent before release 0.5.0. */
+  readonly volume?: string;
+}
 
 export interface SavedImages {
   readonly images: readonly Pick<PlannedImage, 'digest' | 'name'>[];
@@ -34,16 +47,22 @@ export interface SaveOptions extends TaskWatch {
   readonly pauseMsMax: number;
   readonly tags?: readonly string[];
   saved?(claim: SavedClaim): void;
+  /** The claim was saved, but a post hook or the sync failed. */
+  flawed?(message: string): void;
   /** May throw, to save no more. Otherwise one failure doesn't keep the rest from being saved. */
   failed?(message: string): void;
 }
 
 /** One claim at a time, so that the cluster never pauses or slows two applications at once. */
 export async function saveContents(client: Client, options: SaveOptions): Promise<Contents> {
-  const { pauseMsMax, tags, signal } = options;
+  const { pauseMsMax, signal } = options;
+  const plan = await fetchPlan(client);
+  const tags = [...(options.tags ?? []), ...(plan.cluster ? [clusterTag(plan.cluster.id)] : [])];
   const claims: SavedClaim[] = [];
   const images: SavedImages[] = [];
   const missing: string[] = [];
+  const failed: UnsavedClaim[] = [];
+  const hookWarnings: string[] = [];
   let { repository } = options;
 
   function fail(message: string): void {
@@ -52,19 +71,21 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
     missing.push(message);
   }
 
-  async function saveClaim(claim: string): Promise<void> {
-    const task = await runTask(
-      client,
-      { action: 'backup', claim, repository, pauseMsMax, ...(tags && { tags }) },
-      options,
-    );
+  async function saveClaim({ claim, volume }: PlannedClaim): Promise<void> {
+    const request = { action: 'backup', claim, repository, pauseMsMax, tags: [...tags, volumeTag(volume)] } as const;
+    const { task, flaws, warnings } = await runBackup(client, request, options);
+    hookWarnings.push(...warnings.filter((warning) => !hookWarnings.includes(warning)));
+    for (const flaw of flaws) {
+      missing.push(`claim ${claim} is saved, but ${flaw}`);
+      options.flawed?.(flaw);
+    }
     const {
       repositoryId = repository.id,
       snapshot = null,
       consistency = 'point-in-time',
       pausedMs = 0,
     } = task.saved ?? {};
-    const saved = { ...task.claim, snapshot, consistency, pausedMs };
+    const saved = { ...task.claim, volume, snapshot, consistency, pausedMs };
     repository = { ...repository, id: repositoryId };
     claims.push(saved);
     options.saved?.(saved);
@@ -78,11 +99,7 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
       if (held.length === 0) continue;
       const blobs = [...new Set(held.flatMap((image) => image.blobs))];
       try {
-        const { saved } = await runTask(
-          client,
-          { action: 'images', node, repository, blobs, tags: tags ?? [] },
-          options,
-        );
+        const { saved } = await runTask(client, { action: 'images', node, repository, blobs, tags }, options);
         if (!saved?.snapshot) throw new Error(`${node} reported no snapshot`);
         repository = { ...repository, id: saved.repositoryId };
         images.push({ images: held.map(({ digest, name }) => ({ digest, name })), snapshot: saved.snapshot });
@@ -94,19 +111,21 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
     for (const [{ name }, why] of left) fail(`can't back up image ${name}: ${why}`);
   }
 
-  const wanted = await claimsToSave(client, options.claims);
-  const plan = await fetchPlan(client);
-  if (isPathRepository(repository) && wanted.length + plan.images.length > 0) {
+  const wanted = await claimsToSave(client, plan, options.claims);
+  if (wanted.length + plan.images.length > 0) {
     const ready = plan.nodes.filter(({ isReady }) => isReady).map(({ name }) => name);
-    await requireShared(client, repository, ready, options).then(
+    await prepareRepository(client, repository, ready, options).then(
       (found) => void (repository = found),
       (error: Error) => fail(`can't use the repository: ${error.message}`),
     );
   }
-  for (const claim of wanted) {
-    await saveClaim(claim).catch(async (error: Error) => {
-      const isDeleted = options.claims === undefined && !(await claimsToSave(client)).includes(claim);
-      if (!isDeleted) fail(`can't back up claim ${claim}: ${error.message}`);
+  for (const planned of wanted) {
+    const { claim } = planned;
+    await saveClaim(planned).catch(async ({ message }: Error) => {
+      const left = options.claims === undefined ? await claimsToSave(client, await fetchPlan(client)) : wanted;
+      if (!left.some((each) => each.claim === claim)) return;
+      failed.push({ claim, reason: message });
+      fail(`can't back up claim ${claim}: ${message}`);
     });
   }
   // Last, and from a new plan, because the state that follows must not name a newer image.
@@ -114,30 +133,54 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
   await saveImages(latest.images);
   // Not a failure: a backup must be possible before an upgrade is finished.
   missing.push(...(latest.leftOut ?? []));
+  const tried = new Set([...claims.map(claimText), ...failed.map(({ claim }) => claim)]);
+  const others = (latest.claims ?? [])
+    .filter(({ claim }) => !tried.has(claim))
+    .map((each) => leftOut(each, plan, options.claims !== undefined));
+  const listed = (fate: PlannedClaim['fate']): UnsavedClaim[] =>
+    others.filter((each) => each.fate === fate).map(({ claim, reason }) => ({ claim, reason }));
+  const lists = { images, missing, failed, hookWarnings, excluded: listed('excluded'), skipped: listed('skipped') };
   return {
     location: repository.location,
     repositoryId: repository.id,
     claims,
-    ...(images.length > 0 && { images }),
-    ...(missing.length > 0 && { missing }),
+    ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0)),
   };
 }
 
-async function claimsToSave(client: Client, named?: readonly string[]): Promise<string[]> {
+/** Why a claim that exists at the end of a backup was not tried. */
+function leftOut(claim: PlannedClaim, atStart: BackupPlan, areNamed: boolean): PlannedClaim {
+  if (areNamed) return { ...claim, fate: 'excluded', reason: 'it was not named with --claim' };
+  if (claim.fate !== 'saved') return claim;
+  const earlier = atStart.claims?.find((each) => each.claim === claim.claim && each.fate !== 'saved');
+  return earlier ?? { ...claim, fate: 'excluded', reason: 'it was created during the backup' };
+}
+
+/** A claim that is named is saved even if its annotation excludes it. */
+async function claimsToSave(client: Client, plan: BackupPlan, named?: readonly string[]): Promise<PlannedClaim[]> {
+  if (plan.claims !== undefined && named === undefined) return plan.claims.filter(({ fate }) => fate === 'saved');
   const { volumes, tasks } = await listVolumes(client);
-  const known = volumes.flatMap(({ claim, temporary }) => (claim === null || temporary ? [] : [claim])).sort();
-  const unknown = named?.find((claim) => !known.includes(claim));
+  const known = volumes.flatMap(({ claim, name, temporary }): PlannedClaim[] =>
+    claim === null || temporary ? [] : [{ claim, volume: name, fate: 'saved', reason: '' }],
+  );
+  const unknown = named?.find((claim) => !known.some((each) => each.claim === claim));
   if (unknown !== undefined)
     throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);
-  // The state holds what a claim that awaits its restore needs, and a restore carries that on.
+  if (named !== undefined) return known.filter(({ claim }) => named.includes(claim));
   const restoring = tasks
     .filter((task) => task.action === 'restore' && !isFinished(task))
     .map(({ claim }) => claimText(claim));
-  return known.filter((claim) => !restoring.includes(claim) && (named?.includes(claim) ?? true));
+  return known.filter(({ claim }) => !restoring.includes(claim));
 }
 
+/** What a schedule's result says of a backup besides its outcome. */
+export const notesOf = (contents: Contents | undefined): Pick<BackupOutcome, 'skipped' | 'hookWarning'> => ({
+  ...(contents?.skipped && { skipped: contents.skipped.slice(0, backupLimits.skippedMax) }),
+  ...(contents?.hookWarnings && { hookWarning: contents.hookWarnings.join('; ') }),
+});
+
 /** Empty if the peer is too old to plan. */
-async function fetchPlan(client: Client): Promise<BackupPlan> {
+export async function fetchPlan(client: Client): Promise<BackupPlan> {
   const { status, body } = await client.send('GET', `${backupPath}/plan`);
   if (status === 404 || status === 409) return { nodes: [], images: [] };
   return status === 200 ? (JSON.parse(body) as BackupPlan) : client.json('GET', `${backupPath}/plan`);

@@ -1,11 +1,19 @@
 // Opens the backup that a command names, in a file or in a repository, and checks its contents.
 
+import { assert } from '../../../cluster/assert.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
 import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { identityOf } from '../../../cluster/state/restore.ts';
+import type { ClusterIdentity } from '../../../cluster/state/restore.ts';
 import { availableContents } from './contents.ts';
+import { stampOf } from './directory.ts';
 import { readBackup } from './file.ts';
 import type { Backup } from './file.ts';
 import { readKeyFile } from './key.ts';
+import { backupsFrom, identify, requireOrigin } from './origin.ts';
 import { repositoryAt } from './repository.ts';
 import type { RepositoryFlags } from './repository.ts';
 import type { ClaimSources } from './restored-claims.ts';
@@ -16,6 +24,8 @@ export interface SourceFlags extends RepositoryFlags {
   readonly keyFile: string;
   /** The name of a backup in the repository. */
   readonly backup?: string | undefined;
+  /** The id of the cluster whose backup is meant. */
+  readonly fromCluster?: string | undefined;
   /** False with `--no-volumes`. */
   readonly volumes?: boolean | undefined;
 }
@@ -30,18 +40,32 @@ export interface OpenedBackup {
   readonly lost: readonly string[];
 }
 
-/** Without a file, `flags` name a repository. With `claim`, the default is the newest backup that has that claim. */
-export async function openBackup(file: string | undefined, flags: SourceFlags, claim?: string): Promise<OpenedBackup> {
+/** What the backup is needed for. Without `backup` in the flags, it is the newest that has the claim or namespace. */
+export interface Wanted {
+  /** The running cluster that is to get the data. */
+  readonly own?: ClusterIdentity;
+  readonly claim?: string;
+  readonly namespace?: string;
+}
+
+/** Without a file, `flags` name a repository. */
+export async function openBackup(
+  file: string | undefined,
+  flags: SourceFlags,
+  wanted: Wanted = {},
+): Promise<OpenedBackup> {
   const key = await readKeyFile(flags.keyFile);
   const { title, read } =
     file === undefined
-      ? await readStored(repositoryAt(flags.repository ?? '', null, flags, key), key, flags.backup, claim)
+      ? await readStored(repositoryAt(flags.repository ?? '', null, flags, key), key, flags, wanted)
       : { title: file, read: await readBackup(file, key) };
+  const origin = { own: wanted.own, named: flags.fromCluster };
+  if (file !== undefined) requireOrigin(file, identityOf(read.state).id, stampOf(read.createdAt.getTime()), origin);
   const { contents, ...backup } = read;
   if (contents === undefined || flags.volumes === false) return { title, backup, contents: null, lost: [] };
   const repository = repositoryAt(flags.repository ?? contents.location, contents.repositoryId, flags, key);
   const { available, lost } = await availableContents(contents, repository).catch((error: Error) => {
-    const alternative = claim === undefined ? '; --no-volumes leaves the contents of claims out' : '';
+    const alternative = wanted.claim === undefined ? '; --no-volumes leaves the contents of claims out' : '';
     throw new Error(`${error.message}. If the repository has moved, pass --repository${alternative}`);
   });
   return {
@@ -55,25 +79,37 @@ export async function openBackup(file: string | undefined, flags: SourceFlags, c
 async function readStored(
   repository: Repository,
   key: Buffer,
-  name?: string,
-  claim?: string,
+  { backup: name, fromCluster: named }: SourceFlags,
+  { own, claim, namespace }: Wanted,
 ): Promise<{ title: string; read: Backup }> {
   const where = withoutCredentials(repository.location);
-  const backups = (await listBackups(repository)).filter(({ state }) => state !== null);
-  const chosen = choose(backups, where, name, claim);
-  return { title: `Backup ${chosen.name}`, read: await fetchBackup(repository, chosen.state ?? '', key) };
+  const stored = (await listBackups(repository)).filter(({ state }) => state !== null);
+  if (stored.length === 0) throw new Error(`${where} holds no backup of \`shoal backup schedule\`; name a backup file`);
+  const all = await identify(repository, stored, key);
+  const called = all.filter((backup) => backup.name === name);
+  if (name !== undefined && called.length === 0)
+    throw new Error(`${where} has no backup ${name}; \`shoal backup list\` shows those it has`);
+  const [only, twin] = called;
+  if (only !== undefined && twin === undefined)
+    requireOrigin(`backup ${name}`, only.cluster.id, only.name, { own, named });
+  const backups = backupsFrom(name === undefined ? all : called, { own, named }, where);
+  const open = async ({ name: chosen, state }: StoredBackup): Promise<{ title: string; read: Backup }> => ({
+    title: `Backup ${chosen}`,
+    read: await fetchBackup(repository, state ?? '', key),
+  });
+  if (name !== undefined || namespace === undefined) return open(choose(backups, where, name !== undefined, claim));
+  for (const backup of backups) {
+    const opened = await open(backup);
+    const found = get(opened.read.state, objectKey(resources.namespaces, '', namespace));
+    if (found !== null && found.metadata.deletionTimestamp === undefined) return opened;
+  }
+  throw new Error(`no backup in ${where} has the namespace ${namespace}`);
 }
 
-function choose(backups: readonly StoredBackup[], where: string, name?: string, claim?: string): StoredBackup {
+function choose(backups: readonly StoredBackup[], where: string, isNamed: boolean, claim?: string): StoredBackup {
   const [newest] = backups;
-  if (newest === undefined)
-    throw new Error(`${where} holds no backup of \`shoal backup schedule\`; name a backup file`);
-  if (name !== undefined) {
-    const named = backups.find((backup) => backup.name === name);
-    if (named === undefined)
-      throw new Error(`${where} has no backup ${name}; \`shoal backup list\` shows those it has`);
-    return named;
-  }
+  assert(newest !== undefined, 'there is a backup to choose');
+  if (isNamed) return newest;
   if (claim !== undefined) return backups.find(({ claims }) => claims.has(claim)) ?? newest;
   if (newest.isComplete) return newest;
   // Whether newer or complete is better depends on what is missing.

@@ -6,7 +6,8 @@ import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { ResultReport } from '../../../cluster/protocol/backups.ts';
 import { openClient } from '../../client/requests.ts';
 import type { BackupSettings } from '../../peer/settings.ts';
-import { saveContents } from './contents.ts';
+import { notesOf, saveContents } from './contents.ts';
+import type { Contents } from './contents.ts';
 import { incompletePath } from './directory.ts';
 import { writeBackup } from './file.ts';
 import { readKeyFile } from './key.ts';
@@ -22,15 +23,21 @@ export function startBackups(
 ): Schedule {
   const send = async (report: ResultReport): Promise<unknown> =>
     openClient({ dir: peer.dir }).send('POST', `${backupPath}/results`, report);
+  let contents: Contents | undefined;
   const schedule = createSchedule({
     ...settings,
     log,
     // With the ID in it, a new and empty cluster on this machine never prunes the backups of the old one.
     prefix: `shoal-${peer.name}-${peer.id.slice(-8)}-`,
     hasContents: settings.repository !== undefined,
-    save: (path) => save(path, peer.dir, settings),
+    async save(path) {
+      contents = undefined;
+      contents = await save(path, peer.dir, settings);
+      if (contents?.missing !== undefined) throw new IncompleteBackup(contents.missing.join('; '));
+    },
     // Without a quorum, only the log and the metrics have the result.
-    report: (startedAtMs, outcome) => void send({ node: peer.name, startedAtMs, ...outcome }).catch(() => null),
+    report: (startedAtMs, outcome) =>
+      void send({ node: peer.name, startedAtMs, ...outcome, ...notesOf(contents) }).catch(() => null),
   });
   const check = (): void => void schedule.check(Date.now());
   setInterval(check, Math.min(settings.intervalMs / 4, backupLimits.checkMs)).unref();
@@ -38,7 +45,11 @@ export function startBackups(
   return schedule;
 }
 
-async function save(path: string, dir: string, { keyFile, repository: location }: BackupSettings): Promise<void> {
+async function save(
+  path: string,
+  dir: string,
+  { keyFile, repository: location }: BackupSettings,
+): Promise<Contents | undefined> {
   const client = openClient({ dir });
   const key = await readKeyFile(keyFile);
   const repository = location === undefined ? undefined : repositoryAt(location, null, {}, key);
@@ -46,5 +57,5 @@ async function save(path: string, dir: string, { keyFile, repository: location }
     repository && (await saveContents(client, { repository, pauseMsMax: volumeTaskLimits.pauseMsDefault }));
   const missing = contents?.missing ?? [];
   await writeBackup(missing.length === 0 ? path : incompletePath(path), key, () => client.stream(backupPath), contents);
-  if (missing.length > 0) throw new IncompleteBackup(missing.join('; '));
+  return contents;
 }

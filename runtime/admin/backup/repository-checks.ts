@@ -1,6 +1,6 @@
 // Has nodes prove that they can write to a repository, and that it is the same one for all of them.
 
-import { resticMissing } from '../../../cluster/objects/volume-task.ts';
+import { isPathRepository, resticMissing } from '../../../cluster/objects/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
 import type { Client } from '../../client/requests.ts';
 import { runTask } from '../../client/volume-tasks.ts';
@@ -27,28 +27,44 @@ export async function checkEveryNode(client: Client, given: Repository, nodes: r
 }
 
 /**
+ * Has one node drop from the index what the repository has lost, so that the backup sends it again.
+ *
  * Throws unless a second node finds the repository at a path: otherwise it would be lost with the machine whose loss
  * it should cover. A node that has claims to save checks the path again, so two nodes are enough here.
  */
-export async function requireShared(
+export async function prepareRepository(
   client: Client,
   given: Repository,
   nodes: readonly string[],
   watch: TaskWatch,
 ): Promise<Repository> {
+  let failure: unknown = null;
   for (const first of nodes) {
     // A node without restic can't create the repository, but it can tell whether it is there.
-    const repository = await check(client, given, first, watch).catch(unlessResticIsMissing);
+    const repository = await check(client, given, first, watch, true).catch((error: Error) => {
+      // A node that holds no claims need not reach a remote repository.
+      if (isPathRepository(given)) return unlessResticIsMissing(error);
+      if (!error.message.endsWith(resticMissing)) failure = error;
+      return null;
+    });
     if (repository === null) continue;
     const second = nodes.find((node) => node !== first);
-    if (second !== undefined) await check(client, repository, second, watch).catch(unlessResticIsMissing);
+    if (second !== undefined && isPathRepository(repository))
+      await check(client, repository, second, watch).catch(unlessResticIsMissing);
     return repository;
   }
+  if (failure !== null) throw failure;
   return given;
 }
 
-async function check(client: Client, repository: Repository, node: string, watch?: TaskWatch): Promise<Repository> {
-  const { saved } = await runTask(client, { action: 'check', node, repository }, watch);
+async function check(
+  client: Client,
+  repository: Repository,
+  node: string,
+  watch?: TaskWatch,
+  repairs = false,
+): Promise<Repository> {
+  const { saved } = await runTask(client, { action: 'check', node, repository, repairs }, watch);
   return { ...repository, id: saved?.repositoryId ?? null };
 }
 

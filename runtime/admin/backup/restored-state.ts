@@ -15,7 +15,7 @@ import { place } from '../../../cluster/state/indexes.ts';
 import type { Making } from '../../../cluster/state/indexes.ts';
 import { everything, list } from '../../../cluster/state/query.ts';
 import type { Keyed } from '../../../cluster/state/query.ts';
-import { awaitedNodes, restoreMarkKey } from '../../../cluster/state/restore.ts';
+import { awaitedNodes, identityOf, restoreMarkKey } from '../../../cluster/state/restore.ts';
 import { contentsOf, emptyContents } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { workerTokenIn } from '../../../cluster/workers/tokens.ts';
@@ -47,7 +47,9 @@ export function restoredState(
   }
   for (const [key, object] of replacements) if (object !== null) place(made, key, stamped(withoutNodeOwners(object)));
   for (const node of savedNodes(saved, firstNode)) place(made, keyOf(awaitedNodes, node), stamped(node));
-  const mark = { apiVersion: 'v1', kind: 'Setting', metadata: { name: splitKey(restoreMarkKey).name } };
+  const parent = identityOf(saved);
+  const ancestors = [...parent.ancestors, { id: parent.id, untilMs: Date.now() }].slice(-backupLimits.ancestorsMax);
+  const mark = { apiVersion: 'v1', kind: 'Setting', metadata: { name: splitKey(restoreMarkKey).name }, ancestors };
   place(made, restoreMarkKey, stamped(newborn(mark, { uid: randomUUID(), nowWallMs: Date.now() })));
   for (const { key, object } of fresh) place(made, key, stamped(object));
   return made;

@@ -1,6 +1,5 @@
 // Decides which scheduled backups to remove.
 
-import { partsOf } from './stored-backups.ts';
 import type { StoredBackup } from './stored-backups.ts';
 
 /**
@@ -16,8 +15,9 @@ export function expired<T extends { readonly isComplete: boolean }>(newestFirst:
 }
 
 /**
- * The ids of the snapshots to forget among one schedule's backups. Each claim keeps its newest snapshot, also after
- * it has been deleted, and with it the state that describes it. `inUse` are being restored, and may be abbreviated.
+ * The ids of the snapshots to forget among one schedule's backups. Each volume keeps its newest snapshot, also after
+ * its claim was deleted or its name went to another volume, and with it the state that describes it.
+ * `inUse` are being restored, and may be abbreviated.
  */
 export function expiredSnapshots(
   newestFirst: readonly StoredBackup[],
@@ -26,16 +26,18 @@ export function expiredSnapshots(
 ): string[] {
   const restorable = newestFirst.filter(({ state }) => state !== null);
   const old = new Set(expired(restorable, keep));
-  const kept = new Set(restorable.filter((backup) => !old.has(backup)).flatMap(partsOf));
+  const kept = new Set(restorable.filter((backup) => !old.has(backup)).flatMap(({ parts }) => parts));
   for (const backups of [newestFirst, restorable]) {
     const seen = new Set<string>();
-    for (const { claims, state } of backups) {
-      for (const [claim, id] of claims) {
-        if (seen.has(claim)) continue;
-        seen.add(claim);
+    for (const { volumes, state } of backups) {
+      for (const [volume, id] of volumes) {
+        if (seen.has(volume)) continue;
+        seen.add(volume);
         kept.add(id).add(state ?? id);
       }
     }
   }
-  return newestFirst.flatMap(partsOf).filter((id) => !kept.has(id) && !inUse.some((used) => id.startsWith(used)));
+  return newestFirst
+    .flatMap(({ parts }) => parts)
+    .filter((id) => !kept.has(id) && !inUse.some((used) => id.startsWith(used)));
 }

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
+import { backupRecordKey, outcomeWord } from '../../../cluster/objects/backup-record.ts';
 import type { BackupOutcome, BackupRecord, BackupRun, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
 import { isFinished } from '../../../cluster/objects/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
@@ -13,12 +13,12 @@ import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
 import { forgetSnapshots, unlockRepository } from '../../storage/tasks/restic.ts';
-import { saveContents } from './contents.ts';
+import { notesOf, saveContents } from './contents.ts';
 import { backupDirectory, stampOf } from './directory.ts';
 import type { Member } from './duty.ts';
 import { writeBackup } from './file.ts';
 import { expiredSnapshots } from './retention.ts';
-import { listBackups, storeBackup, tagsOf, withTemporaryFile } from './stored-backups.ts';
+import { listBackups, originTags, storeBackup, tagsOf, withTemporaryFile } from './stored-backups.ts';
 
 interface Job {
   readonly client: Client;
@@ -46,7 +46,7 @@ export async function offerBackup({ dir, name, state, log }: Member): Promise<vo
   try {
     const job = { client, schedule, scheduleId: metadata.uid.slice(0, 8), startedAtMs: run.startedAtMs, signal, state };
     const result = await takeBackup(job).catch(({ message }: Error): BackupOutcome => ({ outcome: 'failed', message }));
-    const summary = `the scheduled backup ${stampOf(run.startedAtMs)} ${result.outcome === 'failed' ? 'failed' : `is ${result.outcome}`}`;
+    const summary = `the scheduled backup ${stampOf(run.startedAtMs)} ${result.outcome === 'failed' ? 'failed' : `is ${outcomeWord(result)}`}`;
     log(result.message === '' ? summary : `warning: ${summary}: ${result.message}`);
     while (!signal.aborted) {
       const reply = await client.send('POST', `${backupPath}/results`, { ...run, ...result }).catch(() => null);
@@ -84,14 +84,20 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
   async function writeState(path: string): Promise<void> {
     await writeBackup(path, Buffer.from(schedule.key, 'base64'), () => client.stream(backupPath), contents);
     if (repository !== null && contents !== undefined)
-      await storeBackup(repository, path, contents, tags, signal).catch(goOnWithoutRepository);
+      await storeBackup(repository, path, contents, [...tags, ...originTags(job.state())], signal).catch(
+        goOnWithoutRepository,
+      );
   }
   if (directory === null) await withTemporaryFile(writeState);
   else await writeState(directory.pathOf({ atMs: startedAtMs, isComplete: missing.length === 0 }));
 
   const pruning = await Promise.allSettled([directory?.prune(startedAtMs, keep), repository && prune(repository, job)]);
   const leftovers = pruning.flatMap((each) => (each.status === 'rejected' ? [(each.reason as Error).message] : []));
-  return { outcome: missing.length === 0 ? 'complete' : 'incomplete', message: [...missing, ...leftovers].join('; ') };
+  return {
+    outcome: missing.length === 0 ? 'complete' : 'incomplete',
+    message: [...missing, ...leftovers].join('; '),
+    ...notesOf(contents),
+  };
 }
 
 async function prune(repository: Repository, { schedule, scheduleId, startedAtMs, signal, state }: Job): Promise<void> {

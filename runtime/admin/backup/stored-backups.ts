@@ -4,12 +4,18 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { resources } from '../../../cluster/objects/objects.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { identityOf } from '../../../cluster/state/restore.ts';
+import type { ClusterIdentity } from '../../../cluster/state/restore.ts';
+import type { State } from '../../../cluster/state/state.ts';
 import { fetchFile, findRepository, listSnapshots, saveFile } from '../../storage/tasks/restic.ts';
 import type { ListedSnapshot } from '../../storage/tasks/restic.ts';
 import type { Contents } from './contents.ts';
 import { readBackup } from './file.ts';
 import type { Backup } from './file.ts';
+import { clusterTag } from './tags.ts';
 
 export interface StoredBackup {
   /** When it began, as `20270101T030000Z`. */
@@ -19,7 +25,16 @@ export interface StoredBackup {
   readonly state: string | null;
   /** The ids of snapshots, by `namespace/name`. */
   readonly claims: ReadonlyMap<string, string>;
-  readonly images: readonly string[];
+  /** The same, by claim and volume. */
+  readonly volumes: ReadonlyMap<string, string>;
+  /** The ids of all of its snapshots, with those that failed attempts have left. */
+  readonly parts: readonly string[];
+  /** Null if the tags don't say, as before release 0.5.0. */
+  readonly cluster: ClusterIdentity | null;
+  /** A few of its nodes, by which users recognise the cluster. */
+  readonly nodes: readonly string[];
+  /** How many claims could not be saved by any backup. */
+  readonly skipped: number;
   /** It was complete when it was taken, and still has every snapshot. */
   readonly isComplete: boolean;
   readonly isPruned: boolean;
@@ -32,22 +47,35 @@ export const tagsOf = (schedule: string, name: string): string[] => [
   `shoal-backup=${name}`,
 ];
 
-export const partsOf = ({ state, claims, images }: StoredBackup): string[] => [
-  ...(state === null ? [] : [state]),
-  ...claims.values(),
-  ...images,
-];
+export const someNodesOf = (state: State): string[] =>
+  list(state, resources.nodes)
+    .slice(0, 3)
+    .map(({ metadata }) => metadata.name);
+
+export function originTags(state: State): string[] {
+  const { id, ancestors } = identityOf(state);
+  return [
+    clusterTag(id),
+    ...ancestors.map((ancestor) => `shoal-ancestor=${ancestor.id}@${ancestor.untilMs}`),
+    `shoal-nodes=${someNodesOf(state).join('+')}`,
+  ];
+}
 
 export function storeBackup(
   repository: Repository,
   path: string,
-  { claims, images = [], missing = [] }: Contents,
+  { claims, images = [], missing = [], skipped = [] }: Contents,
   tags: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const parts = claims.filter(({ snapshot }) => snapshot !== null).length + images.length;
-  const state = `shoal-state=${missing.length === 0 ? 'complete' : 'incomplete'}`;
-  return saveFile(repository, path, fileName, [...tags, state, `shoal-parts=${parts}`].join(), signal);
+  const parts = [...claims, ...images].flatMap(({ snapshot }) => snapshot?.id.slice(0, 8) ?? []);
+  const own = [
+    `shoal-state=${missing.length === 0 ? 'complete' : 'incomplete'}`,
+    `shoal-parts=${parts.length}`,
+    `shoal-snapshots=${parts.join('+')}`,
+    ...(skipped.length > 0 ? [`shoal-skipped=${skipped.length}`] : []),
+  ];
+  return saveFile(repository, path, fileName, [...tags, ...own].join(), signal);
 }
 
 /** Newest first. */
@@ -59,24 +87,40 @@ export async function listBackups(repository: Repository, signal?: AbortSignal):
 export function backupsIn(snapshots: readonly ListedSnapshot[]): StoredBackup[] {
   const scheduled = snapshots.filter((each) => tagOf(each, 'shoal-schedule') && tagOf(each, 'shoal-backup'));
   const groups = Map.groupBy(scheduled, (each) => `${tagOf(each, 'shoal-backup')} ${tagOf(each, 'shoal-schedule')}`);
-  return [...groups]
-    .sort(([a], [b]) => (a < b ? 1 : -1))
-    .map(([key, parts]) => {
-      const [name = '', schedule = ''] = key.split(' ');
-      const state = parts.find((each) => tagOf(each, 'shoal-state'));
-      const claims = new Map(
-        parts.flatMap(({ id, tags = [] }) =>
-          tags
-            .filter((tag) => tag.includes('/'))
-            .slice(0, 1)
-            .map((claim) => [claim, id] as const),
-        ),
-      );
-      const images = parts.filter(({ tags }) => tags?.includes('shoal-images')).map(({ id }) => id);
-      const isPruned = claims.size + images.length < Number(tagOf(state, 'shoal-parts'));
-      const isComplete = tagOf(state, 'shoal-state') === 'complete' && !isPruned;
-      return { name, schedule, state: state?.id ?? null, claims, images, isComplete, isPruned };
-    });
+  return [...groups].sort(([a], [b]) => (a < b ? 1 : -1)).map(([key, parts]) => backupOf(key, parts));
+}
+
+function backupOf(key: string, parts: readonly ListedSnapshot[]): StoredBackup {
+  const [name = '', schedule = ''] = key.split(' ');
+  const state = parts.find((each) => tagOf(each, 'shoal-state'));
+  // Restic also records an upload that could not read every file.
+  const named = tagOf(state, 'shoal-snapshots')?.split('+');
+  const valid = parts.filter(({ id }) => named?.includes(id.slice(0, 8)) ?? true);
+  const saved = valid.flatMap((part) => {
+    const claim = part.tags?.find((tag) => tag.includes('/'));
+    return claim === undefined ? [] : { id: part.id, claim, volume: tagOf(part, 'shoal-volume') ?? '' };
+  });
+  const claims = new Map(saved.map(({ claim, id }) => [claim, id]));
+  const images = valid.filter(({ tags }) => tags?.includes('shoal-images'));
+  const isPruned = claims.size + images.length < Number(tagOf(state, 'shoal-parts'));
+  const id = tagOf(state, 'shoal-cluster');
+  const ancestors = (state?.tags ?? []).flatMap((tag) => {
+    const [, ancestor, untilMs] = /^shoal-ancestor=(\w+)@(\d{1,15})$/.exec(tag) ?? [];
+    return ancestor === undefined ? [] : { id: ancestor, untilMs: Number(untilMs) };
+  });
+  return {
+    name,
+    schedule,
+    state: state?.id ?? null,
+    claims,
+    volumes: new Map(saved.map((each) => [`${each.claim} ${each.volume}`, each.id])),
+    parts: parts.map((part) => part.id),
+    cluster: id === undefined ? null : { id, ancestors },
+    nodes: tagOf(state, 'shoal-nodes')?.split('+') ?? [],
+    skipped: Number(tagOf(state, 'shoal-skipped') ?? 0),
+    isComplete: tagOf(state, 'shoal-state') === 'complete' && !isPruned,
+    isPruned,
+  };
 }
 
 export function fetchBackup(repository: Repository, snapshot: string, key: Buffer): Promise<Backup> {

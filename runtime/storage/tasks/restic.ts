@@ -91,14 +91,14 @@ export async function countFiles(repository: Repository, snapshot: string): Prom
   return (JSON.parse(stats.trim().split('\n').at(-1) ?? '') as { total_file_count: number }).total_file_count;
 }
 
-/** Removes the snapshots and the data that only they have. */
+/** Removes the snapshots and the data that only they have. It doesn't wait for a lock: the next backup prunes too. */
 export async function forgetSnapshots(
   repository: Repository,
   ids: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
   if (ids.length === 0) return;
-  await run(repository, restic('forget', '--quiet', '--prune', ...ids.slice(-forgottenMax)), { signal });
+  await run(repository, restic('forget', '--quiet', '--prune', ...ids.slice(-forgottenMax)), { signal }, 0);
 }
 
 export async function saveFile(
@@ -189,9 +189,14 @@ export async function restoreSnapshot(
 const restic = (...args: readonly string[]): string[] => ['restic', '--no-cache', ...args];
 
 /** Waits for a lock, since the clusters that share a repository back up and prune at the same times. */
-async function run(repository: Repository, command: readonly string[], options: ProgramOptions): Promise<string> {
-  const { lockWaitMsMax, lockRetryMs } = volumeTaskLimits;
-  for (let leftMs = options.timeoutMs ?? lockWaitMsMax; ; leftMs -= lockRetryMs) {
+async function run(
+  repository: Repository,
+  command: readonly string[],
+  options: ProgramOptions,
+  waitMs = options.timeoutMs ?? volumeTaskLimits.lockWaitMsMax,
+): Promise<string> {
+  const { lockRetryMs } = volumeTaskLimits;
+  for (let leftMs = waitMs; ; leftMs -= lockRetryMs) {
     try {
       return await runChecked(command, { ...options, env: environmentOf(repository) });
     } catch (error) {

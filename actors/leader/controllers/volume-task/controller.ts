@@ -110,7 +110,10 @@ function clearAway(state: State, task: Task, context: ReconcileContext): Reconci
   if (helper !== null) return removeHelperPod(helper, context);
   const clearing = isSwap(task) ? clearTarget(state, task, context) : null;
   if (clearing !== null) return clearing;
+  // Its result is read when the upload has ended, however long that takes.
+  const backup = task.action === 'quiesce' ? get<Task>(state, taskKey(task.backup)) : null;
+  if (backup !== null && !isFinished(backup)) return nothing;
   const keptMs = task.action === 'restore' ? 0 : volumeTaskLimits.retentionMs;
-  const leftMs = Math.min(keptMs, (parseTime(task.finishedAt) ?? 0) + keptMs - context.nowWallMs);
+  const leftMs = Math.min(keptMs, (parseTime(backup?.finishedAt ?? task.finishedAt) ?? 0) + keptMs - context.nowWallMs);
   return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : writeOne(deleteOp(volumeTasks, task));
 }

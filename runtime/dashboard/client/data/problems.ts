@@ -24,6 +24,8 @@ const headlines = new Map([
   ['CertificateNotIssued', 'The certificate % is not issued'],
   ['BackupFailed', 'The last backup failed'],
   ['BackupOverdue', 'A backup is overdue'],
+  ['BackupHookFailed', 'A backup hook failed'],
+  ['ClaimsNotBackedUp', 'Some claims are not backed up'],
 ]);
 const ranks = [...headlines.keys()];
 const headlineCharsMax = 70;

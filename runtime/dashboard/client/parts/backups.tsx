@@ -1,14 +1,16 @@
 // The backup schedules, each with its last result.
 
 import type { VNode } from 'preact';
+import { outcomeWord, unsavedText } from '../../../../cluster/objects/backup-record.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import { capitalize, clockTime } from '../data/format.ts';
 import type { Tone } from '../data/view.ts';
 import { Lines, StatusWithCause, Table } from './layout.tsx';
 import { Empty, Prose } from './notices.tsx';
 
-const tones: Record<NonNullable<BackupStatus['last']>['outcome'], Tone> = {
+const tones: Record<ReturnType<typeof outcomeWord>, Tone> = {
   complete: 'good',
+  partial: 'warn',
   incomplete: 'bad',
   failed: 'bad',
 };
@@ -23,7 +25,7 @@ export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; 
   }
   const time = (ms: number | null): string => (ms === null ? '–' : clockTime(ms, nowMs));
   return (
-    <Table columns={['Backups to', 'Last result', 'Taken', 'Last complete', 'Next']}>
+    <Table columns={['Backups to', 'Last result', 'Taken', 'Last good', 'Next']}>
       {backups.map(({ owner, schedule, last, running, completeAtMs, nextAtMs }) => (
         <tr key={owner}>
           <td>
@@ -41,7 +43,11 @@ export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; 
             {last === null ? (
               'None yet'
             ) : (
-              <StatusWithCause status={capitalize(last.outcome)} tone={tones[last.outcome]} cause={last.message} />
+              <StatusWithCause
+                status={capitalize(outcomeWord(last))}
+                tone={tones[outcomeWord(last)]}
+                cause={last.message || (last.skipped ? `Not saved: ${unsavedText(last.skipped)}` : '')}
+              />
             )}
           </td>
           <td>{last === null ? '–' : `${time(last.startedAtMs)} on ${last.node}`}</td>

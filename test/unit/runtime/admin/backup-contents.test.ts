@@ -10,7 +10,7 @@ const saved = { repositoryId: 'f00', snapshot: { id: 'abc', bytes: 1 } };
 
 /** Two nodes, two claims and an image. `failureOf` gives a task's failure, if any. */
 function save(failureOf, planned = {}) {
-  const volumes = ['default/a', 'default/b'].map((claim) => ({ claim }));
+  const volumes = ['default/a', 'default/b'].map((claim) => ({ claim, name: 'volume' }));
   const nodes = ['one', 'two'];
   const plan = {
     nodes: nodes.map((name) => ({ name, isReady: true })),

@@ -1,0 +1,38 @@
+// Which claims a backup saves, which it leaves out on purpose, and which it can't save.
+
+import { controllerOf } from '../objects/objects.ts';
+import { isReplicatedVolume } from '../objects/replicated-class.ts';
+import { localVolumeOf, storage } from '../objects/storage.ts';
+import type { PersistentVolumeClaim } from '../objects/storage.ts';
+import { taskLabel } from '../objects/volume-task.ts';
+import type { PlannedClaim } from '../protocol/backups.ts';
+import { list } from './query.ts';
+import type { State } from './state.ts';
+import { boundVolumeOf, unfinishedTask } from './volume-tasks.ts';
+
+/** "false" on a claim excludes it from backups. */
+export const backupAnnotation = 'shoal.dev/backup';
+
+export const plannedClaims = (state: State): PlannedClaim[] =>
+  list<PersistentVolumeClaim>(state, storage.claims)
+    .filter(({ metadata }) => metadata.labels?.[taskLabel] === undefined)
+    .map((claim) => ({
+      claim: `${claim.metadata.namespace}/${claim.metadata.name}`,
+      volume: claim.spec.volumeName ?? '',
+      ...fateOf(state, claim),
+    }));
+
+export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<PlannedClaim, 'fate' | 'reason'> {
+  const volume = boundVolumeOf(state, claim);
+  if (claim.metadata.annotations?.[backupAnnotation] === 'false')
+    return { fate: 'excluded', reason: `it is annotated ${backupAnnotation}=false` };
+  if (controllerOf(claim)?.kind === 'Pod') return { fate: 'excluded', reason: 'it is ephemeral' };
+  // The state holds what such a claim needs, and the restore of a cluster carries that on.
+  if (unfinishedTask(state, 'restore', claim.metadata.uid) !== null)
+    return { fate: 'skipped', reason: 'it is still being restored' };
+  if (claim.status?.phase === 'Lost') return { fate: 'skipped', reason: 'it has lost its volume' };
+  if (volume === null) return { fate: 'excluded', reason: 'it has no volume yet' };
+  if (localVolumeOf(volume) !== null || isReplicatedVolume(volume)) return { fate: 'saved', reason: '' };
+  const kind = ['hostPath', 'nfs', 'csi'].find((field) => field in volume.spec) ?? 'foreign';
+  return { fate: 'skipped', reason: `its ${kind} volume is not one of Shoal's` };
+}
