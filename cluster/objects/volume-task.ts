@@ -130,6 +130,9 @@ export interface MoveTask extends Swap {
 /** A restore in place. It is the leader's work: a restore task of its own fills the new volume. */
 export interface ReplaceTask extends Swap {
   readonly action: 'replace';
+  /** To fill another volume if the node of the first is lost. From feature level 5. */
+  readonly repository?: Repository | null;
+  readonly snapshot?: Snapshot | null;
   /** Null until the claim has been closed. */
   readonly stopping: readonly string[] | null;
 }

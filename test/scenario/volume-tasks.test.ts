@@ -15,7 +15,7 @@ const template = { className: 'local', size: '1Gi', accessModes: ['ReadWriteOnce
 
 /** A call takes two seconds. The real port makes a new session wait until the one that was ended has stopped. */
 function fileTools() {
-  const tools = { calls: [], failure: null };
+  const tools = { calls: [], failure: null, filled: new Set() };
   tools.open = (node, schedule, deliver) => {
     let pending = null;
     return {
@@ -24,6 +24,8 @@ function fileTools() {
         pending = op;
         tools.calls.push(call.call);
         schedule(2_000, () => {
+          if (pending === op && call.call === 'restore')
+            tools.filled.add(call.target.handle ?? /pvc-[^/]+/.exec(call.target.path)[0]);
           if (pending === op) pending = null;
           const event = tools.failure === null ? { ok: true, saved } : { ok: false, message: tools.failure };
           deliver({ type: 'host', port: 'volumeTasks', op, event });
@@ -35,14 +37,15 @@ function fileTools() {
   return tools;
 }
 
-function withDatabases({ className = 'local', replicas = 1, node = 2, workers } = {}) {
+function withDatabases({ className = 'local', replicas = 1, node = 2, workers, annotations, isPinned = true } = {}) {
   const tools = fileTools();
   const scene = createScene(calmPlan(1, workers ? 4 : 3, workers ? { workers } : {}), { volumeTasks: tools.open });
   const state = () => scene.world.checker.history.state;
   scene.form();
   const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claimSpec(className) }];
   const spec = { ...workload(node), replicas, volumeClaimTemplates };
-  spec.template.spec.nodeSelector = { 'kubernetes.io/hostname': `peer-${node}` };
+  spec.template.metadata.annotations = annotations;
+  if (isPinned) spec.template.spec.nodeSelector = { 'kubernetes.io/hostname': `peer-${node}` };
   accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
   scene.until('the pods', () => scene.pods().filter(isReady).length === replicas, 60_000);
   const claim = (name = 'data-db-0') => get(state(), `core/persistentvolumeclaims/default/${name}`);
@@ -54,6 +57,7 @@ function withDatabases({ className = 'local', replicas = 1, node = 2, workers } 
     volume: (name) => get(state(), `core/persistentvolumes//${name}`),
     pod: () => scene.pods().find(({ metadata }) => metadata.name === 'db-0'),
     phases: () => allTasks(state()).map(({ phase }) => phase),
+    quiescing: () => list(state(), '_shoal/volumetasks').find(({ action }) => action === 'quiesce'),
     backUp: (name) =>
       accepted(
         scene.call(1, 'POST', tasks, { action: 'backup', claim: `default/${name}`, repository, pauseMsMax: 1_000 }),
@@ -151,6 +155,89 @@ test("a claim is restored under a new name with its volume's settings, and never
   assert.is(scene.volume(scene.claim('copy').spec.volumeName).spec.persistentVolumeReclaimPolicy, 'Retain');
   assert.is(scene.pods().length, 1);
 });
+
+const hook = (when, command, more = {}) => ({
+  [`${when}.hook.backup.shoal.dev/command`]: JSON.stringify(command.split(' ')),
+  ...Object.fromEntries(Object.entries(more).map(([key, value]) => [`${when}.hook.backup.shoal.dev/${key}`, value])),
+});
+const hasEnded = (task) => ['done', 'failed'].includes(task.phase);
+
+for (const [where, options] of [
+  ['a replicated claim', { className: 'replicated' }],
+  ["a worker's local claim", { node: 4, workers: 1 }],
+]) {
+  test(`the snapshot of ${where} is taken between its hooks`, () => {
+    const scene = withDatabases({ ...options, annotations: { ...hook('pre', 'sleep 5'), ...hook('post', 'exit 3') } });
+    scene.backUp('data-db-0');
+    scene.pass(4_000);
+    assert.equal(scene.tools.calls, []);
+    scene.until('the snapshot', () => scene.tools.calls.length === 1, 5_000);
+    scene.pass(1_500);
+    assert.is(scene.quiescing().phase, 'holding');
+    scene.until('the backup', () => scene.phases().join() === 'done' && hasEnded(scene.quiescing()), 10_000);
+    assert.is(scene.quiescing().phase, 'done');
+    assert.is(scene.quiescing().message, 'the post hook of pod db-0 failed: command exited with 3');
+  });
+}
+
+test('a failed pre hook fails the backup, and the post hook still runs', () => {
+  const scene = withDatabases({ annotations: { ...hook('pre', 'exit 1'), ...hook('post', 'exit 2') } });
+  scene.backUp('data-db-0');
+  scene.until('the failure', () => scene.phases().join() === 'failed', 10_000);
+  assert.match(allTasks(scene.state())[0].message, /pre hook .* with 1; the post hook .* with 2/);
+  assert.equal(scene.tools.calls, []);
+});
+
+test('an optional hook that fails is only a warning', () => {
+  const scene = withDatabases({ annotations: hook('pre', 'exit 1', { 'on-error': 'Continue' }) });
+  scene.backUp('data-db-0');
+  scene.until('the backup', () => scene.phases().join() === 'done', 10_000);
+  assert.match(scene.quiescing().warnings.join(), 'the pre hook of pod db-0 failed');
+});
+
+for (const what of ['its peer is killed', 'its backup is cancelled']) {
+  test(`the post hook runs after ${what}`, () => {
+    const scene = withDatabases({ annotations: { ...hook('pre', 'sleep 3'), ...hook('post', 'exit 2') } });
+    scene.backUp('data-db-0');
+    scene.pass(1_000);
+    if (what === 'its peer is killed') scene.strike({ kind: 'crash', peers: [2], forMs: 15_000 });
+    else accepted(scene.call(1, 'DELETE', `${tasks}/${allTasks(scene.state())[0].metadata.name}`), 200);
+    scene.until('the post hook', () => hasEnded(scene.quiescing()), 60_000);
+    assert.match(scene.quiescing().message, 'the post hook');
+    assert.not.ok(scene.phases().includes('done'));
+  });
+}
+
+const taskOf = (scene, action) => allTasks(scene.state()).find((task) => task.action === action);
+const steps = {
+  'it begins': () => true,
+  'it downloads': (scene) => scene.tools.calls.length > 0,
+  'the new volume is whole': (scene) => taskOf(scene, 'restore')?.phase === 'done',
+  'the pods stop': (scene) => taskOf(scene, 'replace').phase === 'stopping',
+};
+
+for (const className of ['local', 'replicated']) {
+  for (const [step, hasReached] of Object.entries(steps)) {
+    for (const victim of ['filler', 'leader']) {
+      test(`a ${className} claim is restored although the ${victim} is lost as ${step}`, () => {
+        const scene = withDatabases({ className, isPinned: false });
+        const oldVolume = scene.claim().spec.volumeName;
+        accepted(scene.restore(), 200);
+        scene.until(step, () => hasReached(scene), 30_000);
+        const filler = Number((taskOf(scene, 'restore')?.node ?? 'peer-2').slice(-1));
+        scene.strike({
+          kind: 'power',
+          peers: [victim === 'leader' ? scene.leader().number : filler],
+          forMs: 3_600_000,
+        });
+        scene.until('the swap', () => scene.claim().spec.volumeName !== oldVolume, 120_000);
+        assert.ok(scene.tools.filled.has(scene.claim().spec.volumeName), 'the new volume is whole');
+        assert.is(scene.volume(oldVolume).spec.persistentVolumeReclaimPolicy, 'Retain');
+        scene.until('the pod', () => scene.pod() !== undefined && isReady(scene.pod()), 90_000);
+      });
+    }
+  }
+}
 
 test('a worker checks a repository', () => {
   const scene = withDatabases({ workers: 1 });

@@ -102,7 +102,8 @@ export const transfer: Step = ({ services, task, job, mountPath }, answer) => {
     return call(services, { call: 'copy', handle, path: mountPath }, answer);
   }
   if (task.action === 'restore' && task.snapshot === null) return answer({ type: 'succeeded' });
-  if (!('repository' in task) || task.repository === null) return answer({ type: 'interrupted' });
+  if (task.action === 'replace' || task.action === 'quiesce' || task.repository === null)
+    return answer({ type: 'interrupted' });
   const { repository } = task;
   if (task.action === 'backup')
     return call(services, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [] }, answer);

@@ -30,6 +30,8 @@ import {
 import type { ReplaceTask, RestoreSource } from '../../../cluster/objects/volume-task.ts';
 import { badRequest, invalid, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { RestoreRequest } from '../../../cluster/state/volume-listing.ts';
@@ -93,6 +95,7 @@ function inPlace(
     size: (compareQuantities(...sizes) ?? 0) < 0 ? sizes[1] : sizes[0],
     source: volume.metadata.name,
     stopping: null,
+    ...(levelOf(state) >= featureLevels.release05 && source),
   };
   // The pods are known to fit on the node of their local volume.
   const isAtHome = local !== null && unreadyNode(state, local.node) === null;

@@ -10,7 +10,7 @@ import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
 import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/storage.ts';
 import { parseTime } from '../../../../cluster/objects/time.ts';
-import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { withSettings } from '../../../../cluster/objects/volume-settings.ts';
 import {
   finished,
@@ -27,8 +27,9 @@ import type { State } from '../../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, isNodeReady, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
-import { keysOfAll, writeOne } from '../steps.ts';
+import { keysOfAll, separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
+import { forceDeletion, ifLost, leaveLostVolume } from './lost-node.ts';
 import { advanceMove } from './move.ts';
 import { advanceBackup, advanceQuiesce } from './quiesce.ts';
 import { advanceReplace } from './replace.ts';
@@ -67,7 +68,8 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   if (task.action === 'backup') return advanceBackup(state, task, context);
   if (task.action === 'move') return advanceMove(state, task, context);
   if (task.action === 'replace') return advanceReplace(state, task, context);
-  return task.action === 'restore' ? keepMounted(state, task, context) : nothing;
+  if (task.action !== 'restore') return nothing;
+  return leaveLostVolume(state, task, context) ?? keepMounted(state, task, context);
 }
 
 function obstacleOf(state: State, task: Task): string | null {
@@ -97,17 +99,25 @@ function keepMounted(state: State, task: RestoreTask, context: ReconcileContext)
   const helper = helperPodOf(state, task),
     claim = claimOfTask(state, task);
   const isNeeded = claim !== null && !isDeleting(claim) && podsUsing(state, task.claim).every((pod) => pod === helper);
-  if (helper === null) return isNeeded ? createHelperPod(task, context, pinnedNode(claim)) : nothing;
-  return isNeeded && !isEnded(helper) ? nothing : removeHelperPod(helper, context);
+  if (helper === null) return isNeeded ? createHelperPod(task, context, pinnedNode(state, claim)) : nothing;
+  return (
+    dropLostHelper(state, helper, context) ??
+    (isNeeded && !isEnded(helper) ? nothing : removeHelperPod(helper, context))
+  );
 }
 
 /** The new local volume of a restore in place goes on the node of the old one, whatever its taints. */
-const pinnedNode = ({ metadata }: KubeObject): string | null =>
-  metadata.labels?.[taskLabel] === undefined ? null : (metadata.annotations?.[selectedNodeAnnotation] ?? null);
+function pinnedNode(state: State, { metadata }: KubeObject): string | null {
+  const node = metadata.annotations?.[selectedNodeAnnotation] ?? null;
+  return metadata.labels?.[taskLabel] !== undefined && isNodeReady(state, node) ? node : null;
+}
+
+const dropLostHelper = (state: State, helper: Pod, context: ReconcileContext): Reconciliation | null =>
+  ifLost(state, helper.spec.nodeName, context, () => ({ steps: separateSteps(forceDeletion(helper, context)) }));
 
 function clearAway(state: State, task: Task, context: ReconcileContext): Reconciliation {
   const helper = isOfClaim(task) ? helperPodOf(state, task) : null;
-  if (helper !== null) return removeHelperPod(helper, context);
+  if (helper !== null) return dropLostHelper(state, helper, context) ?? removeHelperPod(helper, context);
   const clearing = isSwap(task) ? clearTarget(state, task, context) : null;
   if (clearing !== null) return clearing;
   // Its result is read when the upload has ended, however long that takes.

@@ -2,9 +2,16 @@
 // and one command swaps the volumes. Until that command, failing or cancelling leaves the claim as it was.
 
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
-import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { localVolumeOf } from '../../../../cluster/objects/storage.ts';
-import { restoredAnnotation, taskKey, taskNameFor, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
+import { createOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import {
+  newRestoreTask,
+  restoredAnnotation,
+  taskKey,
+  taskNameFor,
+  volumeTasks,
+} from '../../../../cluster/objects/volume-task.ts';
 import type { ReplaceTask } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
@@ -13,6 +20,7 @@ import { boundVolumeOf, moveTargetClaim, podsUsing } from '../../../../cluster/s
 import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { separateSteps, writeOne } from '../steps.ts';
+import { forceDeletion, ifLost } from './lost-node.ts';
 import { fail, swapVolumes } from './swap.ts';
 
 export function advanceReplace(state: State, task: ReplaceTask, context: ReconcileContext): Reconciliation {
@@ -26,6 +34,9 @@ export function advanceReplace(state: State, task: ReplaceTask, context: Reconci
     target.metadata.annotations?.[restoredAnnotation] !== undefined &&
     get(state, taskKey(taskNameFor('restore', target.metadata.uid))) === null;
   if (volume === null || !isFilled || recordOf(state, volume.metadata.name)?.attachment) return nothing;
+  const home = localVolumeOf(volume)?.node;
+  const refilling = ifLost(state, home, context, () => refill(task, target, context));
+  if (refilling !== null) return refilling;
   if (task.phase === 'preparing') return writeOne(updateOp(volumeTasks, task, { ...task, phase: 'stopping' }));
 
   // The claim is closed by now, so no pod that comes later can open the old volume.
@@ -35,10 +46,32 @@ export function advanceReplace(state: State, task: ReplaceTask, context: Reconci
     return writeOne(updateOp(volumeTasks, task, { ...task, stopping: pods.map(({ metadata }) => metadata.uid) }));
   const remove = (left: typeof pods) => left.flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? []);
   const left = pods.filter(({ metadata }) => stopping.includes(metadata.uid));
-  if (left.length > 0) return { steps: separateSteps(remove(left)) };
+  if (left.length > 0) {
+    const removing = separateSteps(remove(left));
+    if (removing.length > 0) return { steps: removing };
+    // Pods on a lost node can only write to the old local volume, which is retired. Fencing ends those of a replicated one.
+    const old = get<PersistentVolume>(state, volumeKey(task.source));
+    const forcing = (): Reconciliation => ({
+      steps: separateSteps(left.flatMap((pod) => forceDeletion(pod, context))),
+    });
+    return ifLost(state, old === null ? undefined : localVolumeOf(old)?.node, context, forcing) ?? nothing;
+  }
 
   // A new pod may have been placed beside the old local volume.
-  const home = localVolumeOf(volume)?.node;
   const stranded = pods.filter(({ spec }) => home !== undefined && spec.nodeName && spec.nodeName !== home);
   return swapVolumes(state, task, context, remove(stranded));
+}
+
+/** The new local volume is whole, but its node is lost. The claim opens again while another is filled. */
+function refill(task: ReplaceTask, target: PersistentVolumeClaim, context: ReconcileContext): Reconciliation {
+  const { repository, snapshot = null } = task;
+  if (!repository) return fail(task, 'the node of its new volume is not ready; try again', context);
+  const { [restoredAnnotation]: _, ...annotations } = target.metadata.annotations ?? {};
+  const birth = { uid: context.newUid(), nowWallMs: context.nowWallMs };
+  const ops = [
+    updateOp(storage.claims, target, { ...target, metadata: { ...target.metadata, annotations } }),
+    createOp(volumeTasks, newRestoreTask(target, { repository, snapshot }, birth)),
+    updateOp(volumeTasks, task, { ...task, phase: 'preparing', stopping: null }),
+  ];
+  return { steps: [{ ops }] };
 }

@@ -18,11 +18,13 @@ import {
   requestedSize,
   selectedNodeAnnotation,
   storage,
+  volumeKey,
   volumeProtection,
 } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { unfinishedTask } from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
@@ -66,7 +68,7 @@ export function provision(state: State, claim: PersistentVolumeClaim, context: R
   }
   if (provisioner !== localProvisioner) return delegate(claim, provisioner);
   if (node === null) return fail(`${localProvisioner} needs a class with volumeBindingMode: WaitForFirstConsumer`);
-  return bindNew(claim, provisioner, newLocalVolume(claim, storageClass, node.metadata.name, context));
+  return bindNew(claim, provisioner, newLocalVolume(state, claim, storageClass, node.metadata.name, context));
 }
 
 function bindNew(
@@ -120,12 +122,17 @@ function delegate(claim: PersistentVolumeClaim, provisioner: string): Reconcilia
 }
 
 function newLocalVolume(
+  state: State,
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
   node: string,
   { newUid, nowWallMs }: ReconcileContext,
 ): PersistentVolume {
-  const name = `pvc-${claim.metadata.uid}`;
+  // A restore that starts again has left its first volume on a lost node.
+  const usual = `pvc-${claim.metadata.uid}`;
+  const isRestarted =
+    unfinishedTask(state, 'restore', claim.metadata.uid) !== null && get(state, volumeKey(usual)) !== null;
+  const name = isRestarted ? `pvc-${newUid()}` : usual;
   const metadata = {
     name,
     annotations: { [provisionedByAnnotation]: localProvisioner, [dataAnnotation]: 'pending' },
