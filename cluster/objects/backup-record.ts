@@ -76,3 +76,9 @@ export const unsavedText = (claims: readonly UnsavedClaim[]): string =>
 export interface BackupResult extends BackupOutcome, Omit<BackupRun, 'id'> {
   readonly finishedAtMs: number;
 }
+
+export interface ClusterIdentity {
+  readonly id: string;
+  /** The clusters that it was restored from, oldest first, each with the time of that restore. */
+  readonly ancestors: readonly { readonly id: string; readonly untilMs: number }[];
+}

@@ -14,9 +14,9 @@ import type {
   BackupResult,
   BackupRun,
   BackupSchedule,
+  ClusterIdentity,
   UnsavedClaim,
 } from '../objects/backup-record.ts';
-import type { ClusterIdentity } from '../state/restore.ts';
 
 export const backupPath = '/shoal/v1/backup';
 

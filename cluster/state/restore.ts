@@ -3,6 +3,7 @@
 import { objectKey, resourceName } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { backupLimits } from '../limits/backup.ts';
+import type { ClusterIdentity } from '../objects/backup-record.ts';
 import { resources } from '../objects/objects.ts';
 import { parseTime } from '../objects/time.ts';
 import type { KubeObject, Node, Pod, Taint } from '../objects/types.ts';
@@ -36,12 +37,6 @@ export function withRestoredSettings<T extends { metadata: { name: string; label
 
 /** Its `creationTimestamp` is the time of the restore. */
 export const restoreMarkKey: ObjectKey = objectKey(resourceName('_shoal/settings'), '', 'restore');
-
-export interface ClusterIdentity {
-  readonly id: string;
-  /** The clusters that it was restored from, oldest first, each with the time of that restore. */
-  readonly ancestors: readonly { readonly id: string; readonly untilMs: number }[];
-}
 
 /** A restore keeps the uid of `kube-system`, so a restored cluster is known by its mark. */
 export function identityOf(state: State): ClusterIdentity {

@@ -9,8 +9,8 @@ import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { HostEvent } from '../../cluster/ports.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../cluster/ports/volume-tasks.ts';
 import { toolEnvironment } from '../host/launcher.ts';
-import { scratchOf } from './tasks/scratch.ts';
-import { guardThaw } from './tasks/thaw-guard.ts';
+import { scratchOf } from './task-scratch.ts';
+import { guardThaw } from './thaw-guard.ts';
 
 export interface VolumeTasksOptions {
   /** The peer's directory. */

@@ -7,7 +7,7 @@ import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
-import type { ClusterIdentity } from '../../../cluster/state/restore.ts';
+import type { ClusterIdentity } from '../../../cluster/objects/backup-record.ts';
 import { availableContents } from './contents.ts';
 import { stampOf } from './directory.ts';
 import { readBackup } from './file.ts';

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
-import type { ClusterIdentity } from '../../../cluster/state/restore.ts';
+import type { ClusterIdentity } from '../../../cluster/objects/backup-record.ts';
 import { decodeState } from '../../../cluster/state/snapshot.ts';
 import type { Client } from '../../client/requests.ts';
 import { fetchPlan } from './contents.ts';

@@ -8,7 +8,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
-import type { ClusterIdentity } from '../../../cluster/state/restore.ts';
+import type { ClusterIdentity } from '../../../cluster/objects/backup-record.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { fetchFile, findRepository, listSnapshots, saveFile } from '../../storage/tasks/restic.ts';
 import type { ListedSnapshot } from '../../storage/tasks/restic.ts';

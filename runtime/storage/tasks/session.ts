@@ -28,7 +28,7 @@ import {
   saveSnapshot,
 } from './restic.ts';
 import type { Source } from './restic.ts';
-import { freeBytes, reserveBytes, scratchOf } from './scratch.ts';
+import { freeBytes, reserveBytes, scratchOf } from '../task-scratch.ts';
 import { layoutOf, snapshotStore } from './store-snapshot.ts';
 
 export interface Session {

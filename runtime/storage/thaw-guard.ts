@@ -3,8 +3,8 @@
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { toolEnvironment } from '../../host/launcher.ts';
+import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
+import { toolEnvironment } from '../host/launcher.ts';
 
 /** If the peer has died, a pre hook may still be running and freeze later, so the guard repeats for that long. */
 const guardScript = `trap '' TERM INT HUP; limit=$1 left=$2; shift 2
