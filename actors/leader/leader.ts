@@ -65,6 +65,9 @@ import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
 import type { Predict } from './node/rebalance.ts';
 import { ingressBackendsController } from './controllers/ingress/backends.ts';
+import { certificateCopiesController } from './controllers/ingress/certificate-copies.ts';
+import { createDomainChecks } from './controllers/ingress/domain-checks.ts';
+import { domainClaimsController } from './controllers/ingress/domain-claims.ts';
 import { isPaused } from './pause.ts';
 import { createRecorder } from '../core/recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
@@ -133,6 +136,8 @@ const definitions: readonly ControllerDefinition[] = [
   healthCheckPortsController,
   portConflictsController,
   ingressBackendsController,
+  domainClaimsController,
+  certificateCopiesController,
   disruptionController,
   podCollectionController,
   garbageController,
@@ -160,6 +165,7 @@ const controllers: Readonly<Record<string, Define>> = {
   'load-balancer': createLoadBalancerController,
   'attach-detach': createAttachmentController,
   'acme': createAcmeController,
+  'domain-checks': createDomainChecks,
 };
 
 export const controllerNames: readonly string[] = Object.keys(controllers);

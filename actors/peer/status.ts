@@ -1,6 +1,7 @@
 // The answer to `/shoal/v1/status`: what a member or a worker says of itself and of the cluster.
 
 import type { PeerId } from '../../cluster/ids.ts';
+import type { DomainStatus } from '../../cluster/objects/domain.ts';
 import type { FloatingIp } from '../../cluster/objects/floating-ip.ts';
 import type { UpgradeMode } from '../../cluster/state/level.ts';
 import type { NetworkStats } from '../../cluster/ports.ts';
@@ -63,6 +64,8 @@ export interface PeerStatus {
   readonly backups?: readonly BackupStatus[];
   /** Those of Ingresses. Absent if there are none. */
   readonly certificates?: readonly CertificateStatus[];
+  /** Those that Shoal's ingress serves. Absent if there are none. */
+  readonly domains?: readonly DomainStatus[];
   /** Absent in answers of release 0.1.0. */
   readonly upgrade?: UpgradeStatus | undefined;
   /** Null where nobody counts. */
@@ -82,6 +85,10 @@ export interface Problem {
     | 'ClaimsNotBackedUp'
     | 'CertificateNotIssued'
     | 'CertificateExpiring'
+    | 'DomainNotServed'
+    | 'DomainShared'
+    | 'IngressDown'
+    | 'RouteWithoutBackend'
     | 'InternalError'
     | 'StateNearlyFull'
     | 'StateFull'
@@ -133,6 +140,8 @@ export interface CertificateStatus {
   /** Its TLS Secret, as `namespace/name`. */
   readonly secret: string;
   readonly names: readonly string[];
+  /** Those of the names that the current certificate lacks, because they fail. */
+  readonly leftOut?: readonly string[];
   /** Null until one has been issued. */
   readonly expiresAt: string | null;
   readonly state: 'Ready' | 'Ordering' | 'Renewing' | 'Failing' | 'Expired';

@@ -13,8 +13,13 @@ export const acmeLimits = {
   newCertificates: { max: 200, windowMs: 7 * dayMs },
   /** Certificates for the same set of names. Let's Encrypt allows 5. */
   duplicates: { max: 3, windowMs: 7 * dayMs },
-  /** Failed orders that name one host. Let's Encrypt allows 5. */
-  failuresOfName: { max: 2, windowMs: hourMs },
+  /** Failed orders for one host, as at Let's Encrypt. Shoal's own retries leave most of them to the owner. */
+  failuresOfName: { max: 5, windowMs: hourMs },
+  unpromptedFailuresShare: 2 / 5,
+  /** The most that `--acme-limit` can allow. It bounds the records of orders. */
+  raisedMax: 2_000,
+  /** A host of the current certificate is left out of the next once it has failed this often. */
+  failuresToLeaveOut: 2,
   /** An authority gives two requests for the same names one order, and only one of them can have the certificate. */
   openDuplicates: { max: 1, windowMs: 10 * minuteMs },
   /** The pause after a failed order. Let's Encrypt suspends a name that fails more than once a day for long. */

@@ -21,6 +21,8 @@ export interface AcmeSettings {
   readonly ca?: string | undefined;
   /** The DNS server that hosts are looked up with, instead of the leader's. */
   readonly resolver?: string | undefined;
+  /** Replaces some of Shoal's limits on orders, such as "domain=200,orders=100". */
+  readonly limits?: string | undefined;
 }
 
 /** No path of the API leads to these, so users can neither read the keys nor reset the counts. */
@@ -46,9 +48,9 @@ export interface CertificateRecord extends KubeObject {
   readonly failure?: OrderFailure | undefined;
 }
 
-export interface OrderFailure extends Pick<AcmeOrder, 'names' | 'foreignAddresses'> {
+export interface OrderFailure extends Pick<AcmeOrder, 'names' | 'foreignAddresses' | 'culprits'> {
   readonly message: string;
-  /** Failed orders in a row. */
+  /** Failed orders since the last that had all names. */
   readonly count: number;
   readonly retryAtMs: number;
   readonly settingsVersion: string;
@@ -68,6 +70,8 @@ export interface AcmeOrder extends KubeObject {
   /** Where DNS led that is not the cluster. It may be a router that forwards to the cluster. */
   readonly foreignAddresses: readonly string[];
   readonly url?: string;
+  /** The names that made it fail, if the authority said which. */
+  readonly culprits?: readonly string[];
   /** Of the certificate that was issued. */
   readonly lifetimeMs?: number;
 }

@@ -37,8 +37,8 @@ export type OrderStatus = 'pending' | 'validating' | 'ready' | 'processing' | 'v
 export type AcmeReply =
   | {
       readonly type: 'checked';
-      /** A name for which DNS says that it has no address. */
-      readonly missing: string | null;
+      /** The names for which DNS says that they have no address. */
+      readonly missing: readonly string[];
       /** Those of all names, as far as DNS answers. */
       readonly addresses: readonly string[];
       /** A node whose proxy gave no answer or a wrong one, and what happened. */
@@ -51,6 +51,8 @@ export type AcmeReply =
       readonly type: 'refused';
       readonly of: 'challenge' | 'request';
       readonly detail: string;
+      /** The names that the authority objects to, if it says which. */
+      readonly culprits?: readonly string[];
       readonly retryAfterMs?: number;
     }
   /** The call may or may not have had its effect. */

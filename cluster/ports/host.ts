@@ -13,6 +13,7 @@ import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
 import type { ReplicatedStoragePort, StorageEvent } from './replicated-storage.ts';
+import type { VisitResult, VisitsPort } from './visits.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
 import type { GuardReply, WatchdogPort } from './watchdog.ts';
 import type { TaskReply, VolumeTasksPort } from './volume-tasks.ts';
@@ -37,6 +38,7 @@ export interface HostContracts {
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
   readonly replicatedStorage: HostContract<ReplicatedStoragePort, StorageEvent>;
+  readonly visits: HostContract<VisitsPort, readonly VisitResult[]>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;
   readonly volumeTasks: HostContract<VolumeTasksPort, TaskReply>;
   readonly watchdog: HostContract<WatchdogPort, GuardReply>;

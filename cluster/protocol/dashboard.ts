@@ -1,5 +1,6 @@
 // What peers send to the dashboard, under /shoal/v1/dashboard/.
 
+import type { DomainStatus } from '../objects/domain.ts';
 import type { BackupStatus } from './backups.ts';
 
 export interface Overview {
@@ -29,6 +30,7 @@ export interface ClusterView {
   readonly backups?: readonly BackupStatus[];
   readonly addresses?: readonly AddressView[];
   readonly certificates?: readonly CertificateView[];
+  readonly domains?: readonly DomainStatus[];
   /** Oldest first. */
   readonly timeline: readonly TimelineEntry[];
 }

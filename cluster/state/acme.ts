@@ -19,9 +19,9 @@ export const acmeAccountKey = objectKey(acmeAccounts, '', 'account');
 /** Null unless certificates are turned on. `version` changes with any setting. */
 export function acmeSettingsOf(state: State): (AcmeSettings & { readonly version: string }) | null {
   const stored = get<ConfigMap>(state, acmeSettingsKey);
-  const { email, directory, ca, resolver } = stored?.data ?? {};
+  const { email, directory, ca, resolver, limits } = stored?.data ?? {};
   if (stored === null || !email || !directory) return null;
-  return { email, directory, ca: ca || undefined, resolver, version: stored.metadata.resourceVersion };
+  return { email, directory, ca: ca || undefined, resolver, limits, version: stored.metadata.resourceVersion };
 }
 
 /**

@@ -1,4 +1,4 @@
-// `shoal ingress enable|disable`: runs Traefik as the cluster's Ingress controller.
+// `shoal ingress`: runs Traefik as the cluster's Ingress controller, and shows and releases domains.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
@@ -7,14 +7,16 @@ import { stringify } from 'yaml';
 import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
+import { describeDomain, listDomains } from '../client/domains.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import { createHttpTransport } from '../client/transport.ts';
-import { duration } from './arguments.ts';
+import { duration, WrongCall } from './arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { acmeSettings, addAcmeFlags } from './ingress/acme-flags.ts';
 import type { AcmeFlags } from './ingress/acme-flags.ts';
 import { addressesOf, install, installedAcme, obstacleOf, uninstall } from './ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
+import { releaseDomain } from './ingress/release.ts';
 import { createProgress } from './progress.ts';
 
 interface WaitFlags extends ClientFlags {
@@ -40,13 +42,37 @@ export function addIngress(program: Command): readonly Command[] {
     .option('--print', 'print the manifest instead of applying it')
     .action(enable);
   ingress.command('disable').description('remove Traefik, and keep the Ingresses').action(disable);
-  return ingress.commands.map((command) =>
+  for (const command of ingress.commands) {
     command
       .addOption(
         new Option('--timeout <duration>', 'how long to wait').argParser(duration).default(duration('5m'), '5m'),
       )
-      .option('--no-wait', 'return without waiting for the pods'),
-  );
+      .option('--no-wait', 'return without waiting for the pods');
+  }
+  ingress
+    .command('domains')
+    .description('show what visitors of each domain get')
+    .option('-n, --namespace <name>', 'only those of this namespace', namespaceName)
+    .action(showDomains);
+  ingress
+    .command('release')
+    .description('let another namespace use a domain that its owner no longer uses')
+    .argument('<domain>')
+    .action(async (domain: string, flags: ClientFlags) => {
+      const host = domain.toLowerCase();
+      console.log(`${host} no longer belongs to namespace ${await releaseDomain(clientFor(flags), host)}.`);
+    });
+  return ingress.commands;
+}
+
+function namespaceName(text: string): string {
+  if (/^[a-z\d-]{1,63}$/.test(text)) return text;
+  throw new WrongCall('Expected the name of a namespace.');
+}
+
+async function showDomains(flags: ClientFlags & { readonly namespace?: string }): Promise<void> {
+  const domains = await listDomains(clientFor(flags), flags.namespace);
+  console.log(domains.map(describeDomain).join('\n') || 'No domain is served.');
 }
 
 async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise<void> {

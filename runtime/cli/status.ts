@@ -8,6 +8,7 @@ import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { floatingIpColumns, floatingIpRows } from './floating-ips.ts';
+import { domainColumns, domainRows } from './ingress/domains.ts';
 import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
 import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './worker-status.ts';
@@ -37,6 +38,7 @@ function page(found: PeerStatus): string {
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
     ...ofWorkers.length > 0 ? [table(workerColumns, ofWorkers), ''] : [],
     ...found.floatingIPs?.length ? [table(floatingIpColumns, floatingIpRows(found)), ''] : [],
+    ...found.domains?.length ? [table(domainColumns, domainRows(found.domains)), ''] : [],
     ...certificates.length > 0 ? [table(['CERTIFICATE', 'STATE', 'EXPIRES', 'HOSTS'], certificates), ''] : [],
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
     ...found.upgrade === undefined ? [] : [versions(members), describeUpgrade(found.upgrade)],

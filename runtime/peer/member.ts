@@ -18,6 +18,7 @@ import { createAuthority } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
 import { createClients } from '../api/http/server.ts';
 import { createOutbound } from '../api/outbound.ts';
+import { createVisits } from '../api/visits.ts';
 import { advertised } from '../host/interfaces.ts';
 import { atLevel } from '../host/logging.ts';
 import { createLoopWatch } from '../host/loop.ts';
@@ -56,7 +57,8 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
     );
     const outbound = createOutbound(deliver);
     const acme = createAcme(deliver);
-    const ports = { ...host.ports, clients, outbound, acme, ...(audit && { audit: audit.log }) };
+    const visits = createVisits(deliver);
+    const ports = { ...host.ports, clients, outbound, acme, visits, ...(audit && { audit: audit.log }) };
     const config = {
       ...host.config,
       ...memberConfig(dir, host, authority, context.peer),
@@ -100,6 +102,7 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
         await clients.close();
         outbound.close();
         acme.close();
+        visits.close();
         await audit?.log.close();
       },
     };

@@ -36,6 +36,7 @@ import type { SimDns } from './ports/dns.ts';
 import type { SimNetwork } from './ports/network.ts';
 import type { SimCsi } from './ports/csi.ts';
 import type { SimAcme } from './ports/acme.ts';
+import type { SimVisits } from './ports/visits.ts';
 import type { SimLan } from './ports/floating-ip.ts';
 import type { SimPaths } from './ports/paths.ts';
 import type { SimTrace } from './ports/trace.ts';
@@ -166,6 +167,7 @@ export interface MachineWorld {
   readonly paths?: SimPaths;
   readonly lan?: SimLan;
   readonly acme?: SimAcme;
+  readonly visits?: SimVisits;
   readonly equipment?: Equipment;
   readonly volumeTasks?: ((...args: Parameters<SimCsi['open']>) => NonNullable<Ports['volumeTasks']>) | undefined;
   readonly replication: SimReplication;
@@ -301,6 +303,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     ...paths && { paths },
     ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
     ...world.acme && { acme: world.acme.open(deliver) },
+    ...world.visits && { visits: world.visits.open(deliver) },
     ...world.equipment?.open(machine, deliver),
     ...world.volumeTasks && {
       volumeTasks: world.volumeTasks(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver),

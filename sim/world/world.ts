@@ -25,6 +25,8 @@ import { doorOf, refused } from './losing.ts';
 import type { SimCsi } from './ports/csi.ts';
 import { createSimAcme, proxyIn } from './ports/acme.ts';
 import type { SimAcme } from './ports/acme.ts';
+import { createSimVisits } from './ports/visits.ts';
+import type { SimVisits } from './ports/visits.ts';
 import { createSimLan } from './ports/floating-ip.ts';
 import type { SimLan } from './ports/floating-ip.ts';
 import { createSimPaths } from './ports/paths.ts';
@@ -62,6 +64,7 @@ export interface World {
   readonly paths: SimPaths;
   readonly lan: SimLan;
   readonly acme: SimAcme;
+  readonly visits: SimVisits;
   readonly equipment: Equipment;
   readonly replication: SimReplication;
   readonly throws: Throws;
@@ -155,12 +158,13 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const throws = createThrows(plan.seed);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const acme = createSimAcme(heap, proxyIn(() => checker.history.state));
+  const visits = createSimVisits(heap, () => checker.history.state);
   const equipment = createEquipment(plan, heap, {
     passes: network.passes, machines: () => machines, state: () => checker.history.state,
     hasHealed: () => heap.nowMs() >= plan.healMs,
   }, options.csi);
   const inner: MachineWorld = {
-    report, levels, paths, lan, acme, equipment, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, acme, visits, equipment, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)
@@ -263,7 +267,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, lan, acme, equipment, replication, throws, checker, trace, machines, machine, apiOf, start, report, inForce,
+    plan, heap, network, paths, lan, acme, visits, equipment, replication, throws, checker, trace, machines, machine, apiOf, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);

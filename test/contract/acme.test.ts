@@ -143,8 +143,8 @@ function contract(title, start) {
         proxies,
         thumbprint,
       });
-    assert.equal(await check('www'), { type: 'checked', missing: null, addresses: [rig.address], unanswered: null });
-    assert.is((await check('missing')).missing, 'missing.example.test');
+    assert.equal(await check('www'), { type: 'checked', missing: [], addresses: [rig.address], unanswered: null });
+    assert.equal((await check('missing')).missing, ['missing.example.test']);
     assert.is((await check('silent')).unanswered.node, 'a');
   });
 

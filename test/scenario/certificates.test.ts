@@ -227,6 +227,58 @@ test('no number of Ingresses and no deleted Secret takes orders past the limits'
   assert.is(acme.orders.length, 20);
 });
 
+test('a certificate is renewed without the hosts that fail, and gets them back', () => {
+  const { scene, acme, ask, issued, chain, problem, problems } = cluster();
+  const hosts = ['gone', 'kept', 'moved'].map((name) => `${name}.example.com`);
+  acme.lifetimeMs = 180_000;
+  ask('shop', { rules: hosts.map((host) => ({ host })) });
+  issued();
+  acme.dns.set(hosts[0], null).set(hosts[2], '198.51.100.7');
+  scene.pass(175_000);
+  assert.match(chain(), /for kept.example.com$/);
+  assert.equal(
+    acme.orders.map(({ status }) => status),
+    ['valid', 'invalid', 'invalid', 'valid'],
+  );
+  problem(
+    /for gone.example.com and 1 more has not been issued.* validate moved.example.com.* gone.example.com has no address/,
+  );
+  scene.pass(130_000);
+  assert.match(chain(), /certificate 4 for kept.example.com$/);
+  acme.dns.clear();
+  scene.until('all hosts', () => chain().endsWith(hosts.join(' ')), 90_000);
+  scene.pass(100);
+  assert.equal(problems(), []);
+});
+
+test("a retry that the owner asks for, or that follows a correction, uses the authority's allowance", () => {
+  const { scene, acme, call, ask, issued, problem } = cluster();
+  acme.dns.set('shop.example.com', '198.51.100.7');
+  ask();
+  for (let round = 0; round < 3; round++) {
+    problem(/could not validate/);
+    for (const value of [null, 'true']) {
+      accepted(call('PATCH', `${ingresses}/shop`, { metadata: { annotations: { [tlsAcmeAnnotation]: value } } }), 200);
+      scene.pass(500);
+    }
+  }
+  problem(/could not validate/);
+  acme.dns.clear();
+  issued();
+  assert.is(acme.orders.length, 5);
+});
+
+test('the limits can be set for an authority', () => {
+  const { acme, ask, problem } = cluster({
+    email: 'a@example.com',
+    directory: 'https://acme.test',
+    limits: 'domain=2',
+  });
+  for (const name of ['a', 'b', 'c']) ask(name);
+  problem(/allows 2 new certificates a week for example.com/);
+  assert.is(acme.orders.length, 2);
+});
+
 test('what no order can fix is reported without one', () => {
   const { acme, ask, enable, problem, issued, call } = cluster(null);
   ask();

@@ -9,6 +9,19 @@ export function ingressCluster() {
   scene.form();
   const call = (...request) => scene.call(scene.leader().number, ...request);
 
+  function callAs(user, method, path, object) {
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const body = object === undefined ? null : new TextEncoder().encode(JSON.stringify(object));
+    const request = { method, path, query: '', body, headers: { 'content-type': type, 'impersonate-user': user } };
+    let answer = null;
+    scene.world.request(scene.leader().number, request, {
+      answer: ({ status, body: text }) => void (answer = { status, object: JSON.parse(text) }),
+      broken: () => assert.unreachable('the connection broke'),
+    });
+    scene.until('an answer', () => answer !== null, 10_000);
+    return answer;
+  }
+
   /** Creates what is missing. */
   function enable(acme) {
     for (const object of ingressManifest({ image: 'traefik:1', isDefault: true, extraArgs: [], acme })) {
@@ -24,5 +37,5 @@ export function ingressCluster() {
     }
     scene.pass(6_000);
   }
-  return { scene, call, enable };
+  return { scene, call, callAs, enable };
 }

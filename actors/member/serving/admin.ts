@@ -26,7 +26,7 @@ import { serveDecision } from './decisions.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
 import { serveVolumes } from './volumes.ts';
-import { mayObserve, statusFor } from './observers.ts';
+import { domainsAt, domainsNamespace, mayObserve, statusFor } from './observers.ts';
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
@@ -128,6 +128,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
         + `${request.method.toLowerCase()} path ${JSON.stringify(request.path)}`));
     } else if (request.path === '/shoal/v1/status' && request.method === 'GET') {
       respond(json(statusFor(core.state, request.user, hooks.status()), 200));
+    } else if (domainsNamespace(request.path) !== null && request.method === 'GET') {
+      hooks.fresh(() => respond(json({ items: domainsAt(request.path, hooks.status()) }, 200)));
     } else if (request.path === '/shoal/v1/loop' && request.method === 'GET' && loop !== undefined) {
       respond(json(loop(), 200));
     } else if (request.path === '/shoal/v1/leave' && request.method === 'POST') {

@@ -3,6 +3,8 @@
 
 import { authorize } from '../../../cluster/api/access/authorize.ts';
 import { workerOf } from '../../../cluster/api/access/workers.ts';
+import { domainsPath } from '../../../cluster/objects/domain.ts';
+import type { DomainStatus } from '../../../cluster/objects/domain.ts';
 import type { ApiRequest, UserInfo } from '../../../cluster/protocol/request.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
@@ -17,17 +19,33 @@ const described: ReadonlyMap<string, readonly string[]> = new Map([
 export function mayObserve(state: State, { method, path, user }: ApiRequest): boolean {
   // A worker is to know only what its pods need.
   if (method !== 'GET' || workerOf(user) !== null) return false;
+  const namespace = domainsNamespace(path);
+  if (namespace !== null) return mayList(state, user, 'ingresses', namespace);
   return described.get(path)?.some((resource) => mayList(state, user, resource)) === true;
 }
 
-/** Without the problems of applications whose pods the user may not list. */
+/** Empty for all namespaces, and null for another path. */
+export function domainsNamespace(path: string): string | null {
+  return `${path}/`.startsWith(`${domainsPath}/`) ? path.slice(domainsPath.length + 1) : null;
+}
+
+export function domainsAt(path: string, { domains = [] }: PeerStatus): readonly DomainStatus[] {
+  const namespace = domainsNamespace(path) ?? '';
+  return domains.filter(({ namespaces }) => namespace === '' || namespaces.includes(namespace));
+}
+
+/** Without the problems of applications whose pods the user may not list, and the domains of hidden Ingresses. */
 export function statusFor(state: State, user: UserInfo, status: PeerStatus): PeerStatus {
   const isVisible = ({ namespace }: Problem): boolean =>
     namespace === undefined || mayList(state, user, 'pods', namespace);
-  return { ...status, problems: status.problems.filter(isVisible) };
+  const domains = status.domains?.filter(({ namespaces }) =>
+    namespaces.some((namespace) => mayList(state, user, 'ingresses', namespace)),
+  );
+  return { ...status, problems: status.problems.filter(isVisible), ...(domains && { domains }) };
 }
 
 function mayList(state: State, user: UserInfo, resource: string, namespace = ''): boolean {
-  const attributes = { verb: 'list', group: '', version: 'v1', resource, subresource: '', namespace, name: '' };
+  const group = resource === 'ingresses' ? 'networking.k8s.io' : '';
+  const attributes = { verb: 'list', group, version: 'v1', resource, subresource: '', namespace, name: '' };
   return authorize(attributes, user, state).allowed;
 }

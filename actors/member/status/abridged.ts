@@ -19,6 +19,7 @@ function restOf(reason: Problem['reason'], [first]: readonly Problem[]): string 
   if (reason === 'ImageShortOfCopies') return 'images are short of copies. See `shoal image list`.';
   if (reason === 'InternalError')
     return 'internal errors have occurred. See `kubectl get events -A --field-selector reason=InternalError`.';
+  if (/^(Domain|Route|Certificate)/.test(reason)) return 'domains have this problem. See `shoal ingress domains`.';
   if (reason.startsWith('Volume')) return 'volumes have this problem. See `shoal volume`.';
   if (first?.namespace !== undefined) return 'applications have this problem. See `kubectl get pods -A`.';
   if (first?.subject.startsWith('node/')) return 'nodes have this problem. See `kubectl get nodes`.';

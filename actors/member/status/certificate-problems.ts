@@ -8,13 +8,13 @@ import { certificateLimits } from '../../../cluster/limits/certificates.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { tlsAcmeAnnotation, tlsEntriesOf } from '../../../cluster/objects/acme.ts';
 import { dueAtMs, whenLeft } from '../../../cluster/objects/acme-secret.ts';
-import { ingresses } from '../../../cluster/objects/ingress.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Secret } from '../../../cluster/objects/types.ts';
 import { acmeSettingsOf, standingOf, wantedCertificates } from '../../../cluster/state/acme.ts';
 import type { Standing, WantedCertificate } from '../../../cluster/state/acme.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { usersIngresses } from '../../../cluster/state/ingress.ts';
+import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { CertificateStatus, Problem } from '../../peer/status.ts';
 
@@ -31,10 +31,13 @@ function orderedCertificates(state: State, nowWallMs: number): readonly Certific
     const isDue = dueAtMs(held, wanted.names, settings?.directory) <= nowWallMs;
     const isLate = held !== null && whenLeft(held, acmeLimits.warningShare) <= nowWallMs;
     const message = (isDue ? obstacleOf(wanted, standing, settings !== null) : null) ?? (isLate ? unexplained : '');
+    const isRenewalDue = held === null || whenLeft(held, acmeLimits.renewalShare) <= nowWallMs;
+    const leftOut = isRenewalDue || message === '' ? [] : wanted.names.filter((name) => !held.names.includes(name));
     const progress = !isDue ? 'Ready' : held === null ? 'Ordering' : 'Renewing';
     return {
       secret: `${wanted.namespace}/${wanted.secretName}`,
       names: wanted.names.slice(0, acmeLimits.certificateNamesMax),
+      ...(leftOut.length > 0 && { leftOut: leftOut.slice(0, acmeLimits.certificateNamesMax) }),
       expiresAt: held && rfc3339(held.notAfterMs),
       state: held !== null && held.notAfterMs <= nowWallMs ? 'Expired' : message === '' ? progress : 'Failing',
       message,
@@ -67,7 +70,7 @@ const replaceIt = `Replace it in its Secret, or delete the Secret and annotate i
 function usersCertificates(state: State, listed: Set<string>, nowWallMs: number): readonly CertificateStatus[] {
   const found: CertificateStatus[] = [],
     sizeMax = listed.size + acmeLimits.listedMax;
-  for (const ingress of list(state, ingresses)) {
+  for (const ingress of usersIngresses(state)) {
     const { namespace = '' } = ingress.metadata;
     for (const { secretName, hosts } of tlsEntriesOf(ingress)) {
       const secret = `${namespace}/${secretName}`,
@@ -97,7 +100,9 @@ export function certificateProblems(certificates: readonly CertificateStatus[]):
   return certificates
     .filter(({ message }) => message !== '')
     .sort((a, b) => expiry(a) - expiry(b))
-    .map(({ secret, names: [first, ...others], expiresAt, state, message }) => {
+    .map(({ secret, names, leftOut, expiresAt: heldUntil, state, message }) => {
+      const [first, ...others] = leftOut ?? names,
+        expiresAt = leftOut === undefined ? heldUntil : null;
       const hosts = first === undefined ? '' : ` for ${first}${others.length > 0 ? ` and ${others.length} more` : ''}`;
       const what =
         expiresAt === null

@@ -16,6 +16,7 @@ import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
 import { nodeOf } from './member-nodes.ts';
 import { upgradeStatus } from './upgrade-status.ts';
 import { failureProblems } from './failure-problems.ts';
+import { frontDoorStatus } from './front-door.ts';
 import { attempt } from '../../core/supervisor.ts';
 
 export type { MemberStatus, PeerStatus, WorkerStatus };
@@ -44,6 +45,7 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
   const backups = attempt(core, { name: 'status', key: 'backups' }, () => backupStatuses(core.state, nowWallMs)) ?? [];
   const certificates =
     attempt(core, { name: 'status', key: 'certificates' }, () => certificateStatuses(core.state, nowWallMs)) ?? [];
+  const door = frontDoorStatus(core.state, certificates, nowWallMs, core.failures);
   return {
     id: core.self, name: core.config.name, phase, role: log.role, term: log.term, leader: log.leader,
     applied: core.state.revision, commit: log.commit, lastIndex: log.lastIndex,
@@ -54,12 +56,14 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
     problems: [
       ...failureProblems(core),
       ...problemsOf(core.state, members, livenessOf, core.ports.network.duplicates?.() ?? [], core.failures),
+      ...door.problems,
       ...backupProblems(backups, nowWallMs),
       ...certificateProblems(certificates),
       ...attempt(core, { name: 'status', key: 'applications' }, () => applicationProblems(core.state, nowWallMs, core.failures)) ?? [],
     ],
     ...backups.length > 0 && { backups },
-    ...certificates.length > 0 && { certificates },
+    ...certificates.length > 0 && { certificates: door.certificates },
+    ...door.domains.length > 0 && { domains: door.domains },
     upgrade: attempt(core, { name: 'status', key: 'upgrade' }, () => upgradeStatus(core.state, members)),
     network: core.ports.network.stats?.() ?? null,
   };

@@ -14,6 +14,7 @@ import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
 import { checkClaimResize } from './claim-resize.ts';
 import { withDefaultClass } from './defaultclass.ts';
+import { checkDomains, markSharedDomains } from './domains.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
 import { mutatingPolicies } from './mutating.ts';
 import { nodeRestriction, restrictedNode } from './noderestriction.ts';
@@ -52,6 +53,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
+  { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'UndoneImages', mutate: restoreImages },

@@ -9,8 +9,9 @@ import { fetchUrl } from '../../host/http/fetch.ts';
 
 export async function check(call: CheckCall, signal: AbortSignal): Promise<AcmeReply> {
   const found = await Promise.all(call.names.map((name) => addressesOf(name, call.resolver)));
-  const missing = call.names.find((_, at) => found[at]?.length === 0) ?? null;
-  const failures = missing === null ? await Promise.all(call.proxies.map((proxy) => ask(proxy, call, signal))) : [];
+  const missing = call.names.filter((_, at) => found[at]?.length === 0);
+  const failures =
+    missing.length < call.names.length ? await Promise.all(call.proxies.map((proxy) => ask(proxy, call, signal))) : [];
   const addresses = [...new Set(found.flatMap((each) => each ?? []))];
   return { type: 'checked', missing, addresses, unanswered: failures.find((each) => each !== null) ?? null };
 }

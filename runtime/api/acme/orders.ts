@@ -27,8 +27,11 @@ export async function takeStep(call: OrderCall, signal: AbortSignal): Promise<Ac
     const { status, retryAfterMs } = error;
     // An order that exists outlasts a rate limit.
     const isFinal = status < 500 && (status !== 429 || call.type === 'create');
+    // With only one culprit, authorities name it in the text.
+    const named = [...error.names, ...error.message.split(/[^\w.*-]+/)];
+    const culprits = 'names' in call && status !== 429 ? call.names.filter((name) => named.includes(name)) : [];
     return isFinal
-      ? { type: 'refused', of: 'request', detail, retryAfterMs }
+      ? { type: 'refused', of: 'request', detail, retryAfterMs, ...(culprits.length > 0 && { culprits }) }
       : { type: 'unavailable', detail, retryAfterMs };
   }
 }
@@ -94,11 +97,14 @@ async function unfinishedOrder({ client, ordersUrl }: Session, names: readonly s
 async function openChallenges(client: Client, order: Order) {
   return (await client.getAuthorizations(order))
     .filter(({ status }) => status !== 'valid')
-    .map(({ challenges }) => challenges.find(({ type }) => type === 'http-01'));
+    .map(({ identifier, challenges }) => ({
+      name: identifier.value,
+      challenge: challenges.find(({ type }) => type === 'http-01'),
+    }));
 }
 
 async function accept(client: Client, order: Order): Promise<void> {
-  for (const challenge of await openChallenges(client, order)) {
+  for (const { challenge } of await openChallenges(client, order)) {
     if (challenge?.status === 'pending') await client.completeChallenge(challenge);
   }
 }
@@ -111,9 +117,13 @@ async function finalize(client: Client, order: Order, { names, key }: { names: r
 async function progressOf(client: Client, order: Order): Promise<AcmeReply> {
   const { url, status } = order;
   if (status === 'ready' || status === 'processing' || status === 'valid') return { type: 'order', url, status };
-  const challenges = await openChallenges(client, order);
-  const failed = challenges.map((challenge) => textAt(challenge, 'error.detail')).find((detail) => detail !== '');
-  if (failed !== undefined) return { type: 'refused', of: 'challenge', detail: brief(failed) };
+  const open = await openChallenges(client, order),
+    challenges = open.map(({ challenge }) => challenge);
+  const failed = open.filter(({ challenge }) => textAt(challenge, 'error.detail') !== '');
+  if (failed.length > 0) {
+    const detail = brief(textAt(failed[0]?.challenge, 'error.detail'));
+    return { type: 'refused', of: 'challenge', detail, culprits: failed.map(({ name }) => name) };
+  }
   if (status !== 'pending') return refused(textAt(order, 'error.detail') || 'the order is no longer valid');
   if (challenges.includes(undefined)) return refused('it offers no HTTP challenge');
   return {

@@ -4,17 +4,20 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import acme from 'acme-client';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
-import { textAt } from '../../../cluster/objects/fields.ts';
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { fetchUrl } from '../../host/http/fetch.ts';
 
 /** An answer with an error status. */
 export class AuthorityError extends Error {
   readonly status: number;
   readonly retryAfterMs: number;
+  /** The identifiers of its subproblems. */
+  readonly names: readonly string[];
 
-  constructor(status: number, detail: string, retryAfter = '') {
+  constructor(status: number, detail: string, retryAfter = '', names: readonly string[] = []) {
     super(detail || `status ${status}`);
     this.status = status;
+    this.names = names;
     const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1_000 : Date.parse(retryAfter) - Date.now();
     this.retryAfterMs = Math.min(ms > 0 ? ms : 0, acmeLimits.retryAfterMsMax);
   }
@@ -36,7 +39,8 @@ acme.axios.defaults.adapter = async (config) => {
     body.length > 0 && headers['content-type']?.includes('json') ? JSON.parse(`${body}`) : `${body}`;
   // The library repeats a request whose nonce was stale.
   if (status >= 400 && !textAt(data, 'type').endsWith(':badNonce')) {
-    throw new AuthorityError(status, textAt(data, 'detail'), headers['retry-after']);
+    const names = listAt(data, 'subproblems').map((each) => textAt(each, 'identifier.value'));
+    throw new AuthorityError(status, textAt(data, 'detail'), headers['retry-after'], names);
   }
   // The library hands on only the body.
   const nextPage = /<([^>]+)>;\s*rel="?next\b/.exec(String(headers['link']))?.[1];

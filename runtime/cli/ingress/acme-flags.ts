@@ -3,7 +3,9 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
+import { acmeLimits } from '../../../cluster/limits/acme.ts';
 import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
+import { orderLimitNames, parseOrderLimit } from '../../../cluster/objects/acme-limits.ts';
 import { readTextFile } from '../../host/text-file.ts';
 import { WrongCall } from '../arguments.ts';
 
@@ -12,6 +14,7 @@ export interface AcmeFlags {
   readonly acmeDirectory?: string;
   readonly acmeCaFile?: string;
   readonly acmeResolver?: string;
+  readonly acmeLimit?: string;
 }
 
 const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory';
@@ -22,7 +25,8 @@ export function addAcmeFlags(command: Command): Command {
     .option('--no-acme', 'stop getting and renewing certificates')
     .option('--acme-directory <url>', "the ACME authority (default: Let's Encrypt)", directory)
     .option('--acme-ca-file <file>', "the CA of that authority's server (default: the members' CAs)")
-    .option('--acme-resolver <address>', "the DNS server to check hosts with (default: the members' own)", resolver);
+    .option('--acme-resolver <address>', "the DNS server to check hosts with (default: the members' own)", resolver)
+    .option('--acme-limit <name=count>', `change a limit on orders: ${orderLimitNames.join(', ')}`, limit);
 }
 
 /** Null turns certificates off, and undefined leaves them as they are. */
@@ -31,6 +35,7 @@ export function acmeSettings({
   acmeDirectory,
   acmeCaFile,
   acmeResolver,
+  acmeLimit,
 }: AcmeFlags): AcmeSettings | null | undefined {
   if (typeof acme === 'string') {
     return {
@@ -38,11 +43,14 @@ export function acmeSettings({
       directory: acmeDirectory ?? letsEncrypt,
       ...(acmeCaFile !== undefined && { ca: certificatesIn(acmeCaFile) }),
       ...(acmeResolver !== undefined && { resolver: acmeResolver }),
+      ...(acmeLimit !== undefined && { limits: acmeLimit }),
     };
   }
   if ((acmeDirectory ?? acmeCaFile ?? acmeResolver) !== undefined) {
     throw new WrongCall('--acme-directory, --acme-ca-file and --acme-resolver need --acme EMAIL');
   }
+  if (acmeLimit !== undefined)
+    throw new WrongCall('--acme-limit needs --acme EMAIL, since limits belong to one authority');
   return acme === false ? null : undefined;
 }
 
@@ -72,4 +80,10 @@ function resolver(text: string): string {
   const [, ip = '', port = '53'] = /^([\d.]+)(?::(\d+))?$/.exec(text) ?? [];
   if (isIP(ip) === 4 && Number(port) > 0 && Number(port) < 2 ** 16) return text;
   throw new WrongCall('Expected an IPv4 address with an optional port, such as 192.168.1.1:53.');
+}
+
+function limit(text: string, earlier?: string): string {
+  if (text.split(',').every((each) => parseOrderLimit(each) !== null)) return earlier ? `${earlier},${text}` : text;
+  const names = orderLimitNames.join(', ');
+  throw new WrongCall(`Expected one of ${names}, and a count from 1 to ${acmeLimits.raisedMax}, such as domain=50.`);
 }

@@ -2,6 +2,7 @@
 // Service on ports 80 and 443.
 
 import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
+import { refusalFlag } from '../../../cluster/objects/domain.ts';
 import { ingressNames } from '../../../cluster/objects/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
@@ -103,6 +104,9 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
   ];
 }
 
+/** Such a release would refuse the flag for encoded characters, and not start. */
+const isBefore364 = (image: string): boolean => /:v?3\.([0-5]|6\.[0-3])(?!\d)/.test(image);
+
 function container({ image, isDefault, extraArgs, acme }: ManifestOptions): object {
   const httpGet = { path: '/ping', port: 'traefik' };
   return {
@@ -116,6 +120,8 @@ function container({ image, isDefault, extraArgs, acme }: ManifestOptions): obje
       '--entrypoints.websecure.http.tls=true',
       // The default ends every upload and stream after 60 s, whether or not it makes progress.
       ...['web', 'websecure'].map((each) => `--entrypoints.${each}.transport.respondingtimeouts.readtimeout=0`),
+      // Lets the leader see that a route is there, without a request to its backend.
+      ...(isBefore364(image) ? [] : ['web', 'websecure'].map(refusalFlag)),
       // The node's rules drop a dead pod within seconds. Traefik's watch may pause for a minute after errors.
       '--providers.kubernetesingress.nativelbbydefault=true',
       // Those rules choose a pod for each connection, so a kept one would stay with a pod that is dead or not ready.

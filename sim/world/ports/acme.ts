@@ -30,6 +30,7 @@ export interface SimOrder {
   readonly accountKey: string;
   status: OrderStatus | 'invalid';
   key?: string;
+  culprits?: readonly string[];
   validity?: { readonly notBeforeMs: number; readonly notAfterMs: number };
 }
 
@@ -66,7 +67,7 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
 
   function check({ names, proxies }: CheckCall): AcmeReply {
     const unanswered = names.every(isRouted) ? null : { node: proxies[0]?.node ?? '', detail: 'status 404' };
-    const missing = names.find((name) => addressOf(name) === null) ?? null;
+    const missing = names.filter((name) => addressOf(name) === null);
     return {
       type: 'checked',
       missing,
@@ -90,13 +91,17 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
     if (order?.accountKey !== call.accountKey) return { type: 'refused', of: 'request', detail: 'no such order' };
     if (call.type === 'accept' && order.status === 'pending') {
       order.status = 'validating';
-      later(workMs, () => (order.status = order.names.every(answers) ? 'ready' : 'invalid'));
+      later(workMs, () => {
+        order.culprits = order.names.filter((name) => !answers(name));
+        order.status = order.culprits.length === 0 ? 'ready' : 'invalid';
+      });
     }
     if (call.type === 'finalize' && order.status === 'ready') {
       Object.assign(order, { status: 'processing', key: call.key });
       later(workMs, () => issue(order));
     }
-    if (order.status === 'invalid') return { type: 'refused', of: 'challenge', detail: 'connection refused' };
+    if (order.status === 'invalid')
+      return { type: 'refused', of: 'challenge', detail: 'connection refused', culprits: order.culprits ?? [] };
     if (call.type !== 'download' || order.validity === undefined)
       return { type: 'order', url: call.url, status: order.status };
     if (order.key !== call.key)

@@ -2,9 +2,15 @@
 
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import type { AcmeOrder } from '../../../../cluster/objects/acme.ts';
+import { orderLimits } from '../../../../cluster/objects/acme-limits.ts';
 import { rfc3339 } from '../../../../cluster/objects/time.ts';
 
-type Request = Pick<AcmeOrder, 'directory' | 'names' | 'purpose'>;
+interface Request extends Pick<AcmeOrder, 'directory' | 'names' | 'purpose'> {
+  /** The settings' changes to the limits. */
+  readonly limits?: string | undefined;
+  /** The owner has asked for this try, or has changed something since the last. */
+  readonly isPrompted?: boolean;
+}
 
 interface Limit {
   readonly max: number;
@@ -38,21 +44,23 @@ export function budgetObstacle(all: readonly AcmeOrder[], request: Request, nowW
 }
 
 /** An open order counts both as failed and as issued. */
-function limitsOn({ names, purpose }: Request): readonly Limit[] {
+function limitsOn({ names, purpose, limits, isPrompted }: Request): readonly Limit[] {
+  const allowed = orderLimits(limits);
+  const failuresMax = Math.ceil(allowed.failures.max * (isPrompted === true ? 1 : acmeLimits.unpromptedFailuresShare));
   const isNew = (order: AcmeOrder): boolean => order.phase !== 'failed' && order.purpose !== 'renewal';
   const onNew: readonly Limit[] = [
     ...[...new Set(names.map(domainOf))].map((domain) => ({
-      ...acmeLimits.certificatesOfDomain,
+      ...allowed.domain,
       what: `new certificates a week for ${domain}`,
       fix: 'Ingresses that name the same Secret share one.',
       counts: (order: AcmeOrder) => isNew(order) && order.names.some((name) => domainOf(name) === domain),
     })),
-    { ...acmeLimits.newCertificates, what: 'new certificates a week', counts: isNew },
+    { ...allowed.new, what: 'new certificates a week', counts: isNew },
   ];
   return [
     ...(purpose === 'renewal' ? [] : onNew),
     {
-      ...acmeLimits.duplicates,
+      ...allowed.duplicates,
       what: 'certificates a week for the same hosts',
       fix: 'If you have a copy of its Secret, restore it.',
       // An authority whose certificates last less than a week expects them to be ordered more often.
@@ -65,11 +73,13 @@ function limitsOn({ names, purpose }: Request): readonly Limit[] {
       counts: (order) => order.phase === 'open' && order.names.join() === names.join(),
     },
     ...names.map((name) => ({
-      ...acmeLimits.failuresOfName,
+      ...allowed.failures,
+      max: failuresMax,
       what: `unsuccessful orders an hour for ${name}`,
-      counts: (order: AcmeOrder) => order.phase !== 'issued' && !isRefusedAtOnce(order) && order.names.includes(name),
+      counts: (order: AcmeOrder) =>
+        order.phase !== 'issued' && !isRefusedAtOnce(order) && (order.culprits ?? order.names).includes(name),
     })),
-    { ...acmeLimits.ordersOfKind, what: 'such orders in three hours', counts: (order) => order.purpose === purpose },
+    { ...allowed.orders, what: 'such orders in three hours', counts: (order) => order.purpose === purpose },
   ];
 }
 

@@ -6,7 +6,7 @@ import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import { acmeOrders, asksForCertificates } from '../../../../cluster/objects/acme.ts';
 import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/acme.ts';
-import { dueAtMs } from '../../../../cluster/objects/acme-secret.ts';
+import { dueAtMs, whenLeft } from '../../../../cluster/objects/acme-secret.ts';
 import { ingresses, ingressNames } from '../../../../cluster/objects/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
@@ -20,8 +20,8 @@ import {
   wantedCertificates,
 } from '../../../../cluster/state/acme.ts';
 import type { WantedCertificate } from '../../../../cluster/state/acme.ts';
+import { readyProxies } from '../../../../cluster/state/ingress.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
-import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { PeerServices } from '../../../core/services.ts';
@@ -84,9 +84,14 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
     const dueInMs =
       situation && dueAtMs(situation.held, situation.wanted.names, situation.settings.directory) - context.nowWallMs;
     if (situation !== null && dueInMs !== null && dueInMs <= 0) {
-      const { wanted, settings, order } = situation;
-      const topic = [settings.version, order?.metadata.uid, wanted.names].join();
-      return advance(situation, calls.conversation(key, topic), context);
+      const { wanted, settings, order, held } = situation;
+      // A pause for a host that fails must not put off the renewal for the others.
+      const renewalInMs = held === null ? Infinity : whenLeft(held, acmeLimits.renewalShare) - context.nowWallMs;
+      const topic = [settings.version, order?.metadata.uid, wanted.names, renewalInMs > 0].join();
+      const next = advance(situation, calls.conversation(key, topic), context);
+      return renewalInMs > 0 && renewalInMs < (next.requeueAfterMs ?? 0)
+        ? { ...next, requeueAfterMs: renewalInMs }
+        : next;
     }
     calls.forget(key);
     if (situation === null || dueInMs === null) return nothing;
@@ -135,7 +140,7 @@ function situationOf(state: State, wanted: WantedCertificate | undefined, nowWal
       each.phase === 'open' &&
       each.certificate === recordName(wanted.namespace, wanted.secretName) &&
       each.directory === settings.directory &&
-      each.names.join() === wanted.names.join() &&
+      each.names.every((name) => wanted.names.includes(name)) &&
       nowWallMs < startedAtMs(each) + acmeLimits.orderMsMax,
   );
   return { ...standing, ...frontDoor(state), nowWallMs, wanted, settings, account, orders, order: order ?? null };
@@ -145,14 +150,8 @@ function situationOf(state: State, wanted: WantedCertificate | undefined, nowWal
 function frontDoor(state: State): Pick<Situation, 'proxies' | 'addresses'> {
   const { namespace, proxy } = ingressNames,
     service = get<Service>(state, objectKey(resources.services, namespace, proxy));
-  const proxies = slicesNaming(state, namespace, proxy).flatMap(({ ports = [], endpoints = [] }) => {
-    const port = ports.find(({ name }) => name === 'web')?.port;
-    return endpoints.flatMap(({ addresses: [ip], conditions, nodeName: node = '' }) =>
-      ip === undefined || port === undefined || conditions?.ready === false ? [] : [{ node, ip, port }],
-    );
-  });
   return {
-    proxies: proxies.slice(0, acmeLimits.checkedProxiesMax),
+    proxies: readyProxies(state, 'web').slice(0, acmeLimits.checkedProxiesMax),
     addresses: service === null ? [] : ingressOf(service),
   };
 }

@@ -5,8 +5,8 @@
 // The key and the URL are all that a new leader needs. It asks the authority how far the order has got.
 
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
-import type { AcmeAccount, AcmeOrder, AcmeSettings } from '../../../../cluster/objects/acme.ts';
-import { whenLeft } from '../../../../cluster/objects/acme-secret.ts';
+import type { AcmeAccount, AcmeOrder, AcmeSettings, OrderFailure } from '../../../../cluster/objects/acme.ts';
+import { dueAtMs, whenLeft } from '../../../../cluster/objects/acme-secret.ts';
 import type { AcmeCall, AcmeReply, CheckCall, OrderStep } from '../../../../cluster/ports/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
 import { backoffMs } from '../../../core/backoff.ts';
@@ -37,10 +37,16 @@ export type Decision =
       readonly passing?: 'outage' | 'proxy' | 'validating' | 'processing';
       readonly atLeastMs?: number | undefined;
     }
-  | ({ readonly do: 'open' } & Pick<AcmeOrder, 'purpose' | 'foreignAddresses'>)
+  | ({ readonly do: 'open' } & Pick<AcmeOrder, 'names' | 'purpose' | 'foreignAddresses'>)
   | { readonly do: 'record-url'; readonly order: AcmeOrder; readonly url: string }
   | { readonly do: 'store'; readonly order: AcmeOrder; readonly certificate: Reply<'certificate'> }
-  | { readonly do: 'fail'; readonly order: AcmeOrder; readonly message: string; readonly pauseMs: number };
+  | {
+      readonly do: 'fail';
+      readonly order: AcmeOrder;
+      readonly message: string;
+      readonly pauseMs: number;
+      readonly culprits: readonly string[];
+    };
 
 export function decide(situation: Situation, reply: AcmeReply | null): Decision {
   const { order, settings } = situation;
@@ -51,29 +57,63 @@ export function decide(situation: Situation, reply: AcmeReply | null): Decision 
   return order === null ? beforeOrder(situation, reply) : duringOrder(situation, order, reply);
 }
 
+/** Orders all names if it can, and otherwise those that don't fail, unless the Secret has them already. */
 function beforeOrder(situation: Situation, reply: AcmeReply | null): Decision {
-  const { wanted, settings, record, orders, nowWallMs } = situation,
-    { names } = wanted;
-  const isRenewal = situation.held?.directory === settings.directory && record?.issuedFor?.join() === names.join();
-  const purpose = isRenewal ? 'renewal' : record?.failure === undefined ? 'first' : 'retry';
-  const obstacle = budgetObstacle(orders, { directory: settings.directory, names, purpose }, nowWallMs);
-  if (obstacle !== null) return { do: 'wait', obstacle };
-  if (reply?.type !== 'checked') return check(situation);
+  const { wanted, record } = situation;
+  if (reply?.type !== 'checked') return check(situation, wanted.names);
+  const { missing } = reply,
+    inDns = wanted.names.filter((name) => !missing.includes(name));
   const foreignAddresses = reply.addresses.filter((address) => !situation.addresses.includes(address)).sort();
-  return (
-    failedCheck(situation, reply) ??
-    (isBackingOff(situation, foreignAddresses) ? { do: 'wait' } : { do: 'open', purpose, foreignAddresses })
-  );
+  const notInDns: Decision =
+    missing.length === 0 ? { do: 'wait' } : { do: 'wait', obstacle: noAddress(situation, missing) };
+  if (!isNeeded(situation, inDns)) return notInDns;
+  const unanswered = failedProxy(situation, reply);
+  if (unanswered !== null) return unanswered;
+  const isPrompted = record?.failure === undefined || hasChanged(situation, record.failure, foreignAddresses);
+  const first =
+    isPrompted || !isBackingOff(situation) ? open(situation, inDns, foreignAddresses, isPrompted) : notInDns;
+  const sound = withoutCulprits(situation, inDns);
+  return first.do === 'open' || sound.length === inDns.length || !isNeeded(situation, sound)
+    ? first
+    : open(situation, sound, foreignAddresses, false);
+}
+
+const isNeeded = ({ held, settings, nowWallMs }: Situation, names: readonly string[]): boolean =>
+  names.length > 0 && dueAtMs(held, names, settings.directory) <= nowWallMs;
+
+function open(
+  situation: Situation,
+  names: readonly string[],
+  foreignAddresses: readonly string[],
+  isPrompted: boolean,
+): Decision {
+  const { held, settings, record, orders, nowWallMs } = situation,
+    { directory, limits } = settings;
+  const isRenewal = held?.directory === directory && names.every((name) => record?.issuedFor?.includes(name));
+  const purpose = isRenewal ? 'renewal' : record?.failure === undefined ? 'first' : 'retry';
+  const obstacle = budgetObstacle(orders, { directory, names, purpose, limits, isPrompted }, nowWallMs);
+  return obstacle === null ? { do: 'open', names, purpose, foreignAddresses } : { do: 'wait', obstacle };
+}
+
+/** One lost challenge must not take a host out of a certificate that still has time. */
+function withoutCulprits({ record, held, nowWallMs }: Situation, names: readonly string[]): readonly string[] {
+  const { culprits = [], count = 0 } = record?.failure ?? {};
+  const isEarly = held !== null && nowWallMs < whenLeft(held, acmeLimits.warningShare);
+  if (isEarly && count < acmeLimits.failuresToLeaveOut && culprits.some((name) => held.names.includes(name)))
+    return names;
+  return names.filter((name) => !culprits.includes(name));
 }
 
 /** A change that may have fixed the last failure ends the pause. */
-function isBackingOff({ record, wanted, settings, nowWallMs }: Situation, foreign: readonly string[]): boolean {
-  const { failure } = record ?? {};
-  if (failure === undefined || nowWallMs >= failure.retryAtMs) return false;
-  // No pause is this long, so the clock of the leader that began it was wrong.
-  if (failure.retryAtMs > nowWallMs + acmeLimits.retryAfterMsMax) return false;
-  if (failure.settingsVersion !== settings.version || failure.names.join() !== wanted.names.join()) return false;
-  return failure.count > acmeLimits.earlyRetriesMax || failure.foreignAddresses.join() === foreign.join();
+function hasChanged({ wanted, settings }: Situation, failure: OrderFailure, foreign: readonly string[]): boolean {
+  if (failure.settingsVersion !== settings.version || failure.names.join() !== wanted.names.join()) return true;
+  return failure.count <= acmeLimits.earlyRetriesMax && failure.foreignAddresses.join() !== foreign.join();
+}
+
+function isBackingOff({ record, nowWallMs }: Situation): boolean {
+  const retryAtMs = record?.failure?.retryAtMs ?? 0;
+  // No pause is longer, unless the clock of the leader that began it was wrong.
+  return nowWallMs < retryAtMs && retryAtMs <= nowWallMs + acmeLimits.retryAfterMsMax;
 }
 
 function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | null): Decision {
@@ -88,18 +128,23 @@ function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | 
       order,
       message: refusalMessage(situation, order, reply),
       pauseMs: pauseAfter(situation, order, reply),
+      culprits: reply.culprits?.filter((name) => names.includes(name)) ?? [],
     };
   }
   if (url === undefined) {
     return reply?.type === 'order' ? { do: 'record-url', order, url: reply.url } : call({ type: 'create', names });
   }
   if (reply?.type === 'certificate') return { do: 'store', order, certificate: reply };
-  if (reply?.type === 'checked') return failedCheck(situation, reply) ?? call({ type: 'accept', url });
+  if (reply?.type === 'checked') {
+    // If only some names have left DNS, the authority fails the order, and the next one does without them.
+    if (reply.missing.length === names.length) return { do: 'wait', obstacle: noAddress(situation, names) };
+    return failedProxy(situation, reply) ?? call({ type: 'accept', url });
+  }
   if (reply?.type !== 'order') return call({ type: 'inspect', url });
   switch (reply.status) {
     // The order may have been opened long ago, or by a leader that has since died with its proxy.
     case 'pending':
-      return check(situation);
+      return check(situation, names);
     case 'ready':
       return call({ type: 'finalize', url, names, key });
     case 'valid':
@@ -118,30 +163,33 @@ function pauseAfter({ record }: Situation, order: AcmeOrder, { of, retryAfterMs 
 
 const seeTraefik = 'See `kubectl -n shoal-ingress get all`, and run `shoal ingress enable` again.';
 
-function check({ wanted, settings, account, proxies, addresses }: Situation): Decision {
+function check({ settings, account, proxies, addresses }: Situation, names: readonly string[]): Decision {
   if (proxies.length === 0 || addresses.length === 0) {
     return { do: 'wait', obstacle: `Traefik is not serving port 80. ${seeTraefik}`, passing: 'proxy' };
   }
   const { thumbprint } = account;
-  return { do: 'call', call: { type: 'check', names: wanted.names, resolver: settings.resolver, proxies, thumbprint } };
+  return { do: 'call', call: { type: 'check', names, resolver: settings.resolver, proxies, thumbprint } };
 }
 
 /**
  * A foreign address is no reason to wait. It may be a router's, and only a client outside can tell whether that
  * forwards to the cluster.
  */
-function failedCheck(
-  { addresses, held, nowWallMs }: Situation,
-  { missing, unanswered }: Reply<'checked'>,
-): Decision | null {
-  if (missing !== null) return { do: 'wait', obstacle: `${missing} has no address in DNS. ${dnsFix(addresses)}` };
+const noAddress = ({ addresses }: Situation, [first, ...others]: readonly string[]): string =>
+  `${first} ${others.length > 0 ? `and ${others.length} more have` : 'has'} no address in DNS. ${dnsFix(addresses)}`;
+
+function failedProxy({ held, nowWallMs }: Situation, { unanswered }: Reply<'checked'>): Decision | null {
   // One broken node must not make a certificate expire.
   if (unanswered === null || (held !== null && whenLeft(held, acmeLimits.warningShare) <= nowWallMs)) return null;
   const obstacle = `Traefik on ${unanswered.node} doesn't answer the challenge: ${unanswered.detail}. ${seeTraefik}`;
   return { do: 'wait', obstacle, passing: 'proxy' };
 }
 
-function refusalMessage({ addresses }: Situation, order: AcmeOrder, { of, detail }: Reply<'refused'>): string {
+function refusalMessage(
+  { addresses }: Situation,
+  order: AcmeOrder,
+  { of, detail, culprits = [] }: Reply<'refused'>,
+): string {
   if (of === 'request') {
     return `The authority refused the order: ${detail}. Correct the Ingress, or the flags of \`shoal ingress enable\`.`;
   }
@@ -149,7 +197,8 @@ function refusalMessage({ addresses }: Situation, order: AcmeOrder, { of, detail
     order.foreignAddresses.length === 0
       ? 'Check that its public DNS records lead to the cluster, and that port 80 is open to the internet.'
       : `DNS leads to ${some(order.foreignAddresses)}, which is not the cluster. ${dnsFix(addresses)}`;
-  return `The authority could not validate it: ${detail}. ${fix}`;
+  const what = culprits.length > 0 && order.names.length > 1 ? culprits.slice(0, 3).join(' and ') : 'it';
+  return `The authority could not validate ${what}: ${detail}. ${fix}`;
 }
 
 const dnsFix = (addresses: readonly string[]): string =>

@@ -56,7 +56,11 @@ export const event = ({ wanted }: Situation, type: Note['type'], reason: string,
   { object: wanted.ingress, type, reason, message },
 ];
 
-function open(situation: Situation, { purpose, foreignAddresses }: Decided<'open'>, context: ReconcileContext): Step {
+function open(
+  situation: Situation,
+  { names, purpose, foreignAddresses }: Decided<'open'>,
+  context: ReconcileContext,
+): Step {
   const { wanted, settings, account, nowWallMs } = situation,
     orders = account.orders + 1;
   const order: AcmeOrder = newborn(
@@ -68,7 +72,7 @@ function open(situation: Situation, { purpose, foreignAddresses }: Decided<'open
       purpose,
       phase: 'open',
       directory: settings.directory,
-      names: wanted.names,
+      names,
       key: newKeyPair(context.newUid).pem,
       foreignAddresses,
     } as const,
@@ -98,29 +102,44 @@ function store(situation: Situation, { order, certificate }: Decided<'store'>, c
   const data = { ...base.data, 'tls.crt': encodeBase64(chain), 'tls.key': encodeBase64(order.key) };
   const annotations = { ...base.metadata.annotations, ...issuedMark({ ...order, notBeforeMs, notAfterMs }, data) };
   const secret = { ...base, data, metadata: { ...base.metadata, annotations } };
+  // The names that were left out are tried again when their pause is over.
+  const last = situation.record?.failure,
+    failure = last?.culprits?.some((name) => wanted.names.includes(name) && !order.names.includes(name))
+      ? last
+      : undefined;
   const message = `Stored a certificate in Secret ${wanted.secretName}, valid until ${rfc3339(notAfterMs)}`;
   return {
     ops: [
       old === null ? createOp(resources.secrets, secret) : updateOp(resources.secrets, old, secret),
       amend(order, { phase: 'issued', key: '', lifetimeMs: notAfterMs - notBeforeMs }),
-      ...note(situation, { issuedFor: order.names, obstacle: undefined, failure: undefined }, context),
+      ...note(situation, { issuedFor: order.names, obstacle: undefined, failure }, context),
     ],
     notes: event(situation, 'Normal', 'CertificateIssued', message),
   };
 }
 
-function fail(situation: Situation, { order, message, pauseMs }: Decided<'fail'>, context: ReconcileContext): Step {
-  const count = (situation.record?.failure?.count ?? 0) + 1;
+function fail(
+  situation: Situation,
+  { order, message, pauseMs, culprits }: Decided<'fail'>,
+  context: ReconcileContext,
+): Step {
+  const { count: before = 0, culprits: known = [] } = situation.record?.failure ?? {},
+    count = before + 1;
+  const leftOut = known.filter((name) => situation.wanted.names.includes(name) && !order.names.includes(name));
   const failure = {
     message,
     count,
     retryAtMs: situation.nowWallMs + pauseMs,
-    names: order.names,
+    names: situation.wanted.names,
+    ...(culprits.length > 0 && { culprits: [...leftOut, ...culprits] }),
     foreignAddresses: order.foreignAddresses,
     settingsVersion: situation.settings.version,
   };
   return {
-    ops: [amend(order, { phase: 'failed', key: '' }), ...note(situation, { failure, obstacle: undefined }, context)],
+    ops: [
+      amend(order, { phase: 'failed', key: '', ...(culprits.length > 0 && { culprits }) }),
+      ...note(situation, { failure, obstacle: undefined }, context),
+    ],
     notes: event(situation, 'Warning', 'OrderFailed', message),
   };
 }

@@ -1,11 +1,12 @@
 // Traefik sends requests to a Service's cluster address, so that failover doesn't depend on its watch. This controller
 // annotates the backends that can't be served that way, and Traefik then picks their endpoints itself.
 
-import { objectKey, splitKey } from '../../../../cluster/ids.ts';
-import { ingresses, ingressNames, routesOf } from '../../../../cluster/objects/ingress.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
+import { ingresses, routesOf } from '../../../../cluster/objects/ingress.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { ingressClassKey, servedIngresses } from '../../../../cluster/state/ingress.ts';
+import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
 
@@ -13,14 +14,13 @@ const traefik = 'traefik.ingress.kubernetes.io/service.';
 const nativeAnnotation = `${traefik}nativelb`;
 /** Says why Shoal set the other annotation. Without it, that one is the user's. */
 const reasonAnnotation = 'shoal.dev/ingress-uses-endpoints';
-const proxyKey = objectKey(resources.services, ingressNames.namespace, ingressNames.proxy);
 
 export const ingressBackendsController: ControllerDefinition = {
   name: 'ingress-backends',
   component: 'ingress-controller',
-  keysOf(state, { key, type }) {
+  keysOf(state, { key }) {
     const { resource, namespace } = splitKey(key);
-    if (key === proxyKey && type !== 'MODIFIED') return allKeys(state);
+    if (key === ingressClassKey) return allKeys(state);
     const matters =
       resource === ingresses || (resource === resources.services && list(state, ingresses, namespace).length > 0);
     return matters ? [`namespace/${namespace}`] : [];
@@ -36,7 +36,7 @@ function allKeys(state: State): readonly string[] {
 
 function reconcile(state: State, key: string): Reconciliation {
   const namespace = key.slice('namespace/'.length),
-    served = get(state, proxyKey) === null ? [] : list(state, ingresses, namespace);
+    served = servedIngresses(state).filter(({ metadata }) => metadata.namespace === namespace);
   const backends = new Set(served.flatMap(routesOf).map(({ service }) => service));
   const steps = list<Service>(state, resources.services, namespace).flatMap((service) => {
     const { [nativeAnnotation]: native, [reasonAnnotation]: noted, ...others } = service.metadata.annotations ?? {};

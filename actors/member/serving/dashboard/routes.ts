@@ -126,6 +126,7 @@ export function createDashboardRoutes(
       backups = [],
       floatingIPs = [],
       certificates = [],
+      domains = [],
     } = status;
     const decisions = new Map<string, boolean>();
     const mayList: MayList = (resource, within) => {
@@ -146,6 +147,7 @@ export function createDashboardRoutes(
           backups,
           addresses: floatingIPs.filter(({ service }) => mayListAt(resources.services, service)),
           certificates: certificates.filter(({ secret }) => mayListAt(ingresses, secret)),
+          domains,
           timeline: sources.timeline(),
         };
     return {

@@ -1,4 +1,4 @@
-// The floating addresses, certificates, Services and Ingresses.
+// The floating addresses, domains, certificates, Services and Ingresses.
 
 import type { VNode } from 'preact';
 import type { IngressView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
@@ -6,6 +6,7 @@ import { qualifiedName } from '../data/format.ts';
 import type { Marked, PageProps } from '../data/view.ts';
 import { Addresses } from '../parts/addresses.tsx';
 import { Certificates } from '../parts/certificates.tsx';
+import { Domains } from '../parts/domains.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
@@ -14,7 +15,7 @@ export function NetworkPage({ view, route }: PageProps): VNode {
   const { services = [], ingresses = [] } = view.workloads;
   const shownServices = services.filter(({ name }) => matches(route, name));
   const shownIngresses = ingresses.filter(({ name }) => matches(route, name));
-  const { addresses = [], certificates = [] } = view.cluster ?? {};
+  const { addresses = [], certificates = [], domains = [] } = view.cluster ?? {};
   const { namespace } = view.workloads;
   /** `owner`: `namespace/name`, or null for the whole cluster. */
   const isShown = (owner: string | null, names: readonly string[]): boolean =>
@@ -26,6 +27,9 @@ export function NetworkPage({ view, route }: PageProps): VNode {
         How clients reach the pods.
       </Heading>
       <Addresses addresses={addresses.filter(({ ip, service }) => isShown(service, [ip]))} />
+      <Domains
+        domains={domains.filter(({ host, namespaces }) => namespaces.some((each) => isShown(`${each}/`, [host])))}
+      />
       <Certificates
         certificates={certificates.filter(({ secret, names }) => isShown(secret, names))}
         nowMs={view.nowMs}

@@ -1,0 +1,154 @@
+// Visits each domain through each node's proxy, and records the result when it changes. A success is recorded at once,
+// and a failure only if it lasts, because Traefik takes a few seconds to load a change.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import { domainRecords } from '../../../../cluster/objects/domain.ts';
+import type { DomainRecord, NodeResult } from '../../../../cluster/objects/domain.ts';
+import { ingresses, ingressNames, routesOf } from '../../../../cluster/objects/ingress.ts';
+import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import type { Secret } from '../../../../cluster/objects/types.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
+import { domainKey, domainsIn, versionOf } from '../../../../cluster/state/domains.ts';
+import { ingressClassKey, readyProxies } from '../../../../cluster/state/ingress.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
+import type { PeerServices } from '../../../core/services.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { judgeVisit, planVisit } from './visit.ts';
+
+interface Check {
+  readonly version: number;
+  /** The proxies of the last visit. Others are visited at once. */
+  proxies: string;
+  /** Infinite while a visit is queued or under way. */
+  dueMs: number;
+  /** Null until a visit has given something to record. */
+  results: readonly NodeResult[] | null;
+  /** By node. */
+  failingSinceMs: ReadonlyMap<string, number>;
+}
+
+const { callsInFlightMax, checkedMax, checkMsMin, graceMs, proxiesMax, retryMs, visitMs, visitSpacingMs } =
+  domainLimits;
+
+export function createDomainChecks(services: PeerServices): ControllerDefinition {
+  const checks = new Map<string, Check>();
+  /** From a host to what wakes its key. Domains that have changed go first. */
+  const queues = { changed: new Map<string, () => void>(), routine: new Map<string, () => void>() };
+  let inFlight = 0;
+
+  function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+    const { name: host } = splitKey(key as ObjectKey);
+    const domain = domainsIn(state).get(host),
+      record = get<DomainRecord>(state, domainKey(host));
+    if (domain === undefined) {
+      forget(key);
+      return record === null ? nothing : { steps: [{ ops: [deleteOp(domainRecords, record)] }] };
+    }
+    if (services.host?.ports.visits === undefined) return nothing;
+    if (levelOf(state) < featureLevels.release05 || (!checks.has(host) && checks.size >= checkedMax)) {
+      return { steps: [], requeueAfterMs: checkMsMin };
+    }
+    const version = versionOf(state, domain);
+    let check = checks.get(host);
+    if (check?.version !== version) {
+      check = { version, proxies: '', dueMs: 0, results: null, failingSinceMs: new Map() };
+      checks.set(host, check);
+    }
+    const { results } = check;
+    if (results !== null && (record?.version !== version || !sameContent(record.results, results))) {
+      const blank = { apiVersion: 'v1', kind: 'Domain', metadata: { name: host }, version, results };
+      const op =
+        record === null
+          ? createOp(domainRecords, newborn(blank, { uid: context.newUid(), nowWallMs: context.nowWallMs }))
+          : updateOp(domainRecords, record, { ...record, version, results });
+      return { steps: [{ ops: [op] }] };
+    }
+    if (check.dueMs === Infinity) return nothing;
+    const waitMs = check.proxies === proxiesIn(state) ? check.dueMs - services.nowMs() : 0;
+    if (waitMs > 0) return { steps: [], requeueAfterMs: waitMs };
+    check.dueMs = Infinity;
+    queues[record?.version === version ? 'routine' : 'changed'].set(host, () => context.wake?.());
+    startQueued();
+    return nothing;
+  }
+
+  /** A visit is planned when its turn comes, so that it doesn't go to a proxy that has died in the meantime. */
+  function startQueued(): void {
+    const { host: calls } = services;
+    for (const queue of Object.values(queues)) {
+      for (const [host, wake] of queue) {
+        if (calls?.ports.visits === undefined || inFlight >= callsInFlightMax) return;
+        queues.changed.delete(host);
+        queues.routine.delete(host);
+        const state = services.state(),
+          domain = domainsIn(state).get(host),
+          check = checks.get(host);
+        if (domain === undefined || check === undefined) continue;
+        const visit = planVisit(state, domain);
+        check.proxies = proxiesIn(state);
+        inFlight += 1;
+        const op = calls.expect('visits', 2 * visitMs, (reply) => {
+          inFlight -= 1;
+          conclude(host, check, judgeVisit(services.state(), domain, visit, reply ?? [], services.wallMs()));
+          wake();
+          startQueued();
+        });
+        calls.ports.visits.visit(op, visit);
+      }
+    }
+  }
+
+  function conclude(host: string, check: Check, found: readonly NodeResult[]): void {
+    const nowMs = services.nowMs(),
+      record = get<DomainRecord>(services.state(), domainKey(host));
+    const failing = found.filter(({ fault }) => fault !== undefined);
+    check.failingSinceMs = new Map(failing.map(({ node }) => [node, check.failingSinceMs.get(node) ?? nowMs]));
+    const isInDoubt = ({ node }: NodeResult): boolean =>
+      nowMs - (check.failingSinceMs.get(node) ?? -Infinity) < graceMs;
+    const hasDoubts = found.some(isInDoubt);
+    const lastOf = ({ node }: NodeResult): readonly NodeResult[] =>
+      record?.results.filter((each) => each.node === node) ?? [];
+    if (!hasDoubts || record?.version === check.version) {
+      check.results = found.flatMap((result) => (isInDoubt(result) ? lastOf(result) : result));
+    }
+    const roundMs = checks.size * Math.min(found.length, proxiesMax) * visitSpacingMs;
+    // The jitter spreads the domains over the round.
+    check.dueMs = nowMs + (hasDoubts ? retryMs : Math.max(checkMsMin, roundMs) * (0.75 + (check.version % 64) / 128));
+  }
+
+  function forget(key: string): void {
+    checks.delete(splitKey(key as ObjectKey).name);
+  }
+
+  const startsIdle = (state: State): boolean => allKeys(state).length === 0;
+  return { name: 'domain-checks', component: 'ingress-controller', keysOf, allKeys, startsIdle, reconcile, forget };
+}
+
+const proxiesIn = (state: State): string => `at ${readyProxies(state, 'web').map(({ ip }) => ip)}`;
+
+function allKeys(state: State): readonly string[] {
+  const recorded = list(state, domainRecords).map(({ metadata }) => metadata.name);
+  return [...new Set([...domainsIn(state).keys(), ...recorded])].map(domainKey);
+}
+
+function keysOf(state: State, { key, object, previous }: Change): readonly string[] {
+  const { resource, namespace } = splitKey(key);
+  if (key === ingressClassKey || (resource === resources.endpointSlices && namespace === ingressNames.namespace)) {
+    return allKeys(state);
+  }
+  const isTls = resource === resources.secrets && (object as Secret).data?.['tls.crt'] !== undefined;
+  const concerned =
+    resource === ingresses
+      ? [object, previous ?? object]
+      : isTls || resource === resources.services
+        ? list(state, ingresses, namespace)
+        : [];
+  return concerned.flatMap(routesOf).flatMap(({ host }) => (host === '' ? [] : domainKey(host)));
+}

@@ -1,0 +1,41 @@
+// The ingress's part of the status: the domains, their problems, and whether each certificate is served.
+
+import type { DomainStatus } from '../../../cluster/objects/domain.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Failures } from '../../core/failures.ts';
+import { attempt } from '../../core/supervisor.ts';
+import type { CertificateStatus, Problem } from '../../peer/status.ts';
+import { domainProblems } from './domain-problems.ts';
+import { domainStatuses } from './domain-status.ts';
+
+export interface FrontDoor {
+  readonly certificates: readonly CertificateStatus[];
+  readonly domains: readonly DomainStatus[];
+  readonly problems: readonly Problem[];
+}
+
+export function frontDoorStatus(
+  state: State,
+  stored: readonly CertificateStatus[],
+  nowWallMs: number,
+  failures?: Failures,
+): FrontDoor {
+  const from = <T>(key: string, find: () => readonly T[]): readonly T[] =>
+    attempt({ failures }, { name: 'status', key }, find) ?? [];
+  const domains = from('domains', () => domainStatuses(state, stored));
+  // An expired certificate is one problem, though it also fails the visits.
+  const explained = new Set(stored.flatMap(({ state: phase, names }) => (phase === 'Expired' ? names : [])));
+  const unexplained = domains.filter(({ host, cause }) => cause !== 'certificate' || !explained.has(host));
+  const unserved = new Map(
+    domains.flatMap((each) => (each.cause === 'certificate' ? [[each.host, each.message]] : [])),
+  );
+  return {
+    // Ready means that visitors get it.
+    certificates: stored.map((certificate) => {
+      const [message] = certificate.message === '' ? certificate.names.flatMap((name) => unserved.get(name) ?? []) : [];
+      return message === undefined ? certificate : { ...certificate, state: 'Failing', message };
+    }),
+    domains: domains.map(({ cause: _, ...domain }) => domain),
+    problems: from('domain problems', () => domainProblems(state, unexplained, nowWallMs)),
+  };
+}

@@ -1,0 +1,25 @@
+// Limits of domains: who owns them, and how they are checked.
+
+export const domainLimits = {
+  /** Characters of a namespace's list of domains. Beyond it, only an Ingress holds a domain. */
+  claimsCharsMax: 64 * 1024,
+  /** TLS Secrets of which Traefik gets a copy, and the base64 characters of each. */
+  copiesMax: 1_000,
+  copyCharsMax: 32 * 1024,
+  /** PEM blocks of a TLS Secret that admission reads. Each takes a millisecond. */
+  chainMax: 16,
+  /** Domains that are checked, and proxies through which each is. */
+  checkedMax: 2_000,
+  proxiesMax: 64,
+  /** The pause between two checks of a domain. It grows so that each visit has `visitSpacingMs` to itself. */
+  checkMsMin: 15_000,
+  visitSpacingMs: 100,
+  /** A failed visit is repeated this soon, and is reported once it has failed for `graceMs`. */
+  retryMs: 2_000,
+  graceMs: 15_000,
+  /** A handshake and a request. */
+  visitMs: 3_000,
+  callsInFlightMax: 8,
+  /** An Ingress may be applied before its backend, so one younger than this has no problem yet. */
+  backendGraceMs: 30_000,
+} as const;

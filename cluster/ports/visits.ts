@@ -1,0 +1,30 @@
+// The port through which the leader tries a domain as a visitor would.
+
+export interface VisitsPort {
+  /** Gets one reply, with a result for each proxy. */
+  visit(op: string, visit: Visit): void;
+}
+
+export interface Visit {
+  readonly host: string;
+  readonly isTls: boolean;
+  /** A proxy without a request gets only the handshake. */
+  readonly proxies: readonly { readonly ip: string; readonly port: number; readonly request: VisitRequest | null }[];
+}
+
+export interface VisitRequest {
+  readonly method: 'GET' | 'OPTIONS';
+  readonly path: string;
+}
+
+export interface VisitResult {
+  /** Why the visit ended early. */
+  readonly error?: string;
+  readonly certificate?: {
+    /** In base64, as in PEM but without line breaks. */
+    readonly text: string;
+    readonly isForHost: boolean;
+    readonly notAfterMs: number;
+  };
+  readonly status?: number;
+}

@@ -1,0 +1,13 @@
+// The table of domains in `shoal status`.
+
+import type { DomainStatus } from '../../../cluster/objects/domain.ts';
+
+export const domainColumns = ['DOMAIN', 'NAMESPACE', 'STATE', 'SERVED BY'];
+
+export const domainRows = (domains: readonly DomainStatus[]): string[][] =>
+  domains.map(({ host, namespaces, state, nodes }) => [
+    host,
+    namespaces.join(' '),
+    state,
+    nodes.length > 5 ? `${nodes.length} nodes` : nodes.join(' ') || '-',
+  ]);

@@ -1,0 +1,22 @@
+// `shoal ingress release`: frees a domain that a namespace no longer uses.
+
+import { hostsOf } from '../../../cluster/objects/ingress.ts';
+import { claimsOf, domainsAnnotation } from '../../../cluster/state/domain-owners.ts';
+import type { Client } from '../../../sdk/client.ts';
+
+/** Resolves to the namespace that owned it. */
+export async function releaseDomain(client: Client, domain: string): Promise<string> {
+  const { items: namespaces } = await client.list({ apiVersion: 'v1', kind: 'Namespace' });
+  const owner = namespaces.find((each) => claimsOf(each).includes(domain));
+  if (owner === undefined) throw new Error(`no namespace owns ${domain}; \`shoal ingress domains\` lists those in use`);
+  const { name: namespace, annotations } = owner.metadata;
+  const { items } = await client.list({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' }, { namespace });
+  const user = items.find((ingress) => hostsOf(ingress).includes(domain));
+  if (user !== undefined) {
+    throw new Error(`Ingress ${namespace}/${user.metadata.name} still uses ${domain}; remove it from there first`);
+  }
+  const left = claimsOf(owner).filter((each) => each !== domain);
+  const metadata = { ...owner.metadata, annotations: { ...annotations, [domainsAnnotation]: left.join() } };
+  await client.update({ ...owner, metadata });
+  return namespace;
+}

@@ -1,0 +1,39 @@
+// Visits to simulated proxies. Traefik is not simulated: a proxy serves what the state says, unless it is broken.
+
+import type { Secret } from '../../../cluster/objects/types.ts';
+import type { HostEvent } from '../../../cluster/ports/host.ts';
+import type { VisitResult, VisitsPort } from '../../../cluster/ports/visits.ts';
+import { domainsIn } from '../../../cluster/state/domains.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { SimScheduler } from './heap.ts';
+
+export interface SimVisits {
+  open(deliver: (event: HostEvent<'visits'>) => void): VisitsPort;
+  /** What a visit gets instead, by its host or by the proxy's address. */
+  readonly broken: Map<string, VisitResult>;
+}
+
+const latencyMs = 20;
+
+export function createSimVisits(scheduler: SimScheduler, state: () => State): SimVisits {
+  const broken = new Map<string, VisitResult>();
+
+  function served(host: string): VisitResult {
+    const domains = domainsIn(state());
+    const domain = domains.get(host) ?? domains.get(host.replace('shoal-check', '*'));
+    const [secret] = domain?.possibleSecrets.flatMap((key) => get<Secret>(state(), key) ?? []) ?? [];
+    const text = atob(secret?.data?.['tls.crt'] ?? '').replaceAll(/\s/g, '');
+    return { certificate: { text, isForHost: secret !== undefined, notAfterMs: Number.MAX_SAFE_INTEGER } };
+  }
+
+  return {
+    broken,
+    open: (deliver) => ({
+      visit(op, { host, proxies }) {
+        const event = proxies.map(({ ip }) => broken.get(ip) ?? broken.get(host) ?? served(host));
+        scheduler.at(scheduler.nowMs() + latencyMs, () => deliver({ type: 'host', port: 'visits', op, event }));
+      },
+    }),
+  };
+}
