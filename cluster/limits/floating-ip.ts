@@ -18,6 +18,8 @@ export const floatingIpLimits = {
   refreshMs: 30_000,
   /** A node goes on answering this long after it has yielded to a node that may not know yet: one heartbeat, plus a probe. */
   overlapMs: 3_000,
+  /** How long a new holder passes older connections on to the previous one, if that stays alive. */
+  passOnMs: 3_600_000,
   /** A stopping peer goes on answering this long after it has told its successors. */
   handOverMs: 1_000,
   /** How often a node checks that it can still hold addresses. */

@@ -16,6 +16,16 @@ export interface Holding {
   readonly lifetimeSeconds: number;
   /** Those of `addresses` for which the other hosts should be told to update their ARP caches. */
   readonly announce: readonly string[];
+  readonly handovers?: readonly Handover[];
+}
+
+/** An address whose older TCP connections still go through the node that held it before. */
+export interface Handover {
+  readonly ip: string;
+  /** That node's own address. */
+  readonly from: string;
+  /** Null for all. */
+  readonly ports: readonly number[] | null;
 }
 
 export type FloatingIpReply =

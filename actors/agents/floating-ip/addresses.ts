@@ -2,7 +2,7 @@
 // the kernel while its actor is being replaced.
 
 import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
-import type { FloatingIpPort } from '../../../cluster/ports/floating-ip.ts';
+import type { FloatingIpPort, Handover } from '../../../cluster/ports/floating-ip.ts';
 import { floatingIpAt } from '../../../cluster/state/floating-ips.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Unit } from '../../core/failures.ts';
@@ -36,11 +36,12 @@ export function createAddresses(
   port: FloatingIpPort,
   recorder: Recorder,
   keepsFailing: (ip: string) => void,
+  handovers: () => readonly Handover[] = () => [],
 ): Addresses {
   const duties = new Map<string, Duty>();
   const actors = new Map<string, Supervised<AddressActor>>();
   const held = (): readonly string[] => [...duties.keys()].filter((ip) => duties.get(ip) !== 'check').sort();
-  const holder = createAddressHolder(services, port, held);
+  const holder = createAddressHolder(services, port, held, handovers);
 
   function startActor(own: PeerServices, ip: string): AddressActor {
     const actor: AddressActor = startRoot(addressMachine, {

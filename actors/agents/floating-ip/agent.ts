@@ -16,6 +16,7 @@ import { addressUnit, createAddresses } from './addresses.ts';
 import type { Addresses } from './addresses.ts';
 import { electedHolder, fitness, fitnessOf, lastResort, peerOfNode } from './election.ts';
 import type { Fitness } from './election.ts';
+import { createHandovers } from './handovers.ts';
 import { floatingIpMachine } from './machine.ts';
 import { createSupportReport } from './support.ts';
 
@@ -44,6 +45,7 @@ export function createFloatingIpAgent(
   const port = host?.ports.floatingIp;
   if (host === undefined || port === undefined) return withoutPort;
   const support = createSupportReport(services);
+  const handovers = createHandovers(services);
   const known = new Map<PeerId, Fitness>();
   /** Made when the cluster first has floating addresses. */
   let addresses: Addresses | null = null;
@@ -73,7 +75,7 @@ export function createFloatingIpAgent(
   function review(): void {
     const state = services.state();
     if (phase() === 'unused' && port !== undefined && usesFloatingIps(state)) {
-      addresses ??= createAddresses(services, port, recorder, support.giveUp);
+      addresses ??= createAddresses(services, port, recorder, support.giveUp, handovers.current);
       for (const { metadata } of peerNodes(state)) {
         const peer = peerOfNode(state, metadata.name);
         if (peer !== null) known.set(peer, fitnessOf(services, peer));
@@ -90,6 +92,7 @@ export function createFloatingIpAgent(
       if (duty === undefined || (duty === 'check' && checks > floatingIpLimits.probesInFlightMax)) continue;
       duties.set(addressOf(record), duty);
     }
+    handovers.keep(new Set(records.map(addressOf)));
     addresses?.update(duties);
     if (records.length > 0 || usesFloatingIps(state)) return;
     known.clear();
@@ -100,7 +103,9 @@ export function createFloatingIpAgent(
   function dutyFor(record: FloatingIp): Duty | undefined {
     const ip = addressOf(record);
     try {
-      const isElected = (electedHolder(services, record) ?? lastResort(services, record)) === self.name;
+      const holder = electedHolder(services, record) ?? lastResort(services, record),
+        isElected = holder === self.name;
+      if (record.phase === 'active') handovers.elected(record, holder);
       if (record.phase === 'active') return isElected ? 'hold' : 'yield';
       return isElected && record.phase === 'checking' ? 'check' : undefined;
     } catch (error) {

@@ -3,7 +3,7 @@
 
 import { setup } from 'xstate';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
-import type { FloatingIpPort } from '../../../cluster/ports/floating-ip.ts';
+import type { FloatingIpPort, Handover } from '../../../cluster/ports/floating-ip.ts';
 import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
 
@@ -35,6 +35,7 @@ export function createAddressHolder(
   services: PeerServices,
   port: FloatingIpPort,
   wanted: () => readonly string[],
+  currentHandovers: () => readonly Handover[],
 ): AddressHolder {
   const { lifetimeSeconds } = floatingIpLimits;
   const due = new Set<string>();
@@ -45,7 +46,8 @@ export function createAddressHolder(
     const addresses = wanted();
     const announce = addresses.filter((ip) => due.has(ip));
     due.clear();
-    port.hold({ addresses, lifetimeSeconds, announce });
+    const handovers = currentHandovers();
+    port.hold({ addresses, lifetimeSeconds, announce, ...(handovers.length > 0 && { handovers }) });
     const [before, after] = [new Set(applied), new Set(addresses)];
     for (const ip of before) if (!after.has(ip)) services.trace('floating-ip', 'released', { ip });
     for (const ip of after) if (!before.has(ip)) services.trace('floating-ip', 'acquired', { ip });

@@ -6,6 +6,7 @@ import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { FloatingIpReply, Holding } from '../../../cluster/ports/floating-ip.ts';
 import { addressCommands, interfaceAddresses, lanDeviceOf, runAddressCommands } from './addresses.ts';
 import { announce, arpingProblem, probeAddress } from './arp.ts';
+import { loadHandovers } from './handover.ts';
 
 export interface LanOptions {
   readonly hostIP: string;
@@ -42,6 +43,23 @@ export function openLan(options: LanOptions): LanAddresses {
   let failure: { readonly message: string; readonly atMs: number } | null = null,
     isEquipped = false;
 
+  /** Null until the first call, which also removes what an earlier run has left. */
+  let loaded: string | null = null,
+    rules = Promise.resolve();
+
+  /** Without these rules a move only breaks connections, so a failure doesn't keep the address from moving. */
+  async function passOn({ handovers = [] }: Holding, devices: ReadonlyMap<string, string>): Promise<void> {
+    const wanted = handovers.flatMap((each) => {
+      const device = devices.get(each.ip);
+      return device === undefined ? [] : { ...each, device };
+    });
+    if (JSON.stringify(wanted) === loaded) return;
+    loaded = JSON.stringify(wanted);
+    rules = rules.then(() => loadHandovers(wanted)).catch(() => undefined);
+    // New rules must be there before the first packet. A removal must not delay a failover.
+    if (wanted.length > 0) await rules;
+  }
+
   async function apply(): Promise<void> {
     const holding = waiting,
       present = interfaceAddresses();
@@ -55,6 +73,7 @@ export function openLan(options: LanOptions): LanAddresses {
         return device === undefined ? [] : [[ip, device] as const];
       }),
     );
+    await passOn(holding, wanted);
     const error = await runAddressCommands(addressCommands(wanted, holding.lifetimeSeconds, present));
     const added = new Set(interfaceAddresses().map(({ ip }) => ip));
     // A deletion fails too, if the address has just expired.
@@ -80,6 +99,6 @@ export function openLan(options: LanOptions): LanAddresses {
       }
       return listensEverywhere ? {} : { apiProblem: listenProblem };
     },
-    settled: () => work,
+    settled: () => work.then(() => rules),
   };
 }

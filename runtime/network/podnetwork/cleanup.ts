@@ -6,7 +6,7 @@ import { attempt, isLinuxRoot } from '../../host/command.ts';
 import { floatingAddresses } from '../../host/interfaces.ts';
 import { removeForwarding } from './forwarding.ts';
 import { readRoutes } from './host.ts';
-import { kernelNames, tablePattern } from './names.ts';
+import { handoverTable, kernelNames, tablePattern } from './names.ts';
 import { ensureOverlayRoutes, hasOverlayRoutes } from './overlay-routes.ts';
 import { ensureRoutes } from './routes.ts';
 
@@ -18,6 +18,7 @@ export async function removeNetwork(table: string): Promise<void> {
   if (hasOverlayRoutes(names, readRoutes())) await ensureOverlayRoutes(names, []);
   for (const link of [names.bridge, names.tunnel, names.wireguard]) await attempt('ip', ['link', 'delete', link]);
   await removeForwarding(names);
+  await attempt('nft', ['delete', 'table', 'ip', handoverTable]);
   if (floatingAddresses().length > 0) await (await import('../floating-ip/addresses.ts')).removeFloatingAddresses();
 }
 
