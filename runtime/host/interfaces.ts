@@ -101,3 +101,6 @@ function procTable(name: string): string[][] {
         .map((line) => line.trim().split(/\s+/))
     : [];
 }
+
+/** The nftables table that passes connections on to a floating address's previous holder. */
+export const handoverTable = 'floating-ip-handover';

@@ -3,7 +3,7 @@
 
 import type { Handover } from '../../../cluster/ports/floating-ip.ts';
 import { run } from '../../host/command.ts';
-import { handoverTable } from '../podnetwork/names.ts';
+import { handoverTable } from '../../host/interfaces.ts';
 
 const table = `ip ${handoverTable}`;
 

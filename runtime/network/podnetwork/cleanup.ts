@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { attempt, isLinuxRoot } from '../../host/command.ts';
-import { floatingAddresses } from '../../host/interfaces.ts';
+import { floatingAddresses, handoverTable } from '../../host/interfaces.ts';
 import { removeForwarding } from './forwarding.ts';
 import { readRoutes } from './host.ts';
-import { handoverTable, kernelNames, tablePattern } from './names.ts';
+import { kernelNames, tablePattern } from './names.ts';
 import { ensureOverlayRoutes, hasOverlayRoutes } from './overlay-routes.ts';
 import { ensureRoutes } from './routes.ts';
 

@@ -55,6 +55,3 @@ export function kernelNames(table: string): KernelNames {
 export function macOf(ip: string): string {
   return ['02', '53', ...ip.split('.').map((part) => Number(part).toString(16).padStart(2, '0'))].join(':');
 }
-
-/** The nftables table that passes connections on to a floating address's previous holder. */
-export const handoverTable = 'floating-ip-handover';
