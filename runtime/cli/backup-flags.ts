@@ -9,6 +9,7 @@ import type { BackupSettings } from '../peer/settings.ts';
 import { duration, number, WrongCall } from './arguments.ts';
 import type { ScheduleFlags } from './backup-schedule.ts';
 import type { SaveFlags, VerifyFlags } from './backup.ts';
+import type { NamespaceRestoreFlags } from './namespace-restore.ts';
 import type { RestoreFlags } from './restore.ts';
 
 export interface BackupFlags {
@@ -81,15 +82,28 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
 
   peerFlags(
     withSource(program.command('restore'))
-      .description('start a new cluster from a backup')
+      .description('start a new cluster from a backup, or bring one namespace back into the running cluster')
+      .option('-n, --namespace <name>', 'restore only this namespace, with its claims, into the running cluster')
+      .option('--as <name>', 'with --namespace: restore a copy under this name, with its workloads suspended')
+      .option('-y, --yes', 'with --namespace: do not ask for confirmation')
+      .option('--kubeconfig <file>', 'with --namespace: the kubeconfig to use')
+      .option('--context <name>', 'with --namespace: the kubeconfig context of the peer to contact')
       .option('--no-start', 'only prepare --dir, for `shoal start` or `shoal install`')
       .option(
         '--allow-empty-volumes',
         "start empty where the data of this node's local volumes, or of a replicated one, is missing",
       ),
-  ).action(async (file: string | undefined, flags: RestoreFlags) =>
-    (await import('./restore.ts')).restore(file, flags),
-  );
+  ).action(async (file: string | undefined, flags: RestoreFlags & Partial<NamespaceRestoreFlags>, command: Command) => {
+    const { namespace, dir, ...others } = flags;
+    if (namespace === undefined) {
+      if ((flags.as ?? flags.kubeconfig ?? flags.context) !== undefined)
+        throw new WrongCall('--as, --kubeconfig and --context need --namespace');
+      return (await import('./restore.ts')).restore(file, flags);
+    }
+    // The default of --dir is for a new peer, and must not win over $KUBECONFIG.
+    const named = command.getOptionValueSource('dir') === 'default' ? {} : { dir };
+    return (await import('./namespace-restore.ts')).restoreNamespace(file, { ...others, ...named, namespace });
+  });
 }
 
 /** The flags that choose a backup in a repository. */

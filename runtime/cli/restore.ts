@@ -15,7 +15,7 @@ import { authorityObject, keepAuthority, tokenKeysObject } from '../peer/authori
 import { createEmptyVolume } from '../admin/empty-volume.ts';
 import { withSavedAddresses } from '../admin/floating-ip-settings.ts';
 import { openBackup } from '../admin/backup/open.ts';
-import { restoredClaims } from '../admin/backup/restored-claims.ts';
+import { restoredClaims, withLayout } from '../admin/backup/restored-claims.ts';
 import { downloadImages, restoredImages } from '../admin/backup/restored-images.ts';
 import { restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
@@ -69,7 +69,13 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
   );
   const settings = network === null ? chosen : withSavedAddresses(chosen, network, console.log);
   refuseForeignFiles(dir, settings);
-  const claims = restoredClaims(backup.state, { contents, allowsEmpty: flags.allowEmptyVolumes === true });
+  const sized = [];
+  for (const claim of contents?.claims ?? [])
+    if (contents) sized.push(await withLayout(backup.state, claim, contents.repository));
+  const claims = restoredClaims(backup.state, {
+    contents: contents && { ...contents, claims: sized },
+    allowsEmpty: flags.allowEmptyVolumes === true,
+  });
   const missing = localVolumes(backup.state)
     .filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)))

@@ -14,9 +14,9 @@ import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type { RestoreRequest, TaskSummary, VolumeList } from '../../cluster/state/volume-listing.ts';
 import { boundVolumeOf, moveTargetOf } from '../../cluster/state/volume-tasks.ts';
 import { openBackup } from '../admin/backup/open.ts';
-import type { SourceFlags } from '../admin/backup/open.ts';
+import type { OpenedBackup, SourceFlags } from '../admin/backup/open.ts';
 import { fetchIdentity } from '../admin/backup/origin.ts';
-import { ownAnnotations } from '../admin/backup/restored-claims.ts';
+import { ownAnnotations, withLayout } from '../admin/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { listVolumes, taskPath, watchVolumes } from '../client/volume-tasks.ts';
@@ -31,23 +31,30 @@ export interface VolumeRestoreFlags extends ClientFlags, Partial<SourceFlags> {
   readonly yes?: boolean;
 }
 
-const tasksPath = `${volumesPath}/tasks`;
+export const tasksPath = `${volumesPath}/tasks`;
 
 export async function restore(given: string, flags: VolumeRestoreFlags): Promise<void> {
   const client = openClient(flags);
   const source = qualified(given, flags.namespace);
   const claim = qualified(flags.as ?? source, source.split('/')[0] ?? '');
-  const begun = (await listVolumes(client)).tasks.find(
-    (task) => ['replace', 'restore'].includes(task.action) && claimText(task.claim) === claim && !isFinished(task),
-  );
+  const begun = await begunRestore(client, claim);
   if (flags.cancel === true) return cancel(client, claim, begun);
   if (begun !== undefined) console.log(`${claim} is already being restored.`);
   const task = begun ?? (await begin(client, source, claim, flags));
   console.log('The restore goes on if you interrupt this command. Run it again to follow it.');
+  await follow(client, task);
+}
+
+export const begunRestore = async (client: Client, claim: string): Promise<TaskSummary | undefined> =>
+  (await listVolumes(client)).tasks.find(
+    (task) => ['replace', 'restore'].includes(task.action) && claimText(task.claim) === claim && !isFinished(task),
+  );
+
+export async function follow(client: Client, task: TaskSummary): Promise<void> {
   if (task.action !== 'replace') return followNew(client, task);
   await followInPlace(client, task);
   console.log(
-    `Restored ${claim}. Its old volume is kept until you run:\n\n` +
+    `Restored ${claimText(task.claim)}. Its old volume is kept until you run:\n\n` +
       `  kubectl patch pv ${task.source} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`,
   );
 }
@@ -68,12 +75,28 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
   if (exists && claim !== source) throw new Error(`claim ${claim} already exists; choose another name for --as`);
   const repository = flags.repository ?? (from === undefined ? await scheduledRepository(client) : undefined);
   const own = await fetchIdentity(client);
-  const { title, backup, contents, lost } = await openBackup(
-    from,
-    { ...flags, keyFile, repository },
-    { own, claim: source },
-  );
+  const opened = await openBackup(from, { ...flags, keyFile, repository }, { own, claim: source });
+  const request = await requestFor(opened, source, claim, exists);
+  await client.json('POST', tasksPath, { ...request, dryRun: true });
+  if (!exists) await requireAdmission(client, request);
+  const size = request.snapshot === null ? 'empty' : mebibytes(request.snapshot.bytes);
+  const { title, backup } = opened;
+  const [namespace, name = ''] = source.split('/');
+  const volume = get<PersistentVolumeClaim>(backup.state, claimKey(namespace, name))?.spec.volumeName;
+  const { id } = identityOf(backup.state);
+  const origin = `${id === own.id ? 'this cluster' : `cluster ${id}`} at ${rfc3339(backup.createdAt.getTime())}`;
+  console.log(`${title}, written by ${origin}, has ${source}: ${size}, from volume ${volume}.`);
+  if (exists && flags.yes !== true)
+    await agreed(claim, `The pods that use ${claim} will be restarted on that data. Its present volume is kept. `);
+  return client.json<TaskSummary>('POST', tasksPath, request);
+}
 
+export async function requestFor(
+  { title, backup, contents, lost }: OpenedBackup,
+  source: string,
+  claim: string,
+  exists: boolean,
+): Promise<RestoreRequest> {
   const [namespace = '', name = ''] = source.split('/');
   const saved = contents?.claims.find((each) => claimText(each) === source);
   const old = get<PersistentVolumeClaim>(backup.state, claimKey(namespace, name));
@@ -84,12 +107,13 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
     throw new Error(`${title} doesn't hold the contents of claim ${source}. It has: ${others}`);
   }
   const volume = boundVolumeOf(backup.state, old);
-  const request: RestoreRequest = {
+  const { snapshot } = await withLayout(backup.state, saved, contents.repository);
+  return {
     action: 'restore',
     claim,
     inPlace: exists,
     repository: contents.repository,
-    snapshot: saved.snapshot,
+    snapshot,
     template: {
       className: classNameOf(old),
       size: requestedSize(old),
@@ -100,27 +124,18 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
     },
     ...(volume && { volume: settingsOf(volume) }),
   };
-  await client.json('POST', tasksPath, { ...request, dryRun: true });
-  if (!exists) await requireAdmission(client, request);
-  const size = saved.snapshot === null ? 'empty' : mebibytes(saved.snapshot.bytes);
-  const { id } = identityOf(backup.state);
-  const origin = `${id === own.id ? 'this cluster' : `cluster ${id}`} at ${rfc3339(backup.createdAt.getTime())}`;
-  console.log(`${title}, written by ${origin}, has ${source}: ${size}, from volume ${old.spec.volumeName}.`);
-  if (exists && flags.yes !== true)
-    await agreed(claim, `The pods that use ${claim} will be restarted on that data. Its present volume is kept. `);
-  return client.json<TaskSummary>('POST', tasksPath, request);
 }
 
-async function scheduledRepository(client: Client): Promise<string> {
+export async function scheduledRepository(client: Client): Promise<string> {
   const { backups = [] } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
   const location =
     process.env['RESTIC_REPOSITORY'] || backups.find(({ owner }) => owner === null)?.schedule?.repository;
-  if (!location) throw new WrongCall('name the backup: a file with --from, or a repository with --repository');
+  if (!location) throw new WrongCall('name the backup: a file, or a repository with --repository');
   return location;
 }
 
 /** The claim is created together with its task, so that no pod finds it empty. That passes no quota or webhook. */
-async function requireAdmission(client: Client, { claim, template }: RestoreRequest): Promise<void> {
+export async function requireAdmission(client: Client, { claim, template }: RestoreRequest): Promise<void> {
   const [namespace, name] = claim.split('/');
   const { className, size, accessModes, labels, annotations } = template;
   await client.json('POST', `/api/v1/namespaces/${namespace}/persistentvolumeclaims?dryRun=All`, {

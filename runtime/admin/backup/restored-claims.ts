@@ -5,7 +5,14 @@ import { randomUUID } from 'node:crypto';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isReplicatedVolume } from '../../../cluster/objects/replicated-class.ts';
-import { classKey, classNameOf, selectedNodeAnnotation, storage, volumeKey } from '../../../cluster/objects/storage.ts';
+import {
+  claimKey,
+  classKey,
+  classNameOf,
+  selectedNodeAnnotation,
+  storage,
+  volumeKey,
+} from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
@@ -21,7 +28,8 @@ import type { Repository, RestoreSource, RestoreTask } from '../../../cluster/ob
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { allTasks, boundVolumeOf } from '../../../cluster/state/volume-tasks.ts';
-import type { Contents } from './contents.ts';
+import { countFiles } from '../../storage/tasks/restic.ts';
+import type { Contents, SavedClaim } from './contents.ts';
 import { isHeldByPod } from './restored-state.ts';
 
 /** Objects that take the place of the backup's. Null removes one. */
@@ -63,6 +71,17 @@ export function restoredClaims(saved: State, { contents, allowsEmpty }: ClaimSou
     replacements.set(keyOf(volumeTasks, task), task);
   }
   return replacements;
+}
+
+/** Backups before release 0.5.0 didn't record how many files a replicated volume had room for, so they are counted. */
+export async function withLayout(saved: State, claim: SavedClaim, repository: Repository): Promise<SavedClaim> {
+  const { namespace, name, snapshot } = claim;
+  const volume = boundVolumeOf(saved, get<PersistentVolumeClaim>(saved, claimKey(namespace, name)));
+  if (snapshot === null || snapshot.layout !== undefined || volume === null || !isReplicatedVolume(volume))
+    return claim;
+  // A tenth more leaves the application room. If restic can't count them, the restore itself will say why.
+  const inodes = Math.ceil((await countFiles(repository, snapshot.id).catch(() => 0)) * 1.1);
+  return { ...claim, snapshot: { ...snapshot, layout: { inodes } } };
 }
 
 const sourceOf = ({ repository, snapshot, volume }: RestoreTask): RestoreSource => ({

@@ -9,8 +9,9 @@ import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objec
 import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
 import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import { parseTime } from '../../../../cluster/objects/time.ts';
-import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
 import { withSettings } from '../../../../cluster/objects/volume-settings.ts';
 import {
   finished,
@@ -18,7 +19,6 @@ import {
   isOfClaim,
   isSwap,
   taskKey,
-  taskLabel,
   volumeTasks,
 } from '../../../../cluster/objects/volume-task.ts';
 import type { RestoreTask, Task } from '../../../../cluster/objects/volume-task.ts';
@@ -106,10 +106,10 @@ function keepMounted(state: State, task: RestoreTask, context: ReconcileContext)
   );
 }
 
-/** The new local volume of a restore in place goes on the node of the old one, whatever its taints. */
-function pinnedNode(state: State, { metadata }: KubeObject): string | null {
-  const node = metadata.annotations?.[selectedNodeAnnotation] ?? null;
-  return metadata.labels?.[taskLabel] !== undefined && isNodeReady(state, node) ? node : null;
+/** A local volume may have been put on the node of the old one, whatever its taints. */
+function pinnedNode(state: State, claim: PersistentVolumeClaim): string | null {
+  const node = claim.metadata.annotations?.[selectedNodeAnnotation] ?? null;
+  return isNodeReady(state, node) ? node : null;
 }
 
 const dropLostHelper = (state: State, helper: Pod, context: ReconcileContext): Reconciliation | null =>

@@ -1,0 +1,169 @@
+// Decides which objects of a namespace come back from a backup, and as what. Under another name they are a copy, which
+// must not act as the original: nothing in it runs, and it takes no domain or address.
+
+import { registryOf } from '../../../cluster/api/routing/registry.ts';
+import { objectKey, splitKey } from '../../../cluster/ids.ts';
+import { at, listAt, textAt, withAt, withoutAt } from '../../../cluster/objects/fields.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { taskLabel } from '../../../cluster/objects/volume-task.ts';
+import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { restoredPod } from './restored-pods.ts';
+
+export interface RestoredObject {
+  /** As the backup has it. */
+  readonly saved: KubeObject;
+  /** What to create. It has no owners yet, since they get new uids. */
+  readonly object: KubeObject;
+  /** The API path of its collection. */
+  readonly path: string;
+}
+
+export interface NamespaceObjects {
+  /** In the order of creation. Claims are not among them, and belong before the first that `needsClaims`. */
+  readonly objects: readonly RestoredObject[];
+  /** What a copy doesn't get, as `Kind name`. */
+  readonly leftOut: readonly string[];
+}
+
+/** In a copy: on a workload, the replicas that it had. As a DaemonSet's node selector or a pod's gate, it holds them. */
+export const suspendedKey = 'shoal.dev/suspended';
+
+const scaled = ['Deployment', 'StatefulSet', 'ReplicaSet', 'ReplicationController'];
+const workloads = [...scaled, 'DaemonSet', 'Job', 'CronJob', 'Pod'];
+const routingGroups =
+  /^(traefik\.io|traefik\.containo\.us|gateway\.networking\.k8s\.io|(acme\.)?cert-manager\.io|externaldns\.k8s\.io)\//;
+
+const isBuiltIn = ({ apiVersion }: KubeObject): boolean => /^(v1$|[a-z]+\/|[^/]+\.k8s\.io\/)/.test(apiVersion);
+const isWorkload = (object: KubeObject): boolean => isBuiltIn(object) && workloads.includes(object.kind);
+
+/** An operator may start pods for a custom resource. A quota comes last, because it refuses all until it has counted. */
+const rank = (object: KubeObject): number =>
+  object.kind === 'ResourceQuota' ? 3 : !isBuiltIn(object) ? 2 : isWorkload(object) ? 1 : 0;
+export const needsClaims = ({ object }: RestoredObject): boolean => rank(object) > 0;
+
+export function namespaceObjects(state: State, source: string, target: string): NamespaceObjects {
+  const all = objectsInNamespace(state, source)
+    .filter(({ key }) => !splitKey(key).resource.startsWith('_shoal/'))
+    .map(({ object }) => object);
+  const operated = new Set(all.filter(isWorkload).map((each) => controllerOf(each)?.uid));
+  const actsAsOriginal = (object: KubeObject): boolean =>
+    object.kind === 'Ingress' ||
+    routingGroups.test(object.apiVersion) ||
+    (!isBuiltIn(object) && operated.has(object.metadata.uid));
+  const isCopy = source !== target;
+  const wanted = all.filter((object) => !isDerived(state, object)).sort((a, b) => rank(a) - rank(b));
+  const objects = wanted
+    .filter((object) => !(isCopy && actsAsOriginal(object)))
+    .flatMap((saved): RestoredObject | [] => {
+      const resource = registryOf(state).byGroupKind(saved.apiVersion, saved.kind);
+      if (resource === null) return [];
+      const root = resource.group === '' ? '/api/v1' : `/apis/${resource.group}/${resource.version}`;
+      const object = renewed(state, saved, target);
+      return {
+        saved,
+        object: isCopy ? asCopy(object, source) : object,
+        path: `${root}/namespaces/${target}/${resource.resource}`,
+      };
+    });
+  const leftOut = isCopy ? wanted.filter(actsAsOriginal).map(({ kind, metadata }) => `${kind} ${metadata.name}`) : [];
+  return { objects, leftOut };
+}
+
+/** The cluster makes it again, or it is over and must not run twice. */
+function isDerived(state: State, object: KubeObject): boolean {
+  const { name, namespace = '', labels = {}, deletionTimestamp } = object.metadata;
+  const owner = controllerOf(object);
+  if (deletionTimestamp !== undefined || labels[taskLabel] !== undefined) return true;
+  if (!isBuiltIn(object)) return false;
+  if (isWorkload(object) && workloads.includes(owner?.kind ?? '')) return true;
+  switch (object.kind) {
+    case 'Pod':
+      return owner !== null || !isActive(object as Pod);
+    case 'Job':
+      return listAt(object, 'status.conditions').some(
+        (each) => ['Complete', 'Failed'].includes(textAt(each, 'type')) && textAt(each, 'status') === 'True',
+      );
+    case 'Endpoints':
+      return (
+        Object.keys(at(get(state, objectKey(resources.services, namespace, name)), 'spec.selector') ?? {}).length > 0
+      );
+    case 'EndpointSlice':
+      return owner !== null;
+    case 'ConfigMap':
+      return name === 'kube-root-ca.crt';
+    default:
+      return ['Event', 'Lease', 'ControllerRevision', 'PersistentVolumeClaim'].includes(object.kind);
+  }
+}
+
+function renewed(state: State, saved: KubeObject, namespace: string): KubeObject {
+  const { name, labels, annotations } = saved.metadata;
+  const base = saved.kind === 'Pod' && isBuiltIn(saved) ? (restoredPod(state, saved as Pod) ?? saved) : saved;
+  const object = withAt(withoutAt(base, 'status'), 'metadata', { name, namespace, labels, annotations });
+  if (textAt(object, 'type') === 'kubernetes.io/service-account-token')
+    return withoutKeys(withoutAt(object, 'data'), 'metadata.annotations', /service-account\.uid$/);
+  if (object.kind !== 'Job' || !isBuiltIn(object) || at(object, 'spec.manualSelector') === true) return object;
+  const withoutUid = withoutKeys(withoutAt(object, 'spec.selector'), 'metadata.labels', /controller-uid$/);
+  return withoutKeys(withoutUid, 'spec.template.metadata.labels', /controller-uid$/);
+}
+
+function asCopy(object: KubeObject, source: string): KubeObject {
+  if (!isBuiltIn(object)) return object;
+  if (scaled.includes(object.kind)) {
+    const replicas = String((at(object, 'spec.replicas') as number | undefined) ?? 1);
+    return withKey(withAt(object, 'spec.replicas', 0), 'metadata.annotations', replicas);
+  }
+  switch (object.kind) {
+    case 'Job':
+    case 'CronJob':
+      return withAt(object, 'spec.suspend', true);
+    case 'DaemonSet':
+      return withKey(object, 'spec.template.spec.nodeSelector', 'true');
+    case 'Pod':
+      return withAt(object, 'spec.schedulingGates', [
+        ...listAt(object, 'spec.schedulingGates'),
+        { name: suspendedKey },
+      ]);
+    case 'Secret':
+      return withoutKeys(object, 'metadata.annotations', /^shoal\.dev\/acme-/);
+    case 'Service':
+      return privateService(withoutAddresses(object));
+    case 'RoleBinding': {
+      const subjects = listAt(object, 'subjects').map((subject) =>
+        textAt(subject, 'namespace') === source
+          ? { ...(subject as object), namespace: object.metadata.namespace }
+          : subject,
+      );
+      return withAt(object, 'subjects', subjects);
+    }
+    default:
+      return object;
+  }
+}
+
+/** The Service, with its cluster IP and node ports left for the cluster to choose. */
+export function withoutAddresses(service: KubeObject): KubeObject {
+  const ports = listAt(service, 'spec.ports').map((port) => ({ ...(port as object), nodePort: undefined }));
+  const chosen =
+    textAt(service, 'spec.clusterIP') === 'None' ? /^healthCheckNodePort$/ : /^(healthCheckNodePort|clusterIPs?)$/;
+  return withoutKeys(withAt(service, 'spec.ports', ports), 'spec', chosen);
+}
+
+function privateService(service: KubeObject): KubeObject {
+  const unnamed = withoutKeys(service, 'metadata.annotations', /^external-dns\./);
+  const inner = withoutKeys(
+    unnamed,
+    'spec',
+    /^(externalIPs|externalTrafficPolicy|loadBalancer\w+|allocateLoadBalancerNodePorts)$/,
+  );
+  return textAt(service, 'spec.type') === 'LoadBalancer' ? withAt(inner, 'spec.type', 'ClusterIP') : inner;
+}
+
+const withKey = (object: KubeObject, path: string, value: string): KubeObject =>
+  withAt(object, path, { ...(at(object, path) as object | undefined), [suspendedKey]: value });
+
+const withoutKeys = (object: KubeObject, path: string, keys: RegExp): KubeObject =>
+  withAt(object, path, Object.fromEntries(Object.entries(at(object, path) ?? {}).filter(([key]) => !keys.test(key))));
