@@ -22,6 +22,7 @@ import * as assert from 'uvu/assert';
 import { createReplicatedStorage, stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { frontRecord, runDirectory, volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
+import { SnapshotInterrupted, takeLiveSnapshot } from '../../runtime/storage/tasks/live-snapshot.ts';
 import { until } from '../e2e/cluster.ts';
 import { clientOf } from './volumes.ts';
 
@@ -191,6 +192,37 @@ step('ticks reach every copy, and a fence shows the last one', async () => {
   const held = a.call('tick', { epoch: ticked });
   await startWriter(nodes);
   assert.not.ok((await held).ok, 'a fenced writer gets no tick through');
+});
+
+step('a live snapshot keeps its instant through writes, and tells when a fence has ended it', async () => {
+  const [a, b] = nodes,
+    path = await pathOn(a, 'instant'),
+    scratch = join(root, 'snapshot');
+  await writeSynced(path, 'before');
+  const snapshot = await takeLiveSnapshot(volumePaths(b.dir, volume), scratch, sizeBytes, () => true);
+  try {
+    await writeFile(path, 'after!', { flag: 'r+', flush: true });
+    const read = 'mkdir "$1"; mount -o loop "$1.img" "$1"; cat "$1/data/instant"';
+    assert.is((await run('unshare', ['--mount', 'sh', '-ec', read, 'sh', scratch])).stdout, 'before');
+    await snapshot.confirm();
+    await fence(nodes);
+    await startWriter(nodes);
+    assert.instance(await snapshot.confirm().catch((error) => error), SnapshotInterrupted);
+  } finally {
+    await snapshot.close();
+    await run('umount', ['--lazy', '--no-canonicalize', `${scratch}.img`]);
+  }
+});
+
+step('a file system that a hook has frozen is thawed when the peer is killed', async () => {
+  const [a] = nodes,
+    path = await pathOn(a, 'thawed');
+  const guard = new URL('../../runtime/storage/thaw-guard.ts', import.meta.url);
+  const peer = `(await import('${guard}')).guardThaw('${a.dir}', ['${volume}'], 0); process.kill(process.pid, 'SIGKILL')`;
+  await run('fsfreeze', ['--freeze', join(path, '..')]);
+  spawnSync(process.execPath, ['--input-type=module', '-e', peer]);
+  await writeSynced(path, 'written');
+  assert.is(await readFile(path, 'utf8'), 'written');
 });
 
 step('a restarted peer finds its daemons', async () => {

@@ -141,6 +141,22 @@ needingRestic('a copy replaces what the target held, and missing data is not cop
   },
 );
 
+needingRestic('a backup sends again what the repository has lost', () =>
+  withNode(async ({ volume, call, repository }) => {
+    const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 0 };
+    async function backUp() {
+      await call({ call: 'capture', repository, source });
+      return (await call({ call: 'upload', claim: 'default/data' })).saved.snapshot;
+    }
+    await backUp();
+    execFileSync('find', [join(repository.location, 'data'), '-type', 'f', '-delete']);
+    assert.ok((await call({ call: 'check', repository, repairs: true, blobs: [], tags: [] })).ok);
+    const snapshot = await backUp();
+    assert.equal(await call({ call: 'restore', repository, snapshot, target: { handle: 'new' } }), { ok: true });
+    assert.is(listing(volume('new')), listing(volume('old')));
+  }),
+);
+
 const asRoot = hasRestic && engineProblem() === null ? test : test.skip;
 
 asRoot('a sparse file comes back into a volume that is smaller than its length', () =>
@@ -165,6 +181,31 @@ asRoot('a sparse file comes back into a volume that is smaller than its length',
       execFileSync('cmp', [join(path, 'sparse'), join(volume('old'), 'sparse')]);
     } finally {
       execFileSync('umount', ['--lazy', mount]);
+    }
+  }),
+);
+
+asRoot('a local claim that leaves no room for a copy is saved as of one instant', () =>
+  withNode(async ({ dir, volume, call, repository }) => {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'tmpfs', join(dir, 'volumes')]);
+    mkdirSync(volume('old'));
+    execFileSync('sh', ['-ec', 'head -c 20000000 /dev/urandom >large; touch first second'], { cwd: volume('old') });
+    const loop = 'while :; do echo >>first; echo >>second; sleep 0.01; done';
+    const writer = spawn('sh', ['-c', loop], { cwd: volume('old') });
+    try {
+      const source = { kind: 'local', handle: 'old', containers: [String(writer.pid)], pauseMsMax: 60_000 };
+      assert.equal(await call({ call: 'capture', repository, source, tags: ['default/data'] }), { ok: true });
+      const { snapshot, consistency } = (await call({ call: 'upload', claim: 'default/data' })).saved;
+      const path = join(dir, 'restored');
+      mkdirSync(path);
+      assert.equal(await call({ call: 'restore', repository, snapshot, target: { path } }), { ok: true });
+      const size = (name) => readFileSync(join(path, name)).length;
+      assert.is(consistency, 'point-in-time');
+      assert.ok(size('first') > 0 && [0, 1].includes(size('first') - size('second')));
+      execFileSync('cmp', [join(path, 'large'), join(volume('old'), 'large')]);
+    } finally {
+      writer.kill('SIGKILL');
+      execFileSync('umount', ['--lazy', join(dir, 'volumes')]);
     }
   }),
 );

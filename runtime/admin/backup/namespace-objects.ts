@@ -78,6 +78,7 @@ function isDerived(state: State, object: KubeObject): boolean {
   const owner = controllerOf(object);
   if (deletionTimestamp !== undefined || labels[taskLabel] !== undefined) return true;
   if (!isBuiltIn(object)) return false;
+  if (namespace === 'default' && name === 'kubernetes' && /^(Service|Endpoint)/.test(object.kind)) return true;
   if (isWorkload(object) && workloads.includes(owner?.kind ?? '')) return true;
   switch (object.kind) {
     case 'Pod':

@@ -23,7 +23,8 @@ function save(failureOf, planned = {}) {
     async json(method, path, request) {
       if (method === 'GET') return path.endsWith('volumes') ? { volumes, tasks: [] } : task;
       const message = failureOf(request);
-      const claim = { name: request.claim };
+      const [namespace, name] = request.claim?.split('/') ?? [];
+      const claim = { namespace, name };
       return (task = {
         metadata: { name: 'task', uid: '1' },
         claim,
@@ -57,8 +58,18 @@ test('a claim or an image that fails is recorded, and the rest is saved', async 
   assert.equal(missing, ["can't back up claim default/a: no", "can't back up image app:1: no"]);
   assert.equal(
     claims.map(({ name }) => name),
-    ['default/b'],
+    ['b'],
   );
+});
+
+test('every claim is listed, and one that no backup can save does not fail it', async () => {
+  const fates = { a: 'saved', b: 'saved', scratch: 'excluded', nfs: 'skipped' };
+  const claims = Object.entries(fates).map(([name, fate]) => ({ claim: `default/${name}`, fate, reason: fate }));
+  const contents = await save(({ claim }) => claim === 'default/a' && 'no', { claims });
+  assert.equal(contents.failed, [{ claim: 'default/a', reason: 'no' }]);
+  assert.equal(contents.excluded, [{ claim: 'default/scratch', reason: 'excluded' }]);
+  assert.equal(contents.skipped, [{ claim: 'default/nfs', reason: 'skipped' }]);
+  assert.equal(contents.missing, ["can't back up claim default/a: no"]);
 });
 
 test.run();

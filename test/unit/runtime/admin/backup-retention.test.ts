@@ -36,6 +36,18 @@ test('a deleted claim keeps its newest snapshot, with the state that describes i
   assert.equal(expiredOf(snapshots, 1), ['1-state', '1a', '1b', '2a', '3a']);
 });
 
+test("a volume keeps its newest snapshot when another takes its claim's name", () => {
+  const from = (volume, parts) => parts.map(({ id, tags }) => ({ id, tags: [...tags, `shoal-volume=${volume}`] }));
+  const snapshots = [...from('old', [...backup(1, 'a'), ...backup(2, 'a')]), ...from('new', backup(3, 'a'))];
+  assert.equal(expiredOf(snapshots, 1), ['1-state', '1a']);
+});
+
+test('what a failed upload has left is never taken for the last copy, and goes with its backup', () => {
+  const [partial, state] = backup(2, 'a', 'incomplete');
+  const snapshots = [...backup(1, 'a', 'incomplete'), partial, { ...state, tags: [...state.tags, 'shoal-snapshots='] }];
+  assert.equal(expiredOf([...snapshots, ...backup(3, 'b')], 1), ['2-state', '2a']);
+});
+
 test("snapshots that are being restored, and those that are not the schedule's, stay", () => {
   const others = [{ id: 'untagged' }, { id: 'by-hand', tags: ['default/a'] }];
   assert.equal(expiredOf([...others, ...backup(1, 'a'), ...backup(2, 'a')], 1, ['1a']), ['1-state']);

@@ -1,0 +1,57 @@
+// The objects of one namespace, as a restore creates them.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { namespaceObjects } from '../../../../runtime/admin/backup/namespace-objects.ts';
+import { barePod, createCluster, podSpec, workload } from '../../actors/leader/controllers/workload-world.ts';
+
+const job = { template: { spec: { ...podSpec(), restartPolicy: 'Never' } } };
+const object = (apiVersion, kind, more) => ({ apiVersion, kind, metadata: { name: 'shop' }, ...more });
+const saved = createCluster(1);
+saved.create(
+  workload('Deployment', 'web', { replicas: 2 }),
+  workload('DaemonSet', 'agent'),
+  barePod('shell'),
+  object('batch/v1', 'Job', { spec: job }),
+  object('batch/v1', 'CronJob', { spec: { schedule: '0 0 1 1 *', jobTemplate: { spec: job } } }),
+  object('v1', 'Secret', { stringData: { currency: 'EUR' } }),
+  object('v1', 'Service', {
+    spec: { type: 'LoadBalancer', externalIPs: ['192.0.2.1'], selector: { app: 'web' }, ports: [{ port: 80 }] },
+  }),
+  object('networking.k8s.io/v1', 'Ingress', { spec: { rules: [{ host: 'shop.example.com' }] } }),
+);
+saved.kubelet(2);
+
+function restoreInto(cluster, target) {
+  const { objects, leftOut } = namespaceObjects(saved.world.state, 'default', target);
+  for (const { path, object: body } of objects)
+    assert.match(cluster.request('POST', path, body), /^201|serviceaccounts "default" already/, body.kind);
+  cluster.kubelet(2);
+  return leftOut;
+}
+
+test('in place, the same workloads run again behind the same addresses', () => {
+  const cluster = createCluster(1);
+  assert.equal(restoreInto(cluster, 'default'), []);
+  assert.is(cluster.all('pods').length, saved.all('pods').length);
+  assert.equal(cluster.get('services', 'shop').spec, saved.get('services', 'shop').spec);
+  assert.equal(cluster.get('secrets', 'shop').data, saved.get('secrets', 'shop').data);
+  assert.equal(cluster.names('ingresses'), ['shop']);
+});
+
+test('a copy runs nothing, and takes no domain or outside address', () => {
+  const cluster = createCluster(1);
+  cluster.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'copy' } });
+  assert.equal(restoreInto(cluster, 'copy'), ['Ingress shop']);
+  assert.equal(
+    cluster.all('pods').filter(({ spec }) => spec.nodeName),
+    [],
+  );
+  assert.is(cluster.all('cronjobs')[0].spec.suspend, true);
+  assert.is(cluster.all('deployments')[0].metadata.annotations['shoal.dev/suspended'], '2');
+  const { spec } = cluster.all('services').find(({ metadata }) => metadata.namespace === 'copy');
+  assert.is(spec.type, 'ClusterIP');
+  assert.is(spec.externalIPs, undefined);
+});
+
+test.run();
