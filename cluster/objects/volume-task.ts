@@ -67,6 +67,8 @@ export interface BackupTask extends ClaimTask {
   /** For the snapshot, besides the claim's name. */
   readonly tags?: readonly string[];
   readonly saved?: Saved;
+  /** Set if the volume is neither local nor replicated. From feature level 5. */
+  readonly foreign?: ForeignSource;
   /** The names of its quiesce tasks. */
   readonly quiescing?: readonly string[];
   readonly hasHooks?: boolean;
@@ -91,6 +93,9 @@ export interface QuiesceTask extends TaskBase {
   /** The failures of optional hooks. */
   readonly warnings: readonly string[];
 }
+
+/** A directory of the node, or the mount that a pod has under one of these names. */
+export type ForeignSource = { readonly hostPath: string } | { readonly pod: string; readonly names: readonly string[] };
 
 export interface BackupHook {
   readonly when: 'pre' | 'post';

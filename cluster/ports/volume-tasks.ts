@@ -1,6 +1,6 @@
 // The port that runs restic and the host's file tools on the contents of claims.
 
-import type { Repository, Saved, Snapshot } from '../objects/volume-task.ts';
+import type { ForeignSource, Repository, Saved, Snapshot } from '../objects/volume-task.ts';
 
 /** Calls belong to one session, and are made one at a time. Nothing of a session outlives the peer. */
 export interface VolumeTasksPort {
@@ -29,6 +29,8 @@ export interface CaptureCall {
         readonly handle: string;
         readonly containers: readonly string[];
         readonly pauseMsMax: number;
+        /** Read in place of the local volume, with a limit of 0. */
+        readonly foreign?: ForeignSource;
       }
     /** This node's copy, whose store is running. */
     | { readonly kind: 'replicated'; readonly handle: string };

@@ -1,16 +1,20 @@
 // Which claims a backup saves, which it leaves out on purpose, and which it can't save.
 
 import { controllerOf } from '../objects/objects.ts';
+import { isTerminating } from '../objects/pod-state.ts';
 import { isReplicatedVolume } from '../objects/replicated-class.ts';
 import { localVolumeOf, storage } from '../objects/storage.ts';
 import type { PersistentVolumeClaim } from '../objects/storage.ts';
+import type { Pod } from '../objects/types.ts';
 import { taskLabel } from '../objects/volume-task.ts';
 import type { PlannedClaim } from '../protocol/backups.ts';
+import { featureLevels } from '../release.ts';
+import { levelOf } from './level.ts';
 import { list } from './query.ts';
 import type { State } from './state.ts';
-import { boundVolumeOf, unfinishedTask } from './volume-tasks.ts';
+import { boundVolumeOf, isNodeReady, podsUsing, unfinishedTask } from './volume-tasks.ts';
 
-/** "false" on a claim excludes it from backups. */
+/** On a claim, "false" excludes it from backups, and "true" includes a hostPath, NFS or CSI volume. */
 export const backupAnnotation = 'shoal.dev/backup';
 
 export const plannedClaims = (state: State): PlannedClaim[] =>
@@ -33,6 +37,20 @@ export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<Planned
   if (claim.status?.phase === 'Lost') return { fate: 'skipped', reason: 'it has lost its volume' };
   if (volume === null) return { fate: 'excluded', reason: 'it has no volume yet' };
   if (localVolumeOf(volume) !== null || isReplicatedVolume(volume)) return { fate: 'saved', reason: '' };
-  const kind = ['hostPath', 'nfs', 'csi'].find((field) => field in volume.spec) ?? 'foreign';
-  return { fate: 'skipped', reason: `its ${kind} volume is not one of Shoal's` };
+  const kind = ['hostPath', 'nfs', 'csi'].find((field) => field in volume.spec);
+  if (kind === undefined || claim.spec.volumeMode === 'Block' || levelOf(state) < featureLevels.release05)
+    return { fate: 'skipped', reason: "its volume is not one of Shoal's" };
+  // It may be huge, or be shared with much else, so its owner has to ask.
+  if (claim.metadata.annotations?.[backupAnnotation] !== 'true')
+    return { fate: 'skipped', reason: `${kind} volumes are saved only on request` };
+  return readerOf(state, claim) === null
+    ? { fate: 'skipped', reason: 'no running pod mounts it' }
+    : { fate: 'saved', reason: '' };
+}
+
+/** A pod on whose node a foreign volume can be read. */
+export function readerOf(state: State, { metadata: { namespace = '', name, uid } }: PersistentVolumeClaim): Pod | null {
+  const isReader = (pod: Pod): boolean =>
+    pod.status?.phase === 'Running' && !isTerminating(pod) && isNodeReady(state, pod.spec.nodeName ?? null);
+  return podsUsing(state, { namespace, name, uid }).find(isReader) ?? null;
 }

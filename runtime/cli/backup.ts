@@ -173,7 +173,7 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
     contents === undefined ? volumesNote : `The contents of claims are in ${withoutCredentials(contents.location)}.`,
     ...(contents?.missing?.map((why) => `It is incomplete: ${why}.`) ?? []),
     ...section(
-      'These claims get new volumes on the nodes that run their pods:',
+      'These claims are saved. Local and replicated ones get new volumes on the nodes that run their pods:',
       ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY', 'FROM VOLUME'],
       contents?.claims.map((claim) => [
         claimText(claim),

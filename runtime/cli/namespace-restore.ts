@@ -19,7 +19,7 @@ import type { RestoredObject } from '../admin/backup/namespace-objects.ts';
 import { openBackup } from '../admin/backup/open.ts';
 import type { OpenedBackup, SourceFlags } from '../admin/backup/open.ts';
 import { fetchIdentity } from '../admin/backup/origin.ts';
-import { ownAnnotations } from '../admin/backup/restored-claims.ts';
+import { isForeign, ownAnnotations } from '../admin/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { WrongCall } from './arguments.ts';
@@ -216,8 +216,14 @@ async function restoreClaim(restore: Restore, old: PersistentVolumeClaim): Promi
   const exists = (await find(client, pathOf(path, old))) !== null;
   if (exists && restore.isOwn) return null;
   const volume = boundVolumeOf(opened.backup.state, old);
+  const volumePath = `/api/v1/persistentvolumes/${volume?.metadata.name}`;
+  const kept = volume === null || source !== target ? null : await find<PersistentVolume>(client, volumePath);
+  const { claimRef, persistentVolumeReclaimPolicy: policy } = kept?.spec ?? {};
+  const isKept = claimRef?.namespace === target && claimRef.name === name && policy === 'Retain';
   const isSaved = opened.contents?.claims.some((each) => claimText(each) === `${source}/${name}`) === true;
-  if (isSaved || (opened.lost.includes(`claim ${source}/${name}`) && !restore.allowsEmpty)) {
+  const isLost = opened.lost.includes(`claim ${source}/${name}`);
+  // A foreign volume is never overwritten. Where it is not at hand, its saved files go into a local one.
+  if ((isSaved || (isLost && !restore.allowsEmpty)) && !(isForeign(volume) && (exists || isKept))) {
     const request = await requestFor(opened, `${source}/${name}`, claim, exists);
     const node = await homeFor(client, volume);
     const annotations = { ...ownAnnotations(old), ...(node !== undefined && { [selectedNodeAnnotation]: node }) };
@@ -226,13 +232,11 @@ async function restoreClaim(restore: Restore, old: PersistentVolumeClaim): Promi
     return client.json<TaskSummary>('POST', tasksPath, placed);
   }
   if (exists) {
-    console.log(`Claim ${claim} keeps its present data, because the backup doesn't hold its contents.`);
+    console.log(
+      `Claim ${claim} keeps its present data, ${isSaved ? "because its volume is not one of Shoal's" : "because the backup doesn't hold its contents"}.`,
+    );
     return null;
   }
-  const volumePath = `/api/v1/persistentvolumes/${volume?.metadata.name}`;
-  const kept = volume === null || source !== target ? null : await find<PersistentVolume>(client, volumePath);
-  const { claimRef, persistentVolumeReclaimPolicy: policy } = kept?.spec ?? {};
-  const isKept = claimRef?.namespace === target && claimRef.name === name && policy === 'Retain';
   if (volume !== null && !isKept && !restore.allowsEmpty)
     throw new Error("the backup doesn't hold its contents; pass --allow-empty-volumes to create it empty");
   if (isKept) await client.json('PATCH', volumePath, { spec: { claimRef: { uid: null, resourceVersion: null } } });

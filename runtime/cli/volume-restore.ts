@@ -16,7 +16,7 @@ import { boundVolumeOf, moveTargetOf } from '../../cluster/state/volume-tasks.ts
 import { openBackup } from '../admin/backup/open.ts';
 import type { OpenedBackup, SourceFlags } from '../admin/backup/open.ts';
 import { fetchIdentity } from '../admin/backup/origin.ts';
-import { ownAnnotations, withLayout } from '../admin/backup/restored-claims.ts';
+import { isForeign, ownAnnotations, withLayout } from '../admin/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { listVolumes, taskPath, watchVolumes } from '../client/volume-tasks.ts';
@@ -115,9 +115,9 @@ export async function requestFor(
     repository: contents.repository,
     snapshot,
     template: {
-      className: classNameOf(old),
+      className: isForeign(volume) ? 'local' : classNameOf(old),
       size: requestedSize(old),
-      accessModes: old.spec.accessModes ?? [],
+      accessModes: isForeign(volume) ? ['ReadWriteOnce'] : (old.spec.accessModes ?? []),
       // Under another name, no controller should take it for the old claim.
       labels: claim === source ? (old.metadata.labels ?? {}) : {},
       annotations: claim === source ? ownAnnotations(old) : {},

@@ -18,6 +18,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { createVolumeTasks } from '../../runtime/storage/tasks.ts';
+import { foreignPath } from '../../runtime/storage/tasks/foreign-source.ts';
 import { runChecked, script } from '../../runtime/storage/tasks/programs.ts';
 import { saveSnapshot } from '../../runtime/storage/tasks/restic.ts';
 import { until } from '../e2e/cluster.ts';
@@ -209,6 +210,18 @@ asRoot('a local claim that leaves no room for a copy is saved as of one instant'
     }
   }),
 );
+
+test('an NFS or CSI volume is read only where its pod has it mounted', () => {
+  const source = { pod: 'uid', names: ['pv', 'data'] };
+  const table = (point) => `x /k/pods/other/volumes/kubernetes.io~nfs/pv nfs rw 0 0\nx ${point} nfs rw 0 0\n`;
+  for (const point of [
+    '/k/pods/uid/volumes/kubernetes.io~nfs/pv',
+    '/k/pods/uid/volumes/kubernetes.io~csi/pv/mount',
+    '/d/pods/uid/volumes/data',
+  ])
+    assert.is(foreignPath(source, table(point)), point);
+  assert.throws(() => foreignPath(source, table('/k/pods/uid/volumes/kubernetes.io~projected/pv')), /not mounted/);
+});
 
 test('a program that hangs is interrupted, and its complaints are reported', async () => {
   const hanging = runChecked(script('echo retrying >&2; exec sleep 600'), { timeoutMs: 2_000 });

@@ -208,6 +208,36 @@ for (const what of ['its peer is killed', 'its backup is cancelled']) {
   });
 }
 
+test("a hostPath claim is saved on request, from its pod's node", () => {
+  const scene = withDatabases();
+  const spec = { ...claimSpec('by-hand'), volumeName: 'on-host' };
+  const onHost = {
+    storageClassName: 'by-hand',
+    accessModes: spec.accessModes,
+    capacity: { storage: '1Gi' },
+    hostPath: { path: '/srv' },
+  };
+  accepted(scene.call(1, 'POST', '/api/v1/persistentvolumes', { metadata: { name: 'on-host' }, spec: onHost }), 201);
+  accepted(scene.call(1, 'POST', claims, { metadata: { name: 'files' }, spec }), 201);
+  scene.until('the binding', () => scene.claim('files').status.phase === 'Bound', 10_000);
+  const planned = () =>
+    scene.call(1, 'GET', '/shoal/v1/backup/plan').object.claims.find(({ claim }) => claim === 'default/files');
+  const annotate = (value) =>
+    scene.call(1, 'PATCH', `${claims}/files`, { metadata: { annotations: { 'shoal.dev/backup': value } } });
+  assert.is(planned().fate, 'skipped');
+  annotate('false');
+  assert.is(planned().fate, 'excluded');
+  annotate('true');
+  assert.is(planned().reason, 'no running pod mounts it');
+  const pod = workload(3, [{ name: 'data', persistentVolumeClaim: { claimName: 'files' } }]).template.spec;
+  accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: 'reader' }, spec: pod }), 201);
+  scene.until('the pod', () => scene.pods().every(isReady), 30_000);
+  scene.backUp('files');
+  scene.until('the backup', () => scene.phases().join() === 'done', 20_000);
+  assert.is(allTasks(scene.state())[0].node, 'peer-3');
+  assert.equal(allTasks(scene.state())[0].foreign, { hostPath: '/srv' });
+});
+
 const taskOf = (scene, action) => allTasks(scene.state()).find((task) => task.action === action);
 const steps = {
   'it begins': () => true,

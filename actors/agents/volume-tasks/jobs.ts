@@ -25,6 +25,7 @@ export function jobOf(state: State, task: Task, node: string): Job | null {
   if (!isOfClaim(task)) return { kind: 'none', handle: '', mountEpoch: '' };
   const volume = boundVolumeOf(state, task.action === 'move' ? moveTargetClaim(state, task) : claimOfTask(state, task));
   if (volume === null) return null;
+  if (task.action === 'backup' && task.foreign) return { kind: 'local', handle: volume.metadata.name, mountEpoch: '' };
   const local = localVolumeOf(volume);
   if (local === null) return task.action === 'backup' ? copyJob(state, volume, node) : mountJob(state, volume, node);
   const exists = task.action === 'backup' || volume.metadata.annotations?.[dataAnnotation] === 'created';

@@ -85,10 +85,12 @@ export const findMount: Step = ({ services: { host }, job }, answer) =>
 
 export const capture: Step = ({ services, task, job: { kind, handle }, containers }, answer) => {
   if (task.action !== 'backup' || task.repository === null) return answer({ type: 'interrupted' });
-  const { repository, pauseMsMax } = task;
+  const { repository, pauseMsMax, foreign } = task;
   const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
   const source =
-    kind === 'local' ? { kind, handle, containers: running, pauseMsMax } : ({ kind: 'replicated', handle } as const);
+    kind === 'local'
+      ? { kind, handle, containers: running, pauseMsMax, ...(foreign && { foreign }) }
+      : ({ kind: 'replicated', handle } as const);
   call(services, { call: 'capture', repository, source, tags: [claimText(task.claim), ...(task.tags ?? [])] }, answer);
 };
 

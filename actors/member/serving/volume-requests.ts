@@ -1,6 +1,6 @@
 // Checks a request to back up or move a claim, and turns it into a task.
 
-import { at, textAt } from '../../../cluster/objects/fields.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { dataAnnotation, usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
@@ -19,6 +19,7 @@ import type { BackupTask, ClaimReference, MoveTask, VolumeTask } from '../../../
 import { badRequest, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels } from '../../../cluster/release.ts';
+import { fateOf, readerOf } from '../../../cluster/state/backup-claims.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
@@ -56,7 +57,12 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
   return action === 'backup' ? newBackup(state, subject, request, birth) : newMove(state, subject, request, birth);
 }
 
-function newBackup(state: State, { volume, reference }: Subject, request: unknown, birth: Birth): BackupTask | Problem {
+function newBackup(
+  state: State,
+  { claim, volume, reference }: Subject,
+  request: unknown,
+  birth: Birth,
+): BackupTask | Problem {
   const repository = parseRepository(at(request, 'repository')),
     pauseMsMax = at(request, 'pauseMsMax'),
     tags = at(request, 'tags');
@@ -73,8 +79,7 @@ function newBackup(state: State, { volume, reference }: Subject, request: unknow
   };
   const local = localVolumeOf(volume),
     record = recordOf(state, volume.metadata.name);
-  if (local === null && !isReplicatedVolume(volume))
-    return conflict('only local and replicated claims can be backed up');
+  if (local === null && !isReplicatedVolume(volume)) return foreignBackup(state, task, claim, volume);
   const isUnused =
     local === null ? record?.formattedBytes === 0 : volume.metadata.annotations?.[dataAnnotation] === 'pending';
   if (isUnused) return finished(task, null, birth.nowWallMs);
@@ -90,6 +95,24 @@ function newBackup(state: State, { volume, reference }: Subject, request: unknow
   return node === undefined
     ? conflict('it has no good copy on a node that is ready; see `shoal volume`')
     : { ...task, node };
+}
+
+function foreignBackup(
+  state: State,
+  task: BackupTask,
+  claim: PersistentVolumeClaim,
+  volume: PersistentVolume,
+): BackupTask | Problem {
+  const { fate, reason } = fateOf(state, claim);
+  const pod = readerOf(state, claim);
+  if (fate !== 'saved' || pod === null) return conflict(reason);
+  const hostPath = textAt(volume, 'spec.hostPath.path');
+  const names = listAt(pod.spec, 'volumes')
+    .filter((each) => textAt(each, 'persistentVolumeClaim.claimName') === claim.metadata.name)
+    .map((each) => textAt(each, 'name'));
+  const foreign = hostPath === '' ? { pod: pod.metadata.uid, names: [volume.metadata.name, ...names] } : { hostPath };
+  // Others may write to it too, so pausing these pods would not give one instant.
+  return { ...task, node: pod.spec.nodeName ?? null, pauseMsMax: 0, foreign };
 }
 
 function newMove(

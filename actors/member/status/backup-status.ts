@@ -80,8 +80,8 @@ function ofSkipped({ owner, last }: BackupStatus): Problem[] {
   const skipped = last?.skipped ?? [];
   if (skipped.length === 0) return [];
   const message =
-    `The last backup did not save ${unsavedText(skipped)}. Back up such a claim by other means, then exclude it ` +
-    `with \`kubectl annotate pvc NAME ${backupAnnotation}=false\`.`;
+    `The last backup did not save ${unsavedText(skipped)}. Ask for a claim with \`kubectl annotate pvc NAME ` +
+    `${backupAnnotation}=true\`, or back it up by other means and exclude it with \`${backupAnnotation}=false\`.`;
   return [{ reason: 'ClaimsNotBackedUp', subject: subjectOf(owner), message }];
 }
 

@@ -163,6 +163,9 @@ async function claimsToSave(client: Client, plan: BackupPlan, named?: readonly s
   const known = volumes.flatMap(({ claim, name, temporary }): PlannedClaim[] =>
     claim === null || temporary ? [] : [{ claim, volume: name, fate: 'saved', reason: '' }],
   );
+  known.push(
+    ...(plan.claims ?? []).filter(({ claim, fate }) => fate === 'saved' && !known.some((each) => each.claim === claim)),
+  );
   const unknown = named?.find((claim) => !known.some((each) => each.claim === claim));
   if (unknown !== undefined)
     throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);

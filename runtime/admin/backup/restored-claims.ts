@@ -9,11 +9,12 @@ import {
   claimKey,
   classKey,
   classNameOf,
+  localVolumeOf,
   selectedNodeAnnotation,
   storage,
   volumeKey,
 } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
 import {
@@ -54,6 +55,8 @@ export function restoredClaims(saved: State, { contents, allowsEmpty }: ClaimSou
   for (const claim of list<PersistentVolumeClaim>(saved, storage.claims)) {
     const volume = boundVolumeOf(saved, claim),
       isLost = volume !== null && isReplicatedVolume(volume);
+    // Its data is elsewhere, and may be newer than the backup.
+    if (isForeign(volume)) continue;
     const source =
       sources.get(claim.metadata.uid) ?? (isLost && allowsEmpty ? { repository: null, snapshot: null } : null);
     if (source === null && !isForTask(claim)) continue;
@@ -89,6 +92,9 @@ const sourceOf = ({ repository, snapshot, volume }: RestoreTask): RestoreSource 
   snapshot,
   ...(volume && { volume }),
 });
+
+export const isForeign = (volume: PersistentVolume | null): boolean =>
+  volume !== null && localVolumeOf(volume) === null && !isReplicatedVolume(volume);
 
 const isForTask = ({ metadata }: KubeObject): boolean => metadata.labels?.[taskLabel] !== undefined;
 

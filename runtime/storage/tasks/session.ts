@@ -14,6 +14,7 @@ import type {
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
 import type { SessionRequest } from '../tasks.ts';
+import { foreignPath } from './foreign-source.ts';
 import { saveBlobs } from './image-blobs.ts';
 import { dropLiveSnapshot, savedRangesSuffix, takeLiveSnapshot } from './live-snapshot.ts';
 import type { LiveSnapshot } from './live-snapshot.ts';
@@ -110,7 +111,8 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     const repositoryId = await openRepository(repository, signal);
     const known = { repository, repositoryId, pausedMs: 0, consistency: 'point-in-time' } as const;
     if (source.kind === 'local' && source.pauseMsMax === 0) {
-      return { ...known, consistency: 'file-by-file', source: { directory: localPath(source.handle), isLive: true } };
+      const directory = source.foreign === undefined ? localPath(source.handle) : foreignPath(source.foreign);
+      return { ...known, consistency: 'file-by-file', source: { directory, isLive: true } };
     }
     const root = await emptyScratch(source.handle),
       directory = join(root, 'data');
