@@ -105,7 +105,7 @@ function backupOf(key: string, parts: readonly ListedSnapshot[]): StoredBackup {
   const isPruned = claims.size + images.length < Number(tagOf(state, 'shoal-parts'));
   const id = tagOf(state, 'shoal-cluster');
   const ancestors = (state?.tags ?? []).flatMap((tag) => {
-    const [, ancestor, untilMs] = /^shoal-ancestor=(\w+)@(\d{1,15})$/.exec(tag) ?? [];
+    const [, ancestor, untilMs] = /^shoal-ancestor=([\w-]+)@(\d{1,15})$/.exec(tag) ?? [];
     return ancestor === undefined ? [] : { id: ancestor, untilMs: Number(untilMs) };
   });
   return {
