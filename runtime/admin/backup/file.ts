@@ -1,4 +1,4 @@
-// The backup file, as docs/operating/backup.md specifies it:
+// The backup file, as docs/internals/backups.md specifies it:
 //
 //     "shoal-backup 1\n" | time 8 | salt 16 | nonce 12 | AES-256-GCM(gzip(snapshot)) | tag 16 | SHA-256 32
 //
