@@ -31,15 +31,14 @@ export async function bundleProgram(root: string, entry: string): Promise<Bundle
     footer: { js: '})' },
     plugins: [keepLocations(root)],
     legalComments: 'none',
+    // V8 keeps the text in memory, at twice its size if a comment goes beyond ASCII. Names stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 160,
     logLevel: 'silent',
     write: false,
     metafile: true,
   }).finally(stop);
-  // One character beyond ASCII would double the script's size in memory. esbuild escapes those in strings.
-  const script = (outputFiles[0]?.text ?? '').replaceAll(/(^ *(\/\/|\/?\*)| \/\/ ).*/gm, (line) =>
-    line.replaceAll(/\P{ASCII}/gu, '?'),
-  );
-  return { script, inputs: Object.keys(metafile.inputs) };
+  return { script: outputFiles[0]?.text ?? '', inputs: Object.keys(metafile.inputs) };
 }
 
 /** Our modules find data and helper programs beside their own files, and import users' modules by path. */

@@ -24,8 +24,15 @@ const root = join(import.meta.dirname, '..', '..', '..', isCheckout ? '.' : '..'
 
 /** Resolves when the command has ended, or at once with false if it must be run from its modules. */
 export async function runBundled(): Promise<boolean> {
+  const program = await startBundle();
+  await program?.finished;
+  return program !== null;
+}
+
+/** A function of its own, because one that waited for the command's end would keep the file's bytes until then. */
+async function startBundle(): Promise<{ finished?: Promise<void> } | null> {
   const source = await findBundle();
-  if (source === null) return false;
+  if (source === null) return null;
   const isPeer = ['start', 'join', 'restore'].includes(process.argv[2] ?? '');
   if (isPeer) {
     // Compiled code is valid only under the same flags, so a peer's are set first.
@@ -39,8 +46,7 @@ export async function runBundled(): Promise<boolean> {
   else process.once('exit', keep);
   const module: Parameters<BundledProgram>[0] = { exports: {} };
   (script.runInThisContext() as BundledProgram)(module, createRequire(file), metaOf, (url) => import(url));
-  await module.exports.finished;
-  return true;
+  return module.exports;
 }
 
 async function findBundle(): Promise<Buffer | null> {
