@@ -12,8 +12,13 @@ export type {
   Interval,
   Sample,
   ScenarioResult,
+  StoryLine,
+  Symptom,
+  SymptomKind,
   TrafficResult,
 } from './scenario/runner/result.ts';
+export { explore } from './scenario/explore/search.ts';
+export type { Exploration, ExploreOptions, Finding } from './scenario/explore/search.ts';
 export { findCapacity } from './scenario/runner/capacity.ts';
 export type { Capacity, CapacityOptions } from './scenario/runner/capacity.ts';
 export { runScenario } from './scenario/runner/run.ts';

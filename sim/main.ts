@@ -6,6 +6,7 @@ import { BadInput } from './world/artefact.ts';
 import { campaignCommand } from './cli/campaign.ts';
 import { capacityCommand } from './cli/capacity.ts';
 import { checkCommand } from './cli/check.ts';
+import { exploreCommand } from './cli/explore.ts';
 import { labCommand } from './cli/lab.ts';
 import { mutantsCommand } from './cli/mutants.ts';
 import { replayCommand } from './cli/replay.ts';
@@ -30,6 +31,7 @@ Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or in
 
 Examples
   sim run scenario.yaml --page outage.html            measure your applications under your faults
+  sim explore scenario.yaml                           search for the faults and rollouts that break it
   sim capacity scenario.yaml                          find the highest load that survives those faults
   sim serve scenario.yaml                             use a simulated cluster with kubectl or Helm
   sim test scenario.yaml -- ./operator                look for bugs in an operator
@@ -47,7 +49,7 @@ Examples
 for (const out of [process.stdout, process.stderr]) out.on('error', () => process.exit());
 
 const commands = [
-  capacityCommand, ...serveCommands, swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
+  exploreCommand, capacityCommand, ...serveCommands, swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
   mutantsCommand, scaleCommand, schemaCommand, labCommand,
 ];
 add(runCommand(), { isDefault: true });

@@ -58,7 +58,7 @@ const entries = [
   /^runtime\/engines\/process\/planner-main\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
-  /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
+  /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/explore)\/worker\.ts$/,
   /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|cascades\/clients|consistency\/preload|load\/roles|supervision\/inject)\.ts$/,
   /\.test\.ts$/];
 

@@ -27,7 +27,7 @@ interface RunFlags extends DrawFlags, OutputFlags {
 
 /** What peers said last, before a violation: so many lines. */
 const notesMax = 40;
-const scenarioOnlyFlags = ['--output', '--page'];
+const scenarioOnlyFlags = ['--output', '--page', '--strict'];
 const scenarioFlags = ['--seed', '--seeds', '--keep-going', ...scenarioOnlyFlags];
 
 export function runCommand(): Command {
@@ -43,6 +43,7 @@ export function runCommand(): Command {
     .option('--seeds <a..b>', 'run a range of seeds, such as 1..100', range)
     .option(...workersOption)
     .option('--keep-going', 'with --seeds, continue after a failure')
+    .option('--strict', 'with a scenario, fail on a symptom too')
     .action(dispatch);
 }
 

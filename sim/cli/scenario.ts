@@ -15,6 +15,7 @@ interface ScenarioFlags extends OutputFlags {
   readonly seed: number | undefined;
   readonly seeds?: readonly [number, number];
   readonly keepGoing?: boolean;
+  readonly strict?: boolean;
 }
 
 /** Without a terminal, progress is printed about every ten seconds. */
@@ -23,7 +24,7 @@ const plainProgressTicks = 10;
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const scenario = await loadScenario(file);
   const wantsMeasures =
-    flags.output !== 'table' || [flags.page, flags.seed, flags.seeds].some((flag) => flag !== undefined);
+    flags.output !== 'table' || [flags.page, flags.seed, flags.seeds, flags.strict].some((flag) => flag !== undefined);
   if (scenario.program !== undefined && !wantsMeasures) {
     console.error('This scenario has a program, so it runs once as `shoal sim test --budget 0` would run it.');
     process.exit(
@@ -53,7 +54,7 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
     if (flags.output === 'json') console.log(JSON.stringify(result, null, flags.seeds === undefined ? 2 : 0));
     if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: runs === 0 }));
     if (failed.length === 0) shown = result;
-    if (!result.passed) failed.push(seed);
+    if (!result.passed || (flags.strict === true && result.symptoms.length > 0)) failed.push(seed);
     runs += 1;
   }
   if (shown === undefined) return;

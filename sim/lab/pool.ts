@@ -1,13 +1,10 @@
 // Spreads runs over worker threads.
 
-import { once } from 'node:events';
-import { extname } from 'node:path';
-import { Worker } from 'node:worker_threads';
 import { BadInput } from '../world/artefact.ts';
+import { threadsFor } from '../world/threads.ts';
 import type { Experiment } from './experiment/load.ts';
 import { caseTitle } from './results/compare.ts';
 import type { Run, RunResult } from './results/compare.ts';
-import type { WorkerReply } from './worker.ts';
 
 /** Reports results as they come. The first failure stops all workers. */
 export async function executeAll(
@@ -16,22 +13,16 @@ export async function executeAll(
   workerCount: number,
   onResult: (result: RunResult) => void,
 ): Promise<void> {
-  const file = new URL(`./worker${extname(import.meta.url)}`, import.meta.url),
+  const threads = threadsFor<Run, RunResult>(import.meta.url, 'worker', workerCount, experiment),
     queue = runs.values();
-  const workers = runs.slice(0, workerCount).map(() => new Worker(file, { workerData: experiment }));
-  async function feed(worker: Worker): Promise<void> {
+  async function feed(): Promise<void> {
     for (const run of queue) {
-      worker.postMessage(run);
-      const [reply] = (await once(worker, 'message')) as [WorkerReply];
-      if ('badInput' in reply) {
-        throw new BadInput(`${reply.badInput} (${caseTitle(run)}, policy ${run.policy}, seed ${run.seed})`);
-      }
-      onResult(reply);
+      const result = await threads.run(run).catch((error: unknown) => {
+        if (!(error instanceof BadInput)) throw error;
+        throw new BadInput(`${error.message} (${caseTitle(run)}, policy ${run.policy}, seed ${run.seed})`);
+      });
+      onResult(result);
     }
   }
-  try {
-    await Promise.all(workers.map(feed));
-  } finally {
-    await Promise.all(workers.map((worker) => worker.terminate()));
-  }
+  await Promise.all(Array.from({ length: workerCount }, feed)).finally(threads.close);
 }

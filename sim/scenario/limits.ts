@@ -21,6 +21,13 @@ export const scenarioLimits = {
   surplusPodsMax: 5_000,
   /** Log lines of users' controllers kept for the report; the newest stay. */
   logLinesMax: 200,
+  /** Symptoms of a run, and the links of one chain of causes. Longer chains keep their beginning and their end. */
+  symptomsMax: 100,
+  storyDepthMax: 200,
+  /** Pods of one controller whose replacements can be traced back to them. */
+  vacanciesMax: 1_000,
+  /** Plans of one search. Each is kept until it has run. */
+  plansMax: 100_000,
   /** Bytes of a trace, which is read whole. */
   traceBytesMax: 256 * 2 ** 20,
   /** Lines of titles and blanks that may precede a trace's header. */

@@ -1,7 +1,7 @@
 // Turns a scenario file or object into the model that the runner takes, and checks what the schema can't.
 
 import { existsSync } from 'node:fs';
-import { basename, dirname, extname, resolve } from 'node:path';
+import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { limits } from '../../cluster/limits.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
@@ -72,17 +72,23 @@ type ControllerInput = Omit<
 > & { readonly module: string | Controller };
 
 /** A file name, or the same content as an object, whose paths are relative to the working directory. */
-export type ScenarioSource = string | (Omit<ScenarioInput, 'controllers'> & { controllers?: ControllerInput[] });
+export type ScenarioSource =
+  | string
+  | ScenarioInput
+  | (Omit<ScenarioInput, 'controllers'> & { controllers?: ControllerInput[] });
 
 /** Rejects with `BadInput` if anything is wrong. */
 export async function loadScenario(source: ScenarioSource): Promise<Scenario> {
   if (typeof source !== 'string') {
     const locate = locator(() => 'scenario');
-    return build(check(source, scenarioSchema, locate), '.', locate);
+    const value = check(source, scenarioSchema, locate);
+    return build(value, value.root ?? '.', locate);
   }
   const { value, locate } = readChecked(source, scenarioSchema);
-  return build({ name: basename(source, extname(source)), ...value }, dirname(source), locate);
+  return build({ name: basename(source, extname(source)), ...value }, rootOf(source, value.root), locate);
 }
+
+export const rootOf = (file: string, root = '.'): string => (isAbsolute(root) ? root : join(dirname(file), root));
 
 export const defaultVoters = (nodes: readonly ScenarioNode[]): string[] =>
   membersOf(nodes)

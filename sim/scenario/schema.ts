@@ -1,6 +1,7 @@
 // The schema of a scenario file. `shoal sim schema` prints it as JSON Schema.
 
 import { z } from 'zod';
+import { quantityValue } from '../../cluster/objects/quantity.ts';
 import { schedulerSchema } from '../world/policy/load.ts';
 import { faultRule } from './faults.ts';
 import { scenarioLimits } from './limits.ts';
@@ -8,13 +9,23 @@ import { manifestList } from './manifests.ts';
 import { nodeGroup } from './nodes.ts';
 import { stepSchema } from './steps.ts';
 import { trafficSchema } from './traffic.ts';
-import { count, duration, exactDuration, labelSelector, positiveDuration, share, timings } from './values.ts';
+import { count, duration, exactDuration, labelSelector, positiveDuration, quantity, share, timings } from './values.ts';
+
+const bytes = quantity.transform((text) => quantityValue(text) ?? 0).prefault(0);
 
 const imageRule = z.strictObject({
-  match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a time wins.'),
+  match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a field wins.'),
   pull: duration.optional().describe('Time to pull the image, once on each node.'),
   startup: duration.optional().describe('Time from the start of a container until it serves and passes probes.'),
   run: duration.optional().describe('Time until an init container or a container of a Job exits.'),
+  crashAfter: duration.optional().describe('Time from each start until the program exits with code 1.'),
+  memory: z
+    .strictObject({
+      start: bytes.describe('What it uses at rest.'),
+      perMinute: bytes.describe('What it leaks.'),
+      perRequest: bytes.describe('For each request that it serves or has queued.'),
+    })
+    .optional(),
 });
 
 const chance = z.number().min(0).max(1).default(0);
@@ -112,6 +123,7 @@ export const scenarioSchema = z
   .strictObject({
     $schema: z.string().optional().describe('For editors.'),
     name: z.string().optional(),
+    root: z.string().optional().describe("The folder that paths are relative to. By default this file's."),
     seed: count.default(1),
     duration: positiveDuration
       .refine((ms) => ms <= scenarioLimits.durationMsMax, 'must be at most 1d')

@@ -47,6 +47,7 @@ export function htmlPage(title: string, body: Markup): string {
   th, td { text-align: left; vertical-align: top; padding: .3rem .8rem .3rem 0; border-bottom: 1px solid var(--rule); }
   svg { display: block; min-width: 680px; font-size: 12px; }
   svg text { fill: currentColor; }
+  .story { display: grid; grid-template-columns: 4.5rem 1fr; overflow-wrap: anywhere; }
   .scroll { overflow-x: auto; }
   .ready { color: var(--ready); } .good { color: var(--good); } .bad { color: var(--bad); }
   .warn { color: var(--warn); } .muted { color: var(--muted); }

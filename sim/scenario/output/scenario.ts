@@ -1,7 +1,7 @@
 // The result of a scenario as terminal text, CSV and a page.
 
 import { displayName } from '../runner/result.ts';
-import type { ApplicationResult, ClientResult, ScenarioResult } from '../runner/result.ts';
+import type { ApplicationResult, ClientResult, ScenarioResult, StoryLine, Symptom } from '../runner/result.ts';
 import { csvText } from './csv.ts';
 import { html, htmlPage, htmlTable, listSection } from './html.ts';
 import type { Markup } from './html.ts';
@@ -52,7 +52,11 @@ export function scenarioText(result: ScenarioResult): string {
     controllerLines(result).map((line) => `Controller ${line}`),
     result.warnings.map((warning) => `Warning: ${warning}`),
     log.length === 0 ? [] : ['Controller log:', ...indented(log)],
-    result.expectations.map(({ passed, expected, actual }) => `${passed ? 'PASS' : 'FAIL'}  ${expected} (${actual})`),
+    ...symptomSections(result.symptoms),
+    result.expectations.flatMap(({ passed, expected, actual, story = [] }) => [
+      `${passed ? 'PASS' : 'FAIL'}  ${expected} (${actual})`,
+      ...indented(storyLines(story)),
+    ]),
   ];
   return sections
     .filter((lines) => lines.length > 0)
@@ -109,6 +113,10 @@ export function scenarioPage(result: ScenarioResult): string {
     html`
     <h1>${result.name}</h1>
     <p>${result.expectations.length === 0 ? 'No expectations' : verdict(result.passed)} · ${summary(result)}</p>
+    ${listSection(
+      'Symptoms',
+      result.symptoms.map(({ message, story }) => html`<b class="bad">${message}</b>${storyList(story)}`),
+    )}
     ${
       traffic === undefined
         ? ''
@@ -122,7 +130,8 @@ export function scenarioPage(result: ScenarioResult): string {
     ${listSection(
       'Expectations',
       result.expectations.map(
-        ({ passed, expected, actual }) => html`${verdict(passed)} ${expected} <span class="muted">(${actual})</span>`,
+        ({ passed, expected, actual, story = [] }) =>
+          html`${verdict(passed)} ${expected} <span class="muted">(${actual})</span>${storyList(story)}`,
       ),
     )}
     ${listSection('Warnings', result.warnings)}
@@ -136,6 +145,27 @@ function seconds(value: number | null): string {
   if (value === null) return '-';
   return value > 0 && value < 0.1 ? '<0.1 s' : `${Number(value.toFixed(1))} s`;
 }
+
+const timeOf = ({ at }: StoryLine): string => (at < 0 ? 'set-up' : `${at.toFixed(1)} s`);
+
+export const storyLines = (story: readonly StoryLine[]): string[] =>
+  story.map((line) => `${timeOf(line).padStart(8)}  ${line.text}`);
+
+/** A story that an earlier symptom has told is not repeated. */
+export function symptomSections(symptoms: readonly Pick<Symptom, 'message' | 'story'>[]): string[][] {
+  const told = new Set<string>();
+  return symptoms.map(({ message, story }) => {
+    const lines = storyLines(story),
+      isNew = lines.length === 0 || lines.some((line) => !told.has(line));
+    for (const line of lines) told.add(line);
+    return [`Symptom: ${message}`, ...indented(isNew ? lines : ['for the reasons above'])];
+  });
+}
+
+const storyList = (story: readonly StoryLine[]): Markup[] =>
+  story.map(
+    (line) => html`<div class="story"><span class="muted">${timeOf(line)}</span><span>${line.text}</span></div>`,
+  );
 
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 const logLines = ({ log }: ScenarioResult): string[] => log.map(({ at, message }) => `${at.toFixed(3)} s  ${message}`);

@@ -65,6 +65,7 @@ export async function writeManifest(
   verb: 'apply' | 'create' | 'patch' | 'delete',
 ): Promise<void> {
   if (verb !== 'delete') checkSize(cluster.spec.nodes, { object, locate });
+  cluster.events.emit('write', { object, locate }, verb);
   const method = object.metadata.name === undefined ? 'create' : verb;
   try {
     await retrying<unknown>(cluster, () =>

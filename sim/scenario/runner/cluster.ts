@@ -6,6 +6,7 @@ import { assert, present } from '../../../cluster/assert.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import type { ContainerFact } from '../../../cluster/ports.ts';
 import { createState } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
@@ -18,7 +19,9 @@ import type { Checker, Observed } from '../../world/check/checker.ts';
 import { loadPolicy } from '../../world/policy/load.ts';
 import { worldEpochMs } from '../../world/ports/clock.ts';
 import { quietPlan } from '../../world/quiet-plan.ts';
+import type { FaultAction } from '../faults.ts';
 import type { ClusterSpec } from '../load.ts';
+import type { Manifest } from '../manifests.ts';
 import type { Machine, NodeSetup } from '../../world/machine.ts';
 import { createWorld } from '../../world/world.ts';
 import type { World } from '../../world/world.ts';
@@ -34,9 +37,15 @@ interface ClusterEvents {
   /** A container of the pod finished starting up, or ended. */
   containers: [pod: Pod];
   /** Just before a fault takes effect on these nodes, and when it is over. */
-  fault: [nodes: readonly string[], phase: 'begin' | 'end'];
+  fault: [nodes: readonly string[], phase: 'begin' | 'end', action: FaultAction, willEnd: boolean];
   /** Just before a fault hits this pod alone. */
-  podFault: [pod: Pod];
+  podFault: [pod: Pod, action: FaultAction];
+  /** Just before `containers`. */
+  containerEnded: [pod: Pod, container: ContainerFact];
+  /** The `hog` has exhausted its limit or its node. If there is a `victim`, the kernel is about to kill it. */
+  memory: [why: string, hog: Pod, victim: Pod | null];
+  /** Just before the scenario writes an object. */
+  write: [manifest: Manifest, verb: 'apply' | 'create' | 'patch' | 'delete'];
   /** `offline` changed. */
   reachability: [];
 }
@@ -51,6 +60,8 @@ export interface Cluster {
   readonly client: Client;
   /** Nodes that are switched off or isolated, with the number of faults that make them so. */
   readonly offline: Map<string, number>;
+  /** Likewise the nodes that are being drained. */
+  readonly draining: Map<string, number>;
   /** The newest state that any peer has applied. */
   state(): State;
   nowMs(): number;
@@ -101,6 +112,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
     nowMs,
     after: (ms, work) => world.heap.at(nowMs() + ms, work),
     changed: (pod) => events.emit('containers', pod),
+    ended: (pod, container) => events.emit('containerEnded', pod, container),
   });
   const epochMs = live?.epochMs ?? worldEpochMs;
   const host = { ...programs.host, ...live?.host, wallMs: () => Math.floor(epochMs + nowMs()) };
@@ -162,6 +174,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
     programs,
     events,
     offline,
+    draining: new Map(),
     state,
     nowMs,
     responsive,

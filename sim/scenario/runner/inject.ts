@@ -8,16 +8,15 @@ import { drain } from './drain.ts';
 import { patchNode } from './setup.ts';
 
 type Undo = () => void;
-export type Inject = (action: FaultAction, nodes: readonly string[]) => Undo;
+export type Inject = (action: FaultAction, nodes: readonly string[], willEnd?: boolean) => Undo;
 
 /** How long a clean stop may take before the power goes off anyway. */
 const shutdownMsMax = 30_000;
 const shutdownPollMs = 50;
 
 export function createInjector(cluster: Cluster): Inject {
-  const { world, loop, events } = cluster;
+  const { world, loop, events, draining } = cluster;
   const paused = new Map<string, number>();
-  const draining = new Map<string, number>();
 
   function isolate(machines: readonly Machine[]): Undo {
     const inside = machines.map(({ number }) => number);
@@ -93,12 +92,12 @@ export function createInjector(cluster: Cluster): Inject {
     drain: each(startDrain),
   };
 
-  return (action, nodes) => {
-    events.emit('fault', nodes, 'begin');
+  return (action, nodes, willEnd = false) => {
+    events.emit('fault', nodes, 'begin', action, willEnd);
     const undo = actions[action](nodes.map(cluster.machine));
     return () => {
       undo();
-      events.emit('fault', nodes, 'end');
+      events.emit('fault', nodes, 'end', action, willEnd);
     };
   };
 }

@@ -26,7 +26,7 @@ export function findPod(cluster: Cluster, target: string): Pod | undefined {
 
 export async function injectPodFault(cluster: Cluster, fault: PodFault, pod: Pod): Promise<void> {
   const { namespace, name, uid } = pod.metadata;
-  cluster.events.emit('podFault', pod);
+  cluster.events.emit('podFault', pod, fault);
   if (fault === 'crash') {
     const { host } = cluster.machine(pod.spec.nodeName ?? '');
     for (const container of host.inspect().containers)

@@ -24,7 +24,20 @@ export interface Programs {
   /** When a running container has started up, or will have. */
   servesFromMs(container: ContainerFact): number;
   /** From now on, containers use CPU and answer probes as their requests make them. */
-  setLoad(load: ContainerLoad): void;
+  setLoad(load: ProgramLoad): void;
+  /** The longest time from a pod's placement until a container of this image serves, or has done its work. */
+  startMs(image: string): number;
+  /** What a running container uses now. The kubelet sees the last value that was asked for. */
+  memoryOf(container: ContainerFact): {
+    readonly bytes: number;
+    readonly requests: number;
+    readonly oomScoreAdj: number;
+  };
+}
+
+export interface ProgramLoad extends ContainerLoad {
+  /** The requests that it serves or has queued. */
+  held(container: string): number;
 }
 
 export interface ProgramDependencies {
@@ -33,22 +46,25 @@ export interface ProgramDependencies {
   after(ms: number, work: () => void): void;
   /** `isServing` may have changed for this pod. */
   changed(pod: Pod): void;
+  ended(pod: Pod, container: ContainerFact): void;
 }
 
 export function createPrograms(rules: readonly ImageRule[], dependencies: ProgramDependencies): Programs {
-  const { state, nowMs, after, changed } = dependencies;
+  const { state, nowMs, after, changed, ended } = dependencies;
   const matchers = rules.map((rule) => ({ rule, pattern: patternOf(rule.match) }));
   const rulesByImage = new Map<string, ImageRule[]>();
   /** Of running containers, by pod uid and container name. */
   const servingFromMs = new Map<string, number>();
+  /** Likewise, from when they are created. */
+  const memories = new Map<string, { bytes: number; readonly oomScoreAdj: number }>();
   let busyUntilMs = 0;
-  let load: ContainerLoad | undefined;
+  let load: ProgramLoad | undefined;
 
-  function timeOf(image: string, phase: 'pull' | 'startup' | 'run'): number | undefined {
+  function settingOf<Key extends keyof ImageRule>(image: string, key: Key): ImageRule[Key] | undefined {
     const matching =
       rulesByImage.get(image) ?? matchers.filter(({ pattern }) => pattern.matches(image)).map(({ rule }) => rule);
     rulesByImage.set(image, matching);
-    return matching.find((rule) => rule[phase] !== undefined)?.[phase];
+    return matching.find((rule) => rule[key] !== undefined)?.[key];
   }
 
   function busyFor(ms: number): number {
@@ -56,20 +72,31 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
     return ms;
   }
 
-  const startupMs = (image: string): number => timeOf(image, 'startup') ?? defaultTimesMs.startup;
+  const startupMs = (image: string): number => settingOf(image, 'startup') ?? defaultTimesMs.startup;
   const podOf = (metadata: PodIdentity): Pod | null => get<Pod>(state(), keyOf(resources.pods, { metadata }));
 
   function runMs({ pod, name, image }: ContainerSpec): number | null {
     const spec = podOf(pod)?.spec;
     const init = spec?.initContainers?.find((container) => container.name === name);
     if (init === undefined)
-      return spec?.restartPolicy === 'Always' ? null : (timeOf(image, 'run') ?? defaultTimesMs.job);
-    return init.restartPolicy === 'Always' ? null : busyFor(timeOf(image, 'run') ?? defaultTimesMs.init);
+      return spec?.restartPolicy === 'Always' ? null : (settingOf(image, 'run') ?? defaultTimesMs.job);
+    return init.restartPolicy === 'Always' ? null : busyFor(settingOf(image, 'run') ?? defaultTimesMs.init);
   }
 
   function behaviour(spec: ContainerSpec): Behaviour {
     const scripted = behaviourOf(spec);
-    return { ...scripted, servesAfterMs: startupMs(spec.image), exitAfterMs: scripted.exitAfterMs ?? runMs(spec) };
+    const crashMs = settingOf(spec.image, 'crashAfter');
+    const memory = { bytes: scripted.memoryBytes, oomScoreAdj: spec.oomScoreAdj ?? 0 };
+    memories.set(`${spec.pod.uid}/${spec.name}`, memory);
+    return {
+      ...scripted,
+      servesAfterMs: startupMs(spec.image),
+      exitAfterMs: scripted.exitAfterMs ?? crashMs ?? runMs(spec),
+      exitCode: crashMs === undefined ? scripted.exitCode : 1,
+      get memoryBytes() {
+        return memory.bytes;
+      },
+    };
   }
 
   function notify(identity: PodIdentity): void {
@@ -81,11 +108,15 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
     host: {
       behaviourOf: behaviour,
       load: () => load,
-      pullMs: (image, cached) => (cached ? 0 : busyFor(timeOf(image, 'pull') ?? defaultTimesMs.pull)),
-      observe(what, { pod, name, image, attempt }) {
+      pullMs: (image, cached) => (cached ? 0 : busyFor(settingOf(image, 'pull') ?? defaultTimesMs.pull)),
+      observe(what, container) {
+        const { pod, name, image, attempt } = container;
         const key = `${pod.uid}/${name}`;
         if (what !== 'started') {
           servingFromMs.delete(key);
+          memories.delete(key);
+          const owner = podOf(pod);
+          if (owner !== null) ended(owner, container);
           return notify(pod);
         }
         // A crash loop is not progress worth waiting for.
@@ -100,6 +131,18 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
     servesFromMs: ({ pod, name }) => servingFromMs.get(`${pod.uid}/${name}`) ?? Infinity,
     setLoad(given) {
       load = given;
+    },
+    startMs: (image) =>
+      (settingOf(image, 'pull') ?? defaultTimesMs.pull) + startupMs(image) + (settingOf(image, 'run') ?? 0),
+    memoryOf({ id, pod, name, image }) {
+      const key = `${pod.uid}/${name}`,
+        rule = settingOf(image, 'memory');
+      const memory = memories.get(key) ?? { bytes: 0, oomScoreAdj: 0 };
+      const minutes = (nowMs() - (servingFromMs.get(key) ?? nowMs()) + startupMs(image)) / 60_000;
+      const requests = rule?.perRequest ? (load?.held(id) ?? 0) : 0;
+      if (rule !== undefined)
+        memory.bytes = Math.round(rule.start + rule.perMinute * minutes + rule.perRequest * requests);
+      return { ...memory, requests };
     },
     wasUsed: (rule) => [...rulesByImage.values()].some((matching) => matching.includes(rule)),
   };

@@ -17,6 +17,10 @@ export interface ScenarioResult {
   readonly traffic?: TrafficResult;
   readonly faults: readonly FaultResult[];
   readonly expectations: readonly ExpectationResult[];
+  /** What went wrong by the manifests' own standards. They don't affect `passed`. */
+  readonly symptoms: readonly Symptom[];
+  /** The longest that any application was given to replace a pod, before it counted as stuck. */
+  readonly repairSeconds: number;
   readonly controllers: readonly ControllerResult[];
   readonly warnings: readonly string[];
   /** The last lines that controllers logged. Those from start-up have negative times. */
@@ -39,6 +43,39 @@ export interface ExpectationResult {
   readonly expected: string;
   readonly actual: string;
   readonly passed: boolean;
+  /** Only if it failed. */
+  readonly story?: readonly StoryLine[];
+}
+
+export type SymptomKind =
+  | 'outage'
+  | 'budget'
+  | 'cascade'
+  | 'memory'
+  | 'replicas'
+  | 'pending'
+  | 'rollout'
+  | 'drain'
+  | 'spread'
+  | 'affinity'
+  | 'autoscaler'
+  | 'swings'
+  | 'growth'
+  | 'traffic';
+
+export interface Symptom {
+  readonly kind: SymptomKind;
+  /** An application, another object or a client. A run has one symptom of each kind for each. */
+  readonly subject: string;
+  readonly message: string;
+  readonly at: number;
+  readonly story: readonly StoryLine[];
+}
+
+/** One link in a chain of causes. What happened during the set-up has a negative time. */
+export interface StoryLine {
+  readonly at: number;
+  readonly text: string;
 }
 
 export interface ControllerResult {

@@ -16,9 +16,12 @@ import { hostController } from './controllers.ts';
 import { watchCheck, watchExpectation } from './expectations.ts';
 import type { Check } from './expectations.ts';
 import { startMeasuring } from './measure.ts';
+import { enforceMemory } from './memory.ts';
 import { displayName, toSeconds } from './result.ts';
 import type { ScenarioResult } from './result.ts';
 import { prepareNodes, settle } from './setup.ts';
+import { traceCauses } from './symptoms/causes.ts';
+import { watchSymptoms } from './symptoms/watch.ts';
 import { playTimeline } from './timeline.ts';
 import { startTraffic } from './traffic/measure.ts';
 
@@ -78,6 +81,7 @@ async function play(
   options: RunOptions,
   onReady: () => void,
 ): Promise<ScenarioResult> {
+  const causes = traceCauses(cluster);
   await prepareNodes(cluster);
   await applyManifests(cluster, scenario.manifests);
   const judges = [
@@ -100,6 +104,8 @@ async function play(
   onReady();
   const originMs = cluster.nowMs();
   const measured = startMeasuring(cluster);
+  const explain = watchSymptoms(cluster, causes, scenario.durationMs);
+  enforceMemory(cluster);
   const traffic = scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs);
   // Steps and controllers may still create what the traffic names.
   if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
@@ -119,7 +125,7 @@ async function play(
     durationSeconds: toSeconds(scenario.durationMs),
     ...measures,
     faults: timeline.faults,
-    expectations,
+    ...explain(measures, expectations),
     controllers: verdicts.map(({ result }) => result),
     warnings: [
       ...warnings,

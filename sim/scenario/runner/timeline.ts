@@ -39,7 +39,7 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
     if (nodes.length === 0) warnings.push(`there was no leader to ${action} at ${fault.from} s`);
     faults.push(fault);
     active.add(fault);
-    const undo = inject(action, nodes);
+    const undo = inject(action, nodes, forMs !== null);
     if (endMs === scenario.durationMs) return;
     loop.after(endMs - atMs, () => {
       finish(fault);

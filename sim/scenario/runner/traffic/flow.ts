@@ -127,7 +127,11 @@ export function startFlow(cluster: Cluster, traffic: Traffic, onStep: (ms: numbe
     return waitMs;
   }
 
-  cluster.programs.setLoad({ probeWaitMs, cpuMs: (id) => applications.instances.get(id)?.server.cpuMs ?? 0 });
+  cluster.programs.setLoad({
+    probeWaitMs,
+    cpuMs: (id) => applications.instances.get(id)?.server.cpuMs ?? 0,
+    held: (id) => applications.instances.get(id)?.server.queue.length ?? 0,
+  });
   for (const machine of world.machines) machine.traffic.watch(() => changed());
   events.on('containers', (pod) => changed(pod.spec.nodeName));
   events.on('reachability', () => changed());

@@ -1,0 +1,117 @@
+// `sim explore`: searches for the faults, rollouts and loads that break a scenario or a set of manifests.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, relative } from 'node:path';
+import { Command, Option } from 'commander';
+import { messageOf } from '../../sdk/environment.ts';
+import type { Exploration, Finding } from '../scenario/explore/search.ts';
+import { plural, printable, textTable } from '../scenario/output/table.ts';
+import type { ScenarioInput } from '../scenario/schema.ts';
+import { BadInput } from '../world/artefact.ts';
+import { integer, seed, workersMax } from './options.ts';
+import { createProgressLine } from './progress.ts';
+
+interface ExploreFlags {
+  readonly filename?: string[];
+  readonly nodes?: number;
+  readonly faults: number;
+  readonly budget?: string;
+  readonly runs?: number;
+  readonly seed?: number;
+  readonly workers: number;
+  readonly out: string;
+  readonly output: 'text' | 'json';
+}
+
+export function exploreCommand(): Command {
+  return new Command('explore')
+    .description('search for the faults, rollouts and loads that break a scenario or a set of manifests')
+    .argument('[scenario]', 'a YAML file of nodes and manifests')
+    .option(
+      '-f, --filename <path>',
+      'a file or folder of manifests, instead of a scenario; repeatable',
+      (path, before: string[] = []) => [...before, path],
+    )
+    .option('--nodes <n>', 'with -f, the number of nodes, in up to three zones (default: 3)', integer(1, 1_000))
+    .option('--faults <n>', 'faults to add to one run at most', integer(0, 3), 1)
+    .option('--budget <duration>', 'begin no run after this much real time (default: 5m)')
+    .option('--runs <n>', 'try this many plans at most', integer(1, 100_000))
+    .option('--seed <n>', "override the scenario's seed", seed)
+    .option('--workers <n>', 'number of threads', integer(1, workersMax), Math.min(workersMax, availableParallelism()))
+    .option('--out <folder>', 'where to save the findings, as scenarios', 'findings')
+    .addOption(new Option('-o, --output <format>', 'how to print the result').choices(['text', 'json']).default('text'))
+    .action(search);
+}
+
+async function search(file: string | undefined, flags: ExploreFlags): Promise<void> {
+  if ((file === undefined) === (flags.filename === undefined))
+    throw new BadInput('give either a scenario, or manifests with -f');
+  if (file !== undefined && flags.nodes !== undefined)
+    throw new BadInput('--nodes goes with -f; a scenario names its own nodes');
+  const { positiveDuration } = await import('../scenario/values.ts');
+  const budget = positiveDuration.optional().safeParse(flags.budget);
+  if (!budget.success) throw new BadInput(`--budget needs a duration such as 90s or 5m, not ${flags.budget}`);
+  const { explore } = await import('../scenario/explore/search.ts');
+  const source: string | ScenarioInput = file ?? {
+    name: 'manifests',
+    duration: '2m',
+    nodes: [{ count: flags.nodes ?? 3, zones: ['a', 'b', 'c'] }],
+    manifests: flags.filename,
+  };
+  const progress = createProgressLine(process.stderr);
+  const onRun = (runs: number, findings: number): void => {
+    const text = `${plural(runs, 'run')}, ${plural(findings, 'finding')}`;
+    progress.show(text, runs % 20 === 0 ? text : null);
+  };
+  const result = await explore(source, { ...flags, budgetMs: budget.data, onRun }).finally(progress.end);
+  const files: string[] = [];
+  for (const finding of result.findings) files.push(await save(finding, flags.out));
+  process.exitCode = files.length === 0 ? 0 : 1;
+  console.log(flags.output === 'json' ? JSON.stringify({ ...result, files }, null, 2) : await textOf(result, files));
+}
+
+/** It takes the first free number, so the findings of an earlier search stay. */
+async function save({ scenario }: Finding, folder: string): Promise<string> {
+  const { stringify } = await import('yaml');
+  const text = stringify(
+    { ...scenario, root: relative(folder, scenario.root ?? '.') || '.' },
+    { version: '1.1', aliasDuplicateObjects: false },
+  );
+  for (let number = 1; ; number += 1) {
+    const file = join(folder, `${number}.yaml`);
+    try {
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(file, text, { flag: 'wx' });
+      return file;
+    } catch (error) {
+      const { code, syscall } = error as NodeJS.ErrnoException;
+      if (code !== 'EEXIST' || syscall === 'mkdir') throw new BadInput(`cannot write ${file}: ${messageOf(error)}`);
+    }
+  }
+}
+
+async function textOf(
+  { findings, coverage, runs, seed: used }: Exploration,
+  files: readonly string[],
+): Promise<string> {
+  const { symptomSections } = await import('../scenario/output/scenario.ts');
+  const left = coverage.reduce((sum, { tried, known }) => sum + known - tried, 0);
+  return [
+    ...findings.flatMap(({ failures }, i) => [
+      `Finding ${i + 1}. Repeat it with \`shoal sim run ${files[i]} --strict\`.`,
+      ...symptomSections(failures).flat(),
+      '',
+    ]),
+    ...textTable([
+      ['PLANS', 'TRIED', 'KNOWN'],
+      ...coverage.map(({ plans, tried, known }) => [plans, tried, known]),
+    ]).split('\n'),
+    '',
+    `${plural(findings.length, 'finding')} in ${plural(runs, 'run')}; --seed ${used} --runs ${runs} repeats this search.`,
+    left === 0 ? 'Every plan was tried.' : `Not tried: ${plural(left, 'plan')}, and those that would follow from them.`,
+    'It never tries faults that last for good, slow pods or lossy links.',
+  ]
+    .map(printable)
+    .join('\n');
+}

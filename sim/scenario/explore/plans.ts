@@ -1,0 +1,126 @@
+// What a search tries: the changes that users make, and the faults that strike what each application rests on.
+
+import type { ApplicationResult, ScenarioResult } from '../runner/result.ts';
+import { displayName } from '../runner/result.ts';
+import type { Scenario } from '../load.ts';
+import { zoneOf } from '../nodes.ts';
+import type { ScenarioInput } from '../schema.ts';
+
+type Item<Key extends 'faults' | 'changes'> = NonNullable<ScenarioInput[Key]>[number];
+
+/** One thing that is added to the scenario. */
+export interface Move {
+  readonly kind: 'rollout' | 'scale' | 'reapply' | 'load' | 'kill' | 'isolate' | 'drain' | 'zone' | 'pod';
+  readonly atSeconds: number;
+  readonly forSeconds: number;
+  addTo(scenario: ScenarioInput): ScenarioInput;
+}
+
+export type Plan = readonly Move[];
+
+/** The applications have been at rest for a while by then. */
+const firstSecond = 10;
+/** Shorter than the time that pods need to move, so that a node returns in the middle of that. */
+const blipSeconds = 15;
+const spikeSeconds = 60;
+
+/** Every fault ends, so that whatever stays broken afterwards has outlasted its cause. */
+export function faultsAt(atSeconds: number, { nodes }: Scenario, calm: ScenarioResult): Move[] {
+  const longSeconds = Math.ceil(calm.repairSeconds) + blipSeconds;
+  const fault = (kind: Move['kind'], what: object, forSeconds: number): Move => {
+    const item = { at: `${atSeconds}s`, ...what, ...(forSeconds > 0 && { for: `${forSeconds}s` }) } as Item<'faults'>;
+    return { kind, atSeconds, forSeconds, addTo: (given) => ({ ...given, faults: [...(given.faults ?? []), item] }) };
+  };
+  const placed = Object.entries(calm.placements);
+  const podsOf = (app: ApplicationResult): (readonly [string, string])[] =>
+    placed.filter(([pod]) => `${pod}-`.startsWith(`${app.namespace}/${app.name}-`));
+  // Nodes that run the same applications fail alike, so one stands for all of them.
+  const contents = (node: string): string =>
+    calm.applications.map((app) => podsOf(app).filter(([, on]) => on === node).length).join();
+  const used = nodes.filter(({ name }) => placed.some(([, node]) => node === name));
+  const unlike = [...Map.groupBy(used, ({ name }) => contents(name)).values()].flatMap(([first]) => first ?? []);
+  const zones = new Set(nodes.flatMap((node) => zoneOf(node) ?? []));
+  return [
+    ...(nodes.length === 1 ? [] : unlike).flatMap(({ name }) => [
+      fault('kill', { kill: `node ${name}` }, longSeconds),
+      fault('drain', { drain: `node ${name}` }, longSeconds),
+      fault('kill', { kill: `node ${name}` }, blipSeconds),
+      fault('isolate', { isolate: `node ${name}` }, longSeconds),
+    ]),
+    ...(zones.size < 2 ? [] : [...zones]).map((zone) => fault('zone', { kill: `zone ${zone}` }, longSeconds)),
+    ...calm.applications
+      .flatMap((app) => podsOf(app).slice(0, 1))
+      .flatMap(([pod]) => [fault('pod', { kill: `pod ${pod}` }, 0), fault('pod', { crash: `pod ${pod}` }, 0)]),
+  ];
+}
+
+export const firstFaults = (scenario: Scenario, calm: ScenarioResult): Move[] => faultsAt(firstSecond, scenario, calm);
+
+/** A rollout of each application, each autoscaler's maximum, the same manifests again, and twice the load. */
+export function changesFor({ manifests, traffic }: Scenario, calm: ScenarioResult): Move[] {
+  const change = (kind: Move['kind'], step: (given: ScenarioInput) => object, atSeconds = firstSecond): Move => ({
+    kind,
+    atSeconds,
+    forSeconds: 0,
+    addTo: (given) => ({
+      ...given,
+      changes: [...(given.changes ?? []), { at: `${atSeconds}s`, ...step(given) } as Item<'changes'>],
+    }),
+  });
+  const rollouts = calm.applications
+    .filter((app) => ['Deployment', 'StatefulSet', 'DaemonSet'].includes(app.kind) && app.timeline[0]?.at === 0)
+    .map(({ kind, namespace, name }) => {
+      const template = { metadata: { annotations: { 'shoal.dev/rollout': displayName({ namespace, name }) } } };
+      return change('rollout', () => ({
+        patch: [{ apiVersion: 'apps/v1', kind, metadata: { namespace, name }, spec: { template } }],
+      }));
+    });
+  const autoscalers = manifests.map(({ object }) => object).filter(({ kind }) => kind === 'HorizontalPodAutoscaler');
+  const maxima = autoscalers.map(({ apiVersion, kind, metadata: { namespace = 'default', name }, ...rest }) => {
+    const { maxReplicas } = (rest as { spec: { maxReplicas: number } }).spec;
+    return change('scale', () => ({
+      patch: [{ apiVersion, kind, metadata: { namespace, name }, spec: { minReplicas: maxReplicas } }],
+    }));
+  });
+  // By then an autoscaler has changed what the manifests say.
+  const again = change('reapply', (given) => ({ apply: given.manifests }), Math.ceil(calm.durationSeconds / 2));
+  const spike: Move = { kind: 'load', atSeconds: firstSecond, forSeconds: spikeSeconds, addTo: withSpike };
+  return [
+    ...rollouts,
+    ...maxima,
+    ...(autoscalers.length > 0 ? [again] : []),
+    ...(traffic === undefined ? [] : [spike]),
+  ];
+}
+
+function withSpike(given: ScenarioInput): ScenarioInput {
+  if (given.traffic === undefined) return given;
+  const clients = given.traffic.clients.map(({ rate, ...client }) => {
+    if (typeof rate !== 'number') return { ...client, rate };
+    const at = (seconds: number, factor: number): { at: string; rate: number } => ({
+      at: `${seconds}s`,
+      rate: rate * factor,
+    });
+    return { ...client, rate: [at(0, 1), at(firstSecond, 2), at(firstSecond + spikeSeconds, 1)] };
+  });
+  return { ...given, traffic: { ...given.traffic, clients } };
+}
+
+/** Just after each moment at which an application's ready replicas changed. */
+export function momentsOf({ applications }: ScenarioResult, afterSeconds: number): number[] {
+  const all = applications.flatMap(({ timeline }) => timeline.slice(1).map(({ at }) => Math.floor(at) + 1));
+  return [...new Set([...(afterSeconds > 0 ? [afterSeconds + 1] : []), ...all])]
+    .filter((at) => at > afterSeconds)
+    .sort((a, b) => a - b);
+}
+
+/** The run lasts until everything has had the time to recover. */
+export function scenarioOf(
+  base: ScenarioInput,
+  plan: Plan,
+  { durationSeconds, repairSeconds }: ScenarioResult,
+): ScenarioInput {
+  const ends = plan.map(({ atSeconds, forSeconds }) => Math.ceil(atSeconds + forSeconds + 1.5 * repairSeconds));
+  const seconds = Math.min(86_400, Math.max(durationSeconds, ...ends));
+  return { ...plan.reduce((scenario, { addTo }) => addTo(scenario), base), duration: `${seconds}s` };
+}

@@ -1,0 +1,160 @@
+// Searches for what breaks a scenario. It runs the scenario as it is, then with each single change or fault, and then
+// adds a further fault at each moment when those runs changed something. Results are read in the order of the plans, so
+// the number of threads doesn't affect the findings.
+
+import { createRandom } from '../../../cluster/random.ts';
+import { threadsFor } from '../../world/threads.ts';
+import { BadInput } from '../../world/artefact.ts';
+import { readDocuments } from '../file.ts';
+import { scenarioLimits } from '../limits.ts';
+import { loadScenario, rootOf } from '../load.ts';
+import type { ScenarioResult, StoryLine } from '../runner/result.ts';
+import type { ScenarioInput } from '../schema.ts';
+import { changesFor, faultsAt, firstFaults, momentsOf, scenarioOf } from './plans.ts';
+import type { Move, Plan } from './plans.ts';
+
+export interface ExploreOptions {
+  /** Faults that one run may get besides the scenario's own. Default: 1. */
+  readonly faults?: number;
+  /** No plan begins after this much real time. Default: five minutes, or no limit if `runs` is given. */
+  readonly budgetMs?: number | undefined;
+  /** Plans to try at most. The same seed and number give the same findings. */
+  readonly runs?: number | undefined;
+  readonly seed?: number | undefined;
+  readonly workers?: number;
+  readonly onRun?: (runs: number, findings: number) => void;
+}
+
+export interface Finding {
+  /** The symptoms and failed expectations that no earlier finding has. */
+  readonly failures: readonly Failure[];
+  /** The smallest scenario found that has them all. */
+  readonly scenario: ScenarioInput;
+}
+
+export interface Failure {
+  readonly key: string;
+  readonly message: string;
+  readonly story: readonly StoryLine[];
+}
+
+export interface Exploration {
+  readonly seed: number;
+  readonly runs: number;
+  readonly findings: readonly Finding[];
+  /** By the kinds of a plan's moves, such as `rollout, then kill`. */
+  readonly coverage: readonly { readonly plans: string; readonly tried: number; readonly known: number }[];
+}
+
+export async function explore(source: string | ScenarioInput, options: ExploreOptions = {}): Promise<Exploration> {
+  const scenario = await loadScenario(source);
+  if (scenario.program !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
+  const { faults: faultsMax = 1, runs: runsMax = Infinity, seed = scenario.seed, workers = 1, onRun } = options;
+  const deadlineMs = performance.now() + (options.budgetMs ?? (runsMax === Infinity ? 300_000 : Infinity));
+  const base: ScenarioInput = {
+    ...(typeof source === 'string' ? asWritten(source) : source),
+    name: scenario.name,
+    seed,
+  };
+  const threads = threadsFor<ScenarioInput, ScenarioResult>(import.meta.url, 'worker', workers);
+  const findings: Finding[] = [],
+    seen = new Set<string>(),
+    planned: Plan[] = [[]];
+  let runs = 1;
+
+  /** Drops each fault and step that the failures don't need. */
+  async function shrink(full: ScenarioInput, found: readonly Failure[]): Promise<Finding> {
+    let best: Finding = { scenario: full, failures: found };
+    for (const list of ['faults', 'changes'] as const) {
+      for (let i = (full[list]?.length ?? 0) - 1; i >= 0; i -= 1) {
+        const smaller = { ...best.scenario, [list]: best.scenario[list]?.toSpliced(i, 1) };
+        const result = await threads.run(smaller).catch(ifBadInput);
+        const failures = (result === null ? [] : failuresOf(result)).filter(({ key }) =>
+          found.some((each) => each.key === key),
+        );
+        if (failures.length === found.length) best = { scenario: smaller, failures };
+      }
+    }
+    return best;
+  }
+
+  /** Returns whether the run had nothing new. */
+  async function judge(played: ScenarioInput, result: ScenarioResult): Promise<boolean> {
+    const fresh = failuresOf(result).filter(({ key }) => !seen.has(key));
+    for (const { key } of fresh) seen.add(key);
+    if (fresh.length > 0) findings.push(await shrink(played, fresh));
+    return fresh.length === 0;
+  }
+
+  try {
+    const calm = await threads.run(base);
+    await judge(base, calm);
+    const random = createRandom(seed);
+    const followUps = (plan: Plan, result: ScenarioResult): Plan[] =>
+      plan.filter(isFault).length >= faultsMax
+        ? []
+        : momentsOf(result, plan.at(-1)?.atSeconds ?? 0).flatMap((at) =>
+            faultsAt(at, scenario, calm).map((fault) => [...plan, fault]),
+          );
+    const singles = [...changesFor(scenario, calm), ...(faultsMax > 0 ? firstFaults(scenario, calm) : [])];
+    let round = inTurns(singles.map((move) => [move])),
+      next = followUps([], calm);
+    while (round.length + next.length > 0 && planned.length < scenarioLimits.plansMax) {
+      for (const plan of round) planned.push(plan);
+      const batch = round.slice(0, Math.max(0, runsMax - runs)).map((plan) => scenarioOf(base, plan, calm));
+      const results = threads.map(batch, () => performance.now() < deadlineMs);
+      let done = 0;
+      for await (const result of results) {
+        const isQuiet = await judge(batch[done] as ScenarioInput, result);
+        if (isQuiet && next.length < scenarioLimits.plansMax) next = next.concat(followUps(round[done] ?? [], result));
+        runs += 1;
+        onRun?.(runs, findings.length);
+        done += 1;
+      }
+      const shuffled = next.map((plan) => ({ plan, rank: random.u32() })).sort((a, b) => a.rank - b.rank);
+      [round, next] = [inTurns(shuffled.map(({ plan }) => plan)), []];
+    }
+  } finally {
+    await threads.close();
+  }
+  const tried = Map.groupBy(planned.slice(0, runs), titleOf);
+  const coverage = [...Map.groupBy(planned, titleOf)].map(([plans, { length }]) => ({
+    plans,
+    tried: tried.get(plans)?.length ?? 0,
+    known: length,
+  }));
+  return { seed, runs, findings, coverage };
+}
+
+const isFault = ({ kind }: Move): boolean => !['rollout', 'scale', 'reapply', 'load'].includes(kind);
+const titleOf = (plan: Plan): string => plan.map(({ kind }) => kind).join(', then ') || 'as written';
+
+/** One plan of each sort comes before the second of any, so that a short search tries every sort. */
+function inTurns(plans: readonly Plan[]): Plan[] {
+  const ranked = [...Map.groupBy(plans, titleOf).values()].flatMap((sort) =>
+    sort.map((plan, rank) => ({ plan, rank })),
+  );
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ plan }) => plan);
+}
+
+const failuresOf = ({ symptoms, expectations }: ScenarioResult): Failure[] => [
+  ...symptoms.map(({ kind, subject, message, story }) => ({ key: `${kind} ${subject}`, message, story })),
+  ...expectations
+    .filter(({ passed }) => !passed)
+    .map(({ expected, actual, story = [] }) => ({
+      key: expected,
+      message: `an expectation fails: ${expected} (${actual})`,
+      story,
+    })),
+];
+
+function asWritten(file: string): ScenarioInput {
+  const value = readDocuments(file)[0]?.value as unknown as ScenarioInput;
+  return { ...value, root: rootOf(file, value.root) };
+}
+
+/** Without one of its steps, a scenario may name something that no longer exists. */
+function ifBadInput(error: unknown): null {
+  if (error instanceof BadInput) return null;
+  throw error;
+}

@@ -1,0 +1,199 @@
+// Follows each application, and reports the wishes that stay broken and the losses that no fault accounts for.
+
+import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { matchesSelector } from '../../../../cluster/objects/selector.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import { timingsOf } from '../../../../cluster/state/timings.ts';
+import { applicationId, applicationOf, countReplicas, currentVersion } from '../applications.ts';
+import { isAvailable, listApplications, podsOf } from '../applications.ts';
+import type { Workload } from '../applications.ts';
+import type { Cluster } from '../cluster.ts';
+import { budgetsOf } from '../measure.ts';
+import { displayName } from '../result.ts';
+import type { SymptomKind } from '../result.ts';
+import type { Causes, PodHistory } from './causes.ts';
+import { ancestry } from './story.ts';
+import type { Happening } from './story.ts';
+import { brokenWishes } from './wishes.ts';
+import type { Broken } from './wishes.ts';
+
+/** A later report of the same kind and subject replaces the earlier one only if it is `worse`. */
+export type Report = (
+  found: { kind: SymptomKind; subject: string; text: string; atMs: number; worse?: number },
+  ends: readonly (Happening | undefined)[],
+) => void;
+
+export interface ApplicationWatch {
+  /** The longest time that any application may take to replace a pod. */
+  repairMs(): number;
+  /** Why replicas of this application were missing when it had the fewest. */
+  atWorst(id: string): readonly Happening[];
+}
+
+interface Tracked {
+  workload: Workload;
+  available: Map<string, Pod>;
+  /** Replicas that were ready and haven't been made up for. */
+  losses: { readonly history: PodHistory | undefined; readonly fault: Happening | undefined }[];
+  wishes: Map<SymptomKind, Broken & { sinceMs: number }>;
+  progressMs: number;
+  worst: { ready: number; ends: readonly Happening[] };
+}
+
+const tickMs = 1_000;
+/** Noticing a dead node, a controller's back-off, and a period of the autoscaler. */
+const slackMs = 45_000;
+/** Fewer losses in one chain are the ordinary cost of a preemption or a restart. */
+const cascadeLossesMin = 3;
+
+export function watchApplications(cluster: Cluster, causes: Causes, report: Report): ApplicationWatch {
+  const { events, nowMs } = cluster;
+  const all = new Map<string, Tracked>(),
+    changed = new Set<Tracked>();
+  /** A pod that is deleted at once has lost its history by the time it is missed. */
+  const histories = new WeakMap<Pod, PodHistory | undefined>();
+  /** Faults that will end excuse what they break until then. */
+  let passingFaults = 0,
+    calmSinceMs = -Infinity;
+
+  const endsOf = ({ losses }: Tracked): Happening[] =>
+    losses.flatMap(({ history, fault }) => fault ?? history?.last ?? []);
+  const nameOf = ({ workload }: Tracked): string => displayName(workload.metadata);
+
+  function follow(workload: Workload): void {
+    const tracked: Tracked = all.get(applicationId(workload)) ?? {
+      workload,
+      available: new Map(),
+      losses: [],
+      wishes: new Map(),
+      progressMs: -Infinity,
+      worst: { ready: Infinity, ends: [] },
+    };
+    all.set(applicationId(workload), tracked);
+    changed.add(tracked);
+    tracked.workload = currentVersion(cluster.state(), workload) ?? workload;
+    const before = tracked.available;
+    const ready = podsOf(cluster.state(), workload).filter((pod) => isAvailable(cluster, pod));
+    tracked.available = new Map(ready.map((pod) => [pod.metadata.uid, pod]));
+    const lost = [...before].flatMap(([uid, pod]) => (tracked.available.has(uid) ? [] : pod));
+    const gained = ready.length - before.size + lost.length;
+    if (gained > 0 && tracked.wishes.size > 0) tracked.progressMs = nowMs();
+    tracked.losses.splice(0, gained);
+    for (const pod of lost) {
+      const { nodeName = '' } = pod.spec;
+      const fault = cluster.offline.has(nodeName)
+        ? causes.note(`${displayName(pod.metadata)} is lost with ${nodeName}`, [causes.faultOn(nodeName)], 'victim')
+        : undefined;
+      tracked.losses.push({ history: histories.get(pod), fault });
+    }
+    for (const pod of ready) histories.set(pod, causes.of(pod));
+    const { desired } = countReplicas(cluster, workload);
+    if (ready.length >= desired) tracked.losses = [];
+    else if (lost.length > 0) judgeLoss(tracked, desired);
+  }
+
+  function judgeLoss(tracked: Tracked, desired: number): void {
+    const { workload, available } = tracked;
+    const ends = endsOf(tracked),
+      story = ancestry(ends);
+    const found = { subject: nameOf(tracked), atMs: nowMs(), worse: -available.size };
+    if (available.size < tracked.worst.ready) tracked.worst = { ready: available.size, ends };
+    const victims = ends.filter(({ kind }) => kind === 'victim').length;
+    const faults = story.filter(({ kind }) => kind === 'fault').length;
+    // As many faults as replicas, the loss of most nodes, and the strategy Recreate leave no doubt about the result.
+    const isBound =
+      (victims === ends.length && (faults >= desired || cluster.offline.size * 2 > cluster.spec.nodes.length)) ||
+      (faults === 0 && (workload.spec as { strategy?: { type?: string } }).strategy?.type === 'Recreate');
+    if (available.size === 0 && desired > 1 && !isBound)
+      report({ ...found, kind: 'outage', text: `has none of its ${desired} replicas ready` }, ends);
+    for (const budget of victims === ends.length ? [] : budgetsOf(cluster.state(), workload)) {
+      const healthy = list<Pod>(cluster.state(), resources.pods, workload.metadata.namespace).filter(
+        (pod) => matchesSelector(budget.spec.selector, pod.metadata.labels) && isAvailable(cluster, pod),
+      ).length;
+      const wanted = budget.status?.desiredHealthy ?? 0;
+      // A budget can't protect against a fault, so what a fault took directly counts as if it were still there.
+      if (healthy + victims >= wanted || ends.at(-1)?.kind === 'victim') continue;
+      report({ ...found, kind: 'budget', text: `falls to ${healthy} ready pods; its budget asks for ${wanted}` }, ends);
+    }
+    const turns = ancestry(ends.slice(-1)).filter(({ kind }) => kind === 'loss').length;
+    if (turns >= cascadeLossesMin)
+      report({ ...found, worse: 0, kind: 'cascade', text: 'loses replicas again and again' }, ends);
+  }
+
+  function repairMs({ spec }: Workload): number {
+    const pod = spec.template?.spec ?? (spec as Pod['spec']);
+    const { nodeGraceSeconds, tolerationSeconds } = timingsOf(cluster.state());
+    const containers = [...(pod.initContainers ?? []), ...pod.containers];
+    const probeSeconds = containers
+      .flatMap(({ startupProbe, readinessProbe }) => [startupProbe ?? {}, readinessProbe ?? {}])
+      .map(
+        ({ initialDelaySeconds = 0, periodSeconds = 0, successThreshold = 1 }) =>
+          initialDelaySeconds + periodSeconds * successThreshold,
+      );
+    const seconds = [nodeGraceSeconds, tolerationSeconds, spec.minReadySeconds, pod.terminationGracePeriodSeconds];
+    const sum = (numbers: readonly (number | undefined)[]): number => numbers.reduce<number>((a, b) => a + (b ?? 0), 0);
+    return (
+      slackMs +
+      sum([...seconds, ...probeSeconds]) * 1000 +
+      sum(containers.map(({ image }) => cluster.programs.startMs(image)))
+    );
+  }
+
+  function judgeWishes(sinceMs: number): void {
+    for (const tracked of changed) {
+      const before = tracked.wishes;
+      const broken = brokenWishes(cluster, tracked.workload, podsOf(cluster.state(), tracked.workload));
+      tracked.wishes = new Map(
+        broken.map((each) => [each.kind, { ...each, sinceMs: before.get(each.kind)?.sinceMs ?? sinceMs }]),
+      );
+    }
+    changed.clear();
+    for (const tracked of all.values()) {
+      for (const { kind, text, pods, objects = [], sinceMs: brokenMs } of tracked.wishes.values()) {
+        if (passingFaults > 0 && kind !== 'drain') continue;
+        if (nowMs() - Math.max(brokenMs, calmSinceMs, tracked.progressMs) < repairMs(tracked.workload)) continue;
+        const ends = [
+          ...endsOf(tracked),
+          ...pods.flatMap((pod) => [causes.of(pod)?.last, causes.faultOn(pod.spec.nodeName)]),
+          ...objects.map(causes.lastWrite),
+        ];
+        report(
+          { kind, text, subject: nameOf(tracked), atMs: brokenMs },
+          pods.length > 0 ? ends : [...ends, causes.lastWrite(tracked.workload)],
+        );
+      }
+    }
+    cluster.world.heap.at(nowMs() + tickMs, () => judgeWishes(nowMs()));
+  }
+
+  const followAll = (): void => all.forEach(({ workload }) => follow(workload));
+  events.on('commit', (changes) => {
+    for (const workload of new Set(changes.map(({ object }) => applicationOf(cluster.state(), object))))
+      if (workload !== null) follow(workload);
+    if (changes.some(({ object }) => object.kind === 'HorizontalPodAutoscaler')) followAll();
+  });
+  events.on('containers', (pod) => {
+    const workload = applicationOf(cluster.state(), pod);
+    if (workload !== null) follow(workload);
+  });
+  events.on('containerEnded', (pod, { oomKilled }) => {
+    const subject = displayName((applicationOf(cluster.state(), pod) ?? pod).metadata);
+    if (oomKilled && isActive(pod))
+      report({ kind: 'memory', subject, text: 'is killed for lack of memory', atMs: nowMs() }, [causes.of(pod)?.last]);
+  });
+  events.on('reachability', followAll);
+  events.on('fault', (_nodes, phase, _action, willEnd) => {
+    if (willEnd) passingFaults += phase === 'begin' ? 1 : -1;
+    calmSinceMs = nowMs();
+    all.forEach((tracked) => changed.add(tracked));
+  });
+  listApplications(cluster.state()).forEach(follow);
+  // The set-up has already waited for what is broken now.
+  judgeWishes(-Infinity);
+  return {
+    repairMs: () => Math.max(slackMs, ...[...all.values()].map(({ workload }) => repairMs(workload))),
+    atWorst: (id) => all.get(id)?.worst.ends ?? [],
+  };
+}

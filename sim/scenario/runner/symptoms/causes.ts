@@ -1,0 +1,253 @@
+// Links each change of a node, a workload or a pod to the change, fault or manifest that caused it. The links come
+// from what Kubernetes itself records: owners, field managers, conditions and nominated nodes.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { conditionOf, isReady, isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { controllerOf } from '../../../../cluster/objects/objects.ts';
+import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
+import type { ContainerFact } from '../../../../cluster/ports.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
+import { scenarioLimits } from '../../limits.ts';
+import { applicationId, applicationOf } from '../applications.ts';
+import type { Workload } from '../applications.ts';
+import type { Cluster } from '../cluster.ts';
+import { displayName } from '../result.ts';
+import { createNotes } from './story.ts';
+import type { Happening, Note } from './story.ts';
+
+export interface Causes {
+  readonly note: Note;
+  of(pod: Pod): PodHistory | undefined;
+  /** The last write to this object that wasn't one to its status. */
+  lastWrite(object: Identity): Happening | undefined;
+  /** The fault that is in force on this node. */
+  faultOn(node: string | undefined): Happening | undefined;
+  /** The last fault, or the last change that a step made. */
+  lastTrigger(): Happening | undefined;
+}
+
+/** It outlives its pod for whoever holds on to it. */
+export interface PodHistory {
+  readonly created: Happening;
+  last: Happening;
+  /** A fault or a shortage of memory that is about to end it, or one of its containers. */
+  blow?: Happening | undefined;
+}
+
+type Identity = Pick<KubeObject, 'kind'> & {
+  readonly metadata: { readonly namespace?: string | undefined; readonly name?: string | undefined };
+};
+
+const idOf = ({ kind, metadata }: Identity): string => `${metadata.namespace || 'default'}/${kind}/${metadata.name}`;
+const nameOf = ({ metadata: { namespace = 'default', name = '' } }: Identity): string =>
+  displayName({ namespace, name });
+const priorityOf = ({ spec }: Pod): number => spec.priority ?? 0;
+
+/** Must be started before anything else listens to the cluster, so that others find each change explained. */
+export function traceCauses(cluster: Cluster): Causes {
+  const { events } = cluster;
+  const note = createNotes(cluster.nowMs);
+  const pods = new Map<string, PodHistory>();
+  const writes = new Map<string, Happening>();
+  /** Objects that the scenario has asked to write, until that is committed. */
+  const asked = new Set<string>();
+  const faults = new Map<string, Happening[]>(),
+    nodeNews = new Map<string, Happening>();
+  /** By the uid of their controller: pods that have gone, and await a replacement. */
+  const vacancies = new Map<string, { pod: Pod; history: PodHistory }[]>();
+  /** By application: the last of its pods' troubles. */
+  const troubles = new Map<string, Happening>();
+  let lastTrigger: Happening | undefined;
+
+  const faultOn = (node = ''): Happening | undefined => faults.get(node)?.at(-1);
+  const nodeCause = (node = ''): Happening | undefined =>
+    [nodeNews.get(node), faultOn(node)].reduce((a, b) => ((b?.number ?? 0) > (a?.number ?? 0) ? b : a));
+
+  function ownerCause(pod: Pod): Happening | undefined {
+    const { kind = 'Pod', name = pod.metadata.name } = controllerOf(pod) ?? {};
+    const owner = applicationOf(cluster.state(), pod) ?? { kind, metadata: { ...pod.metadata, name } };
+    return writes.get(idOf(owner));
+  }
+
+  function befall(pod: Pod, ...happening: Parameters<Note>): void {
+    const history = pods.get(pod.metadata.uid),
+      application = applicationOf(cluster.state(), pod);
+    if (history === undefined) return;
+    history.last = note(...happening);
+    if (application !== null) troubles.set(applicationId(application), history.last);
+  }
+
+  function podCreated(pod: Pod): void {
+    const owner = controllerOf(pod),
+      before = vacancies.get(owner?.uid ?? '')?.shift();
+    const { priorityClassName: name = '' } = pod.spec as { priorityClassName?: string };
+    const isRanked = name !== '' && priorityOf(pod) !== (before === undefined ? 0 : priorityOf(before.pod));
+    const text = [
+      owner === null ? `pod ${nameOf(pod)} is created` : `${owner.kind} ${owner.name} creates pod ${nameOf(pod)}`,
+      before === undefined ? '' : ` to replace ${before.pod.metadata.name}`,
+      isRanked ? `, with priority ${priorityOf(pod)} from the class ${name}` : '',
+    ].join('');
+    const rank = isRanked ? writes.get(idOf({ kind: 'PriorityClass', metadata: { name } })) : undefined;
+    const created = note(text, [before?.history.last ?? ownerCause(pod), rank]);
+    pods.set(pod.metadata.uid, { created, last: created });
+  }
+
+  function podLeft(pod: Pod, history: PodHistory, changes: readonly Change[]): void {
+    const { nodeName: node } = pod.spec,
+      name = nameOf(pod);
+    const { reason = pod.status?.reason, message = pod.status?.message } =
+      conditionOf(pod.status?.conditions, 'DisruptionTarget') ?? {};
+    if (reason === 'PreemptionByScheduler') {
+      const winner = changes
+        .map(({ object }) => object as Pod)
+        .find(({ status }) => status?.nominatedNodeName === node);
+      const who = winner === undefined ? 'a more important pod' : `${nameOf(winner)} (priority ${priorityOf(winner)})`;
+      const cause = pods.get(winner?.metadata.uid ?? '')?.created;
+      befall(pod, `${who} preempts ${name} (priority ${priorityOf(pod)}) on ${node}`, [cause], 'loss');
+    } else if (reason === 'EvictionByEvictionAPI') {
+      befall(pod, `${name} is evicted from ${node}`, [faultOn(node)], 'loss');
+    } else if (reason !== undefined) {
+      const kind = cluster.offline.has(node ?? '') ? 'victim' : 'loss';
+      befall(pod, `${name} is evicted from ${node}: ${message ?? reason}`, [history.blow ?? nodeCause(node)], kind);
+    } else if (history.blow?.kind === 'fault') {
+      befall(pod, `${name} is deleted`, [history.blow], 'victim');
+    } else {
+      // Its owner wanted that, so it leaves no vacancy.
+      return befall(
+        pod,
+        `${name} ${pod.status?.phase === 'Failed' ? 'fails' : 'is removed by its controller'}`,
+        [ownerCause(pod)],
+        'loss',
+      );
+    }
+    const owner = controllerOf(pod)?.uid ?? '';
+    vacancies.set(owner, [...(vacancies.get(owner) ?? []), { pod, history }].slice(-scenarioLimits.vacanciesMax));
+  }
+
+  function podChanged({ type, object, previous }: Change, changes: readonly Change[]): void {
+    const pod = object as Pod,
+      before = (previous ?? pod) as Pod;
+    if (type === 'ADDED') podCreated(pod);
+    const history = pods.get(pod.metadata.uid);
+    if (history === undefined) return;
+    const scheduled = conditionOf(pod.status?.conditions, 'PodScheduled');
+    if (isActive(before) && (type === 'DELETED' || !isActive(pod))) podLeft(pod, history, changes);
+    else if (
+      scheduled?.status === 'False' &&
+      conditionOf(before.status?.conditions, 'PodScheduled')?.status !== 'False'
+    ) {
+      // One that preempts will have its place in a moment.
+      if (pod.status?.nominatedNodeName === undefined)
+        befall(pod, `${nameOf(pod)} finds no node: ${scheduled.message}`, [history.last]);
+    } else if (isActive(pod) && isReady(before) && !isReady(pod) && cluster.programs.isServing(pod)) {
+      const fault = faultOn(pod.spec.nodeName);
+      if (fault !== undefined)
+        befall(pod, `${nameOf(pod)} is marked as not ready`, [nodeCause(pod.spec.nodeName)], 'victim');
+      else befall(pod, `${nameOf(pod)} fails its readiness probe`, [lastTrigger ?? history.created], 'loss');
+    }
+    if (type === 'DELETED') pods.delete(pod.metadata.uid);
+  }
+
+  function containerEnded(pod: Pod, { name, exitCode, oomKilled }: ContainerFact): void {
+    const history = pods.get(pod.metadata.uid),
+      spec = pod.spec.containers.find((each) => each.name === name);
+    if (history === undefined || !isActive(pod) || (exitCode === 0 && spec === undefined)) return;
+    const { blow = faultOn(pod.spec.nodeName) } = history;
+    const subject = pod.spec.containers.length === 1 && spec !== undefined ? nameOf(pod) : `${name} in ${nameOf(pod)}`;
+    history.blow = undefined;
+    if (blow?.kind === 'fault') return befall(pod, `${subject} stops`, [blow], 'victim');
+    if (oomKilled) return befall(pod, `${subject} is killed for lack of memory`, [blow ?? history.last], 'loss');
+    const isProbed = exitCode > 128 && (spec?.livenessProbe ?? spec?.startupProbe) !== undefined;
+    const what = isProbed ? 'is stopped after failing its probe' : `exits with code ${exitCode}`;
+    befall(pod, `${subject} ${what}`, [history.last, isProbed ? lastTrigger : undefined], 'loss');
+  }
+
+  function nodeChanged(node: Node, before: Node): void {
+    const { name } = node.metadata;
+    const isShort = ({ status }: Node): boolean => conditionOf(status?.conditions, 'MemoryPressure')?.status === 'True';
+    if (isReadyNode(before) && !isReadyNode(node))
+      nodeNews.set(name, note(`${name} is marked NotReady`, [faultOn(name)]));
+    else if (!isShort(before) && isShort(node))
+      nodeNews.set(name, note(`${name} reports MemoryPressure`, [nodeNews.get(name)]));
+  }
+
+  /** A workload that the scenario didn't write was changed by an autoscaler or by a user's controller. */
+  function workloadChanged(workload: Workload, before: Workload, changes: readonly Change[]): void {
+    const scaler = changes.find(({ object }) => object.kind === 'HorizontalPodAutoscaler')?.object;
+    const who = scaler === undefined ? writerOf(workload) : `the autoscaler ${scaler.metadata.name}`;
+    const [from, to] = [before.spec.replicas, workload.spec.replicas];
+    const what = from === to ? `changes ${nameOf(workload)}` : `scales ${nameOf(workload)} from ${from} to ${to}`;
+    const because = scaler && [writes.get(idOf(scaler)), troubles.get(applicationId(workload))];
+    writes.set(idOf(workload), note(`${who} ${what}`, [writes.get(idOf(workload)), ...(because ?? [])]));
+    vacancies.clear();
+  }
+
+  events.on('write', ({ object, locate }, verb) => {
+    const verbs = { apply: 'applies', create: 'creates', patch: 'patches', delete: 'deletes' };
+    const [place] = locate([]).split(': ');
+    lastTrigger = note(
+      `${place === 'scenario' ? 'the scenario' : place} ${verbs[verb]} ${object.kind} ${nameOf(object)}`,
+      [],
+    );
+    writes.set(idOf(object), lastTrigger);
+    asked.add(idOf(object));
+  });
+  events.on('fault', (nodes, phase, action) => {
+    const fault = note(`fault: ${action} ${nodes.join(', ')}`, [], 'fault');
+    if (phase === 'begin') lastTrigger = fault;
+    for (const node of nodes) {
+      const others = faults.get(node) ?? [];
+      const ended = others.findIndex(({ text }) => text === fault.text);
+      faults.set(node, phase === 'begin' ? [...others, fault] : others.toSpliced(ended, 1));
+    }
+  });
+  events.on('podFault', (pod, action) => {
+    const history = pods.get(pod.metadata.uid);
+    lastTrigger = note(`fault: ${action} pod ${nameOf(pod)}`, [], 'fault');
+    if (history !== undefined) history.blow = lastTrigger;
+  });
+  events.on('memory', (text, hog, victim) => {
+    const shortage = note(text, [
+      pods.get(hog.metadata.uid)?.last,
+      lastTrigger?.kind === 'fault' ? lastTrigger : undefined,
+    ]);
+    const history = pods.get(victim?.metadata.uid ?? '');
+    if (history === undefined) nodeNews.set(hog.spec.nodeName ?? '', shortage);
+    else history.blow = shortage;
+  });
+  events.on('containerEnded', containerEnded);
+  events.on('commit', (changes) => {
+    for (const change of changes) {
+      const { type, object, previous } = change;
+      const isWrite = previous === null || type === 'DELETED' || !sameContent(specOf(object), specOf(previous));
+      if (object.kind === 'Pod') podChanged(change, changes);
+      else if (object.kind === 'Node' && previous !== null) nodeChanged(object as Node, previous as Node);
+      if (!isWrite || asked.delete(idOf(object)) || previous === null || type === 'DELETED') continue;
+      if (object.kind !== 'Pod' && applicationOf(cluster.state(), object) === object)
+        workloadChanged(object as Workload, previous as Workload, changes);
+    }
+  });
+  return {
+    note,
+    faultOn,
+    of: (pod) => pods.get(pod.metadata.uid),
+    lastWrite: (object) => writes.get(idOf(object)),
+    lastTrigger: () => lastTrigger,
+  };
+}
+
+const specOf = (object: KubeObject): unknown => (object as Workload).spec;
+
+/** The field manager that wrote last, other than to the status. */
+export function writerOf({ metadata }: KubeObject): string {
+  const entries = (metadata.managedFields ?? []) as readonly {
+    manager?: string;
+    time?: string;
+    subresource?: string;
+  }[];
+  const last = entries
+    .filter(({ subresource }) => subresource !== 'status')
+    .reduce<(typeof entries)[number]>((a, b) => ((b.time ?? '') >= (a.time ?? '') ? b : a), {});
+  return last.manager ?? 'a controller';
+}

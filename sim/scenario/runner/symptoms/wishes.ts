@@ -1,0 +1,147 @@
+// What an application's manifests ask for, and whether that holds now. Each rule looks at one moment; watch.ts decides
+// whether a broken wish has lasted too long.
+
+import { conditionOf } from '../../../../cluster/objects/conditions.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { matchesSelector } from '../../../../cluster/objects/selector.ts';
+import type { Condition, KubeObject, LabelSelector, Node, Pod } from '../../../../cluster/objects/types.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import { matchesNodeAffinity } from '../../../../cluster/objects/node-affinity.ts';
+import { countReplicas, isAvailable, missingReason } from '../applications.ts';
+import type { Workload } from '../applications.ts';
+import type { Cluster } from '../cluster.ts';
+import { budgetsOf } from '../measure.ts';
+import type { SymptomKind } from '../result.ts';
+import { selectObjects } from '../select.ts';
+
+export interface Broken {
+  readonly kind: SymptomKind;
+  /** Follows the application's name. */
+  readonly text: string;
+  /** The pods and objects whose history explains it. */
+  readonly pods: readonly Pod[];
+  readonly objects?: readonly KubeObject[];
+}
+
+type Rule = (cluster: Cluster, workload: Workload, pods: readonly Pod[]) => Broken | undefined;
+
+export const brokenWishes = (cluster: Cluster, workload: Workload, pods: readonly Pod[]): Broken[] =>
+  [progress, drain, spread, affinity, autoscaling].flatMap(
+    (rule) => rule(cluster, workload, pods.filter(isActive)) ?? [],
+  );
+
+interface Rolling {
+  readonly spec: {
+    readonly paused?: boolean;
+    readonly updateStrategy?: { readonly type?: string; readonly rollingUpdate?: { readonly partition?: number } };
+  };
+  readonly status?: { readonly updatedReplicas?: number; readonly updatedNumberScheduled?: number };
+}
+
+const progress: Rule = (cluster, workload, pods) => {
+  const { ready, desired } = countReplicas(cluster, workload);
+  const unready = pods.filter((pod) => !isAvailable(cluster, pod));
+  const { spec, status } = workload as Rolling;
+  const updated = status?.updatedReplicas ?? status?.updatedNumberScheduled ?? pods.length;
+  const isHeld = spec.paused === true || spec.updateStrategy?.type === 'OnDelete';
+  const isRolling = !isHeld && updated < pods.length - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
+  if (ready >= desired && !isRolling) return undefined;
+  const why = `${ready} of ${desired} replicas ready: ${missingReason(cluster, workload)}`;
+  if (isRolling) return { kind: 'rollout', text: `is stuck in a rollout, with ${why}`, pods: unready };
+  const isPending = unready.some(({ spec: { nodeName } }) => nodeName === undefined);
+  return { kind: isPending ? 'pending' : 'replicas', text: `stays at ${why}`, pods: unready };
+};
+
+/** A budget that allows no eviction although every replica is ready will never allow one. */
+const drain: Rule = (cluster, workload, pods) => {
+  const stuck = pods.filter((pod) => cluster.draining.has(pod.spec.nodeName ?? ''));
+  if (stuck.length === 0 || !pods.every((pod) => isAvailable(cluster, pod)) || workload.kind === 'DaemonSet')
+    return undefined;
+  const objects = budgetsOf(cluster.state(), workload),
+    names = objects.map(({ metadata }) => metadata.name).join(' and ');
+  const text = `blocks the drain of ${stuck[0]?.spec.nodeName}: the budget ${names} allows no eviction`;
+  return objects.length === 0 ? undefined : { kind: 'drain', text, pods: stuck, objects };
+};
+
+/** For each domain that the pod could use, the pods there that the selector matches. */
+function byDomain(cluster: Cluster, pod: Pod, key: string, selector: LabelSelector | undefined): Map<string, Pod[]> {
+  const nodes = list<Node>(cluster.state(), resources.nodes).filter(
+    (node) => !cluster.offline.has(node.metadata.name) && matchesNodeAffinity(pod.spec, node),
+  );
+  const matching = list<Pod>(cluster.state(), resources.pods, pod.metadata.namespace).filter(
+    (each) => isActive(each) && matchesSelector(selector, each.metadata.labels),
+  );
+  const onNode = Map.groupBy(matching, ({ spec }) => spec.nodeName);
+  const domains = new Map<string, Pod[]>();
+  for (const { metadata, spec } of nodes) {
+    const domain = metadata.labels?.[key],
+      here = onNode.get(metadata.name) ?? [];
+    const isOpen = here.length > 0 || (spec?.taints ?? []).length === 0;
+    if (domain !== undefined && isOpen) domains.set(domain, [...(domains.get(domain) ?? []), ...here]);
+  }
+  return domains;
+}
+
+/** A mere preference counts as broken only if it has had no effect at all. */
+const spread: Rule = (cluster, _, [pod]) => {
+  if (pod === undefined) return undefined;
+  const { topologySpreadConstraints = [], affinity: { podAntiAffinity: apart } = {} } = pod.spec;
+  const wishes = [
+    ...topologySpreadConstraints.map((each) => ({ ...each, isFirm: each.whenUnsatisfiable === 'DoNotSchedule' })),
+    ...(apart?.preferredDuringSchedulingIgnoredDuringExecution ?? [])
+      .flatMap(({ podAffinityTerm }) => podAffinityTerm ?? [])
+      .filter(({ labelSelector }) => matchesSelector(labelSelector, pod.metadata.labels))
+      .map((term) => ({ ...term, maxSkew: 1, isFirm: false })),
+  ];
+  for (const { topologyKey, labelSelector, maxSkew, isFirm } of wishes) {
+    const domains = [...byDomain(cluster, pod, topologyKey, labelSelector)].sort(([, a], [, b]) => b.length - a.length);
+    const [most = 0, second = 0, ...rest] = domains.map(([, here]) => here.length);
+    if (domains.length < 2 || most - Math.min(second, ...rest) <= maxSkew || (!isFirm && second > 0)) continue;
+    const counts = domains.map(([domain, here]) => `${here.length} in ${domain}`).slice(0, 5);
+    return {
+      kind: 'spread',
+      text: `is not spread over ${topologyKey}: ${counts.join(', ')}`,
+      pods: domains[0]?.[1] ?? [],
+    };
+  }
+  return undefined;
+};
+
+/** The scheduler checks these only when it places a pod, and its partner may move later. */
+const affinity: Rule = (cluster, _, pods) => {
+  for (const pod of pods.filter(({ spec }) => spec.nodeName !== undefined)) {
+    for (const term of pod.spec.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []) {
+      if (term.namespaces !== undefined || term.namespaceSelector !== undefined) continue;
+      const domains = byDomain(cluster, pod, term.topologyKey, term.labelSelector);
+      const own = cluster.spec.nodes.find(({ name }) => name === pod.spec.nodeName)?.labels[term.topologyKey] ?? '';
+      if (domains.get(own)?.length !== 0) continue;
+      const text = `runs in ${own} without the pods that its affinity requires there`;
+      return { kind: 'affinity', text, pods: [pod, ...[...domains.values()].flat()] };
+    }
+  }
+  return undefined;
+};
+
+interface Autoscaler extends KubeObject {
+  readonly spec: { readonly scaleTargetRef: { readonly kind: string; readonly name: string } };
+  readonly status?: { readonly conditions?: readonly Condition[] };
+}
+
+const autoscaling: Rule = (cluster, { kind, metadata: { namespace, name } }) => {
+  const query = { apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', namespace };
+  for (const scaler of selectObjects<Autoscaler>(cluster.state(), query) ?? []) {
+    if (scaler.spec.scaleTargetRef.kind !== kind || scaler.spec.scaleTargetRef.name !== name) continue;
+    const [active, limited] = ['ScalingActive', 'ScalingLimited'].map((type) =>
+      conditionOf(scaler.status?.conditions, type),
+    );
+    const text =
+      active?.status === 'False' && active.reason !== 'ScalingDisabled'
+        ? `is not scaled by its autoscaler: ${active.message}`
+        : limited?.status === 'True' && limited.reason === 'TooManyReplicas'
+          ? "has reached its autoscaler's maximum, and is still above the target"
+          : null;
+    if (text !== null) return { kind: 'autoscaler', text, pods: [], objects: [scaler] };
+  }
+  return undefined;
+};
