@@ -1,4 +1,4 @@
-// Follows each application, and reports the wishes that stay broken and the losses that no fault accounts for.
+// Follows each application, and reports the requirements that stay broken and the losses that no fault accounts for.
 
 import { isActive } from '../../../../cluster/objects/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
@@ -16,8 +16,8 @@ import type { SymptomKind } from '../result.ts';
 import type { Causes, PodHistory } from './causes.ts';
 import { ancestry } from './story.ts';
 import type { Happening } from './story.ts';
-import { brokenWishes } from './wishes.ts';
-import type { Broken } from './wishes.ts';
+import { brokenRequirements } from './requirements.ts';
+import type { Broken } from './requirements.ts';
 
 /** A later report of the same kind and subject replaces the earlier one only if it is `worse`. */
 export type Report = (
@@ -37,7 +37,7 @@ interface Tracked {
   available: Map<string, Pod>;
   /** Replicas that were ready and haven't been made up for. */
   losses: { readonly history: PodHistory | undefined; readonly fault: Happening | undefined }[];
-  wishes: Map<SymptomKind, Broken & { sinceMs: number }>;
+  requirements: Map<SymptomKind, Broken & { sinceMs: number }>;
   progressMs: number;
   worst: { ready: number; ends: readonly Happening[] };
 }
@@ -67,7 +67,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
       workload,
       available: new Map(),
       losses: [],
-      wishes: new Map(),
+      requirements: new Map(),
       progressMs: -Infinity,
       worst: { ready: Infinity, ends: [] },
     };
@@ -79,7 +79,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     tracked.available = new Map(ready.map((pod) => [pod.metadata.uid, pod]));
     const lost = [...before].flatMap(([uid, pod]) => (tracked.available.has(uid) ? [] : pod));
     const gained = ready.length - before.size + lost.length;
-    if (gained > 0 && tracked.wishes.size > 0) tracked.progressMs = nowMs();
+    if (gained > 0 && tracked.requirements.size > 0) tracked.progressMs = nowMs();
     tracked.losses.splice(0, gained);
     for (const pod of lost) {
       const { nodeName = '' } = pod.spec;
@@ -141,17 +141,17 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     );
   }
 
-  function judgeWishes(sinceMs: number): void {
+  function judgeRequirements(sinceMs: number): void {
     for (const tracked of changed) {
-      const before = tracked.wishes;
-      const broken = brokenWishes(cluster, tracked.workload, podsOf(cluster.state(), tracked.workload));
-      tracked.wishes = new Map(
+      const before = tracked.requirements;
+      const broken = brokenRequirements(cluster, tracked.workload, podsOf(cluster.state(), tracked.workload));
+      tracked.requirements = new Map(
         broken.map((each) => [each.kind, { ...each, sinceMs: before.get(each.kind)?.sinceMs ?? sinceMs }]),
       );
     }
     changed.clear();
     for (const tracked of all.values()) {
-      for (const { kind, text, pods, objects = [], sinceMs: brokenMs } of tracked.wishes.values()) {
+      for (const { kind, text, pods, objects = [], sinceMs: brokenMs } of tracked.requirements.values()) {
         if (passingFaults > 0 && kind !== 'drain') continue;
         if (nowMs() - Math.max(brokenMs, calmSinceMs, tracked.progressMs) < repairMs(tracked.workload)) continue;
         const ends = [
@@ -165,7 +165,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
         );
       }
     }
-    cluster.world.heap.at(nowMs() + tickMs, () => judgeWishes(nowMs()));
+    cluster.world.heap.at(nowMs() + tickMs, () => judgeRequirements(nowMs()));
   }
 
   const followAll = (): void => all.forEach(({ workload }) => follow(workload));
@@ -191,7 +191,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
   });
   listApplications(cluster.state()).forEach(follow);
   // The set-up has already waited for what is broken now.
-  judgeWishes(-Infinity);
+  judgeRequirements(-Infinity);
   return {
     repairMs: () => Math.max(slackMs, ...[...all.values()].map(({ workload }) => repairMs(workload))),
     atWorst: (id) => all.get(id)?.worst.ends ?? [],

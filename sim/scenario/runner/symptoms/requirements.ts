@@ -1,5 +1,5 @@
-// What an application's manifests ask for, and whether that holds now. Each rule looks at one moment; watch.ts decides
-// whether a broken wish has lasted too long.
+// What an application's manifests ask for, and whether that holds now. Each rule looks at one moment; applications.ts decides
+// whether a broken requirement has lasted too long.
 
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
@@ -26,7 +26,7 @@ export interface Broken {
 
 type Rule = (cluster: Cluster, workload: Workload, pods: readonly Pod[]) => Broken | undefined;
 
-export const brokenWishes = (cluster: Cluster, workload: Workload, pods: readonly Pod[]): Broken[] =>
+export const brokenRequirements = (cluster: Cluster, workload: Workload, pods: readonly Pod[]): Broken[] =>
   [progress, drain, spread, affinity, autoscaling].flatMap(
     (rule) => rule(cluster, workload, pods.filter(isActive)) ?? [],
   );
@@ -87,14 +87,14 @@ function byDomain(cluster: Cluster, pod: Pod, key: string, selector: LabelSelect
 const spread: Rule = (cluster, _, [pod]) => {
   if (pod === undefined) return undefined;
   const { topologySpreadConstraints = [], affinity: { podAntiAffinity: apart } = {} } = pod.spec;
-  const wishes = [
+  const requirements = [
     ...topologySpreadConstraints.map((each) => ({ ...each, isFirm: each.whenUnsatisfiable === 'DoNotSchedule' })),
     ...(apart?.preferredDuringSchedulingIgnoredDuringExecution ?? [])
       .flatMap(({ podAffinityTerm }) => podAffinityTerm ?? [])
       .filter(({ labelSelector }) => matchesSelector(labelSelector, pod.metadata.labels))
       .map((term) => ({ ...term, maxSkew: 1, isFirm: false })),
   ];
-  for (const { topologyKey, labelSelector, maxSkew, isFirm } of wishes) {
+  for (const { topologyKey, labelSelector, maxSkew, isFirm } of requirements) {
     const domains = [...byDomain(cluster, pod, topologyKey, labelSelector)].sort(([, a], [, b]) => b.length - a.length);
     const [most = 0, second = 0, ...rest] = domains.map(([, here]) => here.length);
     if (domains.length < 2 || most - Math.min(second, ...rest) <= maxSkew || (!isFirm && second > 0)) continue;
