@@ -1,7 +1,7 @@
 // Applies a plan in the order of `depends_on`, and follows each service until it is ready or has failed.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
@@ -11,7 +11,7 @@ import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
 import { jobVerdict, rolloutVerdict } from './verdict.ts';
 import type { Verdict } from './verdict.ts';
-import { stopWorkload } from './stop.ts';
+import { startWorkload, stopWorkload } from './stop.ts';
 
 export interface RolloutOptions {
   /** The namespace's objects before the first write. */
@@ -61,8 +61,12 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
   async function enter(task: Task, phase: 'seeding' | 'rolling'): Promise<void> {
     const { secrets, network, workload, seed } = task.unit;
     if (workload.kind === 'Job') await stopWorkload(client, workload, options.timeoutMs);
-    for (const object of phase === 'seeding' && seed ? [seed.job] : [...secrets, ...network, workload])
-      await write(client, object);
+    for (const object of phase === 'seeding' && seed ? [seed.job] : [...secrets, ...network, workload]) {
+      const written = await write(client, object);
+      // It may have been stopped for a service that took over its volume.
+      if (object.kind === 'Deployment' && at(object, 'spec.replicas') !== 0)
+        await startWorkload(client, written as Deployment);
+    }
     Object.assign(task, { phase, verdict: starting, phaseSinceMs: performance.now(), stateSinceMs: performance.now() });
   }
 

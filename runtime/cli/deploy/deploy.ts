@@ -10,9 +10,10 @@ import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
 import { begun, finished, readHistory, rollbackTarget, writeHistory } from '../../admin/deploy/history.ts';
 import { imageNameOf, pinImages } from '../../admin/deploy/images.ts';
 import { findIn, listInstalled, replicaSetKind } from '../../admin/deploy/installed.ts';
-import { leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
+import { displacedBy, leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
 import { preflight } from '../../admin/deploy/preflight.ts';
 import { rollOut } from '../../admin/deploy/rollout.ts';
+import { stopWorkload } from '../../admin/deploy/stop.ts';
 import { settleClass } from '../../admin/deploy/storage-class.ts';
 import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
 import { askCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
@@ -40,6 +41,8 @@ export interface DeployFlags extends ClientFlags, ComposeFlags {
 }
 
 const clientFor = (flags: ClientFlags): Client => createClient(createHttpTransport(endpointOf(flags)), manager);
+
+const lockOptions = { holder: 'shoal deploy', waiting: console.error };
 
 export async function deploy(flags: DeployFlags): Promise<void> {
   if (flags.rollback === true) return rollBack(flags);
@@ -75,8 +78,8 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     imageOf: (service) => pinned.get(imageNameOf(project, service)) ?? '',
   });
   announceVolumes(plan, installed, settled);
-  await withProjectLock(client, plan.namespace, { holder: 'shoal deploy', waiting: console.error }, (locked) =>
-    release(locked, { plan, recorded: plan, installed }, flags, compose.allServices),
+  await withProjectLock(client, plan.namespace, lockOptions, (locked) =>
+    release(locked, { plan, recorded: plan }, flags, compose.allServices),
   );
 }
 
@@ -137,20 +140,21 @@ async function rollBack(flags: DeployFlags): Promise<void> {
   const plan = { namespace, claims: [], units: units.filter(({ workload }) => workload.kind !== 'Job') };
   refuse(await preflight(client, plan, installed));
   if (flags.dryRun === true) return console.log(`${namespace} can be rolled back. Nothing was changed.`);
-  await release(client, { plan, recorded: { ...plan, units }, installed }, flags, async () => []);
+  await withProjectLock(client, namespace, lockOptions, (locked) =>
+    release(locked, { plan, recorded: { ...plan, units } }, flags, async () => []),
+  );
 }
 
 interface Release {
   readonly plan: Plan;
   /** The plan, with the services that aren't rolled out. */
   readonly recorded: Plan;
-  readonly installed: readonly KubeObject[];
 }
 
 /** `inFile` lists the services that are in the file, whatever their profile. */
 async function release(
   client: Client,
-  { plan, recorded, installed }: Release,
+  { plan, recorded }: Release,
   flags: DeployFlags,
   inFile: () => Promise<string[]>,
 ): Promise<void> {
@@ -159,6 +163,15 @@ async function release(
   const before = await readHistory(client, namespace),
     during = begun(before, recorded);
   await writeHistory(client, namespace, during);
+  // Another command may have changed the project while this one waited for the lock.
+  const installed = await listInstalled(client, namespace);
+  const gone = [...leftoversOf(recorded, installed, []).departed];
+  const kept = gone.length === 0 ? [] : (await inFile()).map(objectName);
+  const orphans = gone.flatMap(([service, objects]) => (kept.includes(service) ? [] : objects));
+  for (const workload of displacedBy(plan, orphans, installed)) {
+    progress.note(`${workload.metadata.name}: stopping it first, because another service takes over its volume`);
+    await stopWorkload(client, workload, flags.timeout);
+  }
   const failure = await rollOut(client, plan, {
     installed,
     timeoutMs: flags.timeout,
@@ -178,7 +191,6 @@ async function release(
   const revisions = await client.list(replicaSetKind, { namespace });
   const { outdated, departed } = leftoversOf(recorded, await listInstalled(client, namespace), [revisions, history]);
   for (const object of outdated) await client.delete(object);
-  const kept = departed.size === 0 ? [] : (await inFile()).map(objectName);
   for (const [service, objects] of [...departed].filter(([name]) => !kept.includes(name))) {
     if (flags.prune === true) for (const object of objects) await client.delete(object);
     console.log(
