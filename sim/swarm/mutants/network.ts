@@ -47,8 +47,8 @@ export const networkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'actors/agents/floating-ip/holding.ts',
-        find: 'lifetimeSeconds, announce });',
-        replace: 'lifetimeSeconds, announce: [] });',
+        find: 'lifetimeSeconds, announce, ...',
+        replace: 'lifetimeSeconds, announce: [], ...',
       },
     ],
     draw: { classes: ['crash'], chaosOnly: true, users: ['announcer'] },
