@@ -3,8 +3,9 @@
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { managedByLabel, manager } from './translate/context.ts';
+import { hashOf, managedByLabel, manager, objectName } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
@@ -21,6 +22,25 @@ const recordIn = (namespace: string): Manifest => ({
   kind: 'ConfigMap',
   metadata: { name: manager, namespace, labels: { [managedByLabel]: manager } },
 });
+
+/**
+ * The namespace of a project. Compose tells `my_shop` from `my-shop`, which a namespace's name can't, so the record
+ * says whose it is, and the later of the two gets a suffix. A record of release 0.4.0 goes to whoever deploys next.
+ */
+export async function namespaceFor(client: Client, project: string): Promise<string> {
+  const ownerOf = (namespace: string): Promise<string> =>
+    client.get(recordIn(namespace)).then(
+      (record) => textAt(record, 'data.project'),
+      (error: unknown) => {
+        if (error instanceof ApiError && error.code === 403) return '';
+        throw error;
+      },
+    );
+  const plain = objectName(project),
+    suffixed = `${plain}-${hashOf(project)}`;
+  const [owner, other] = await Promise.all([ownerOf(plain), ownerOf(suffixed)]);
+  return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
+}
 
 export async function readHistory(client: Client, namespace: string): Promise<History> {
   return JSON.parse(textAt(await client.get(recordIn(namespace)), 'data.history') || '{}') as History;

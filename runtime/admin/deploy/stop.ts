@@ -41,12 +41,19 @@ export async function stopWorkload(
   }
 }
 
-/** Runs a Deployment again that was stopped. */
+/** Runs a Deployment again that was stopped or has finished. */
 export async function startWorkload(client: Client, deployment: Deployment): Promise<void> {
+  await deleteFinishedPods(client, deployment);
   const replicas = deployment.metadata.annotations?.[stoppedReplicasAnnotation];
   if (replicas === undefined) return;
   const spec = deployment.spec.replicas === 0 ? { replicas: Number(replicas) } : {};
   await client.patch(deployment, { metadata: { annotations: { [stoppedReplicasAnnotation]: null } }, spec });
+}
+
+/** Their replicas then run again. */
+export async function deleteFinishedPods(client: Client, workload: Manifest | KubeObject): Promise<void> {
+  const { items } = await client.list<Pod>(podKind, { namespace: workload.metadata.namespace });
+  for (const pod of podsOf(workload, items)) if (pod.status?.phase === 'Succeeded') await client.delete(pod);
 }
 
 export const mayRun = ({ status }: Pod): boolean => status?.phase !== 'Succeeded' && status?.phase !== 'Failed';
