@@ -7,7 +7,10 @@ import { globSync, readFileSync } from 'node:fs';
 
 /** By the npm script that generates them: its sources and its output. Paths are relative to the repository. */
 export const generators: Readonly<Record<string, readonly string[]>> = {
-  programs: ['runtime/engines/images/{build.sh,tiny.c,tiny.ts}', 'runtime/engines/shared/{exchange.c,exchange.ts}'],
+  programs: [
+    'runtime/engines/images/{build.sh,tiny.c,tiny.ts,mover.c,mover.ts}',
+    'runtime/engines/shared/{exchange.c,exchange.ts}',
+  ],
   timezones: ['tools/timezones/*.ts', 'cluster/timezones/data.json'],
   kinds: ['tools/kinds/*.ts', 'cluster/api/kinds/*.json'],
 };

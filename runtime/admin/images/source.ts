@@ -92,7 +92,8 @@ const isUtf16 = (head: Buffer): boolean => head.toString('hex', 0, 2) === 'fffe'
 const isPlain = (head: Buffer): boolean =>
   head.length > 0 && compressionOf(head) === 'none' && foreignFormatOf(head) === undefined && !isUtf16(head);
 
-async function unpacked(stream: Chunks): Promise<Chunks> {
+/** Decompresses an archive, whatever its name says. */
+export async function unpacked(stream: Chunks): Promise<Chunks> {
   const rest = stream[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
   while (head.length < 6) {

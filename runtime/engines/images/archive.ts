@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { pack } from 'tar-stream';
 import { hostArchitecture } from '../../host/architecture.ts';
+import { moverProgram } from './mover.ts';
 import { tinyProgram } from './tiny.ts';
 
 export interface BuiltinImage {
@@ -13,13 +14,17 @@ export interface BuiltinImage {
   /** Runs `/tiny` with these arguments. */
   readonly entrypoint: readonly string[];
   readonly command: readonly string[];
+  /** The image's only file, by architecture, if that is not `tiny`. The entrypoint names it. */
+  readonly program?: Readonly<Record<string, string>>;
 }
 
 export const sandboxImage: BuiltinImage = { name: 'shoal.dev/sandbox:1', entrypoint: ['/tiny'],
   command: ['pause'] };
 export const helloImage: BuiltinImage = { name: 'shoal.dev/hello:1', entrypoint: ['/tiny', 'hello'],
   command: ['8080'] };
-export const builtinImages: readonly BuiltinImage[] = [sandboxImage, helloImage];
+export const moverImage: BuiltinImage = { name: 'shoal.dev/mover:1', entrypoint: ['/mover'],
+  command: ['hold', '/data'], program: moverProgram };
+export const builtinImages: readonly BuiltinImage[] = [sandboxImage, helloImage, moverImage];
 
 /** Docker's name of this machine's architecture, as far as `tiny` was compiled for it. */
 export function architecture(): string | null {
@@ -28,8 +33,8 @@ export function architecture(): string | null {
 }
 
 /** The program's bytes for an architecture named as Docker names it. */
-export function tinyBytes(arch: string): Buffer {
-  const text = tinyProgram[arch];
+export function tinyBytes(arch: string, program = tinyProgram): Buffer {
+  const text = program[arch];
   if (text === undefined) throw new Error(`Shoal's own images are not built for ${arch}, only for `
     + `${Object.keys(tinyProgram).join(' and ')}`);
   return Buffer.from(text, 'base64');
@@ -39,7 +44,8 @@ export function tinyBytes(arch: string): Buffer {
 export interface ImageArchive { archive: Buffer; id: string; layer: string }
 
 export async function imageArchive(image: BuiltinImage, arch: string): Promise<ImageArchive> {
-  const layer = await tar([{ name: 'tiny', data: tinyBytes(arch), mode: 0o755 }]);
+  const layer = await tar([{ name: image.entrypoint[0]?.slice(1) ?? 'tiny', data: tinyBytes(arch, image.program),
+    mode: 0o755 }]);
   return layerArchive(image.name, layer, arch, { Entrypoint: image.entrypoint, Cmd: image.command, WorkingDir: '/' });
 }
 

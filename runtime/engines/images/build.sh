@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compiles tiny.c and ../shared/exchange.c for both architectures, each into a .ts file beside it. Needs gcc and
+# Compiles tiny.c, mover.c and ../shared/exchange.c for both architectures, each into a .ts file beside it. Needs gcc and
 # aarch64-linux-gnu-gcc (Debian's gcc-aarch64-linux-gnu). Only needed after a change of these sources: what it makes
 # is kept in the repository.
 set -eu
@@ -30,6 +30,10 @@ program() {
   echo '// What always holds: it is the same bytes on every machine, so the images made of it have one digest.'
   program tiny
 } > tiny.ts
+{
+  echo '// Made by build.sh from mover.c: the static program that packs and unpacks volumes, by architecture.'
+  program mover
+} > mover.ts
 cd ../shared
 {
   echo '// Made by ../images/build.sh from exchange.c: the static program that swaps two files, by architecture.'

@@ -1,0 +1,133 @@
+// The places that a volume's files move between: archives, and folders that the mover program can reach.
+// A place gets new files in two steps, so that it keeps its old ones unless the whole source has been read.
+
+import { createReadStream, createWriteStream } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { addAbortSignal, PassThrough } from 'node:stream';
+import type { Transform, Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createGzip, createZstdCompress } from 'node:zlib';
+import { unpacked } from '../images/source.ts';
+import { connect, outputOf } from './programs.ts';
+import type { Program } from './programs.ts';
+
+export interface Usage {
+  readonly entries: number;
+  readonly usedBytes: number;
+  readonly freeBytes: number;
+}
+
+export interface Place {
+  /** As messages name it. */
+  readonly name: string;
+  /** Null for an archive. */
+  measure(): Promise<Usage | null>;
+  /** Writes a tar archive. */
+  pack(output: Writable, signal: AbortSignal): Promise<void>;
+  unpack(input: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void>;
+  /** Replaces the old files by the unpacked ones. */
+  commit(): Promise<void>;
+  /** Drops what was unpacked, and finishes a commit that was interrupted. */
+  tidy(): Promise<void>;
+}
+
+/** Returns the length of the stream. If it rejects with anything but `UnfinishedCommit`, the target is unchanged. */
+export async function transfer(
+  source: Place,
+  target: Place,
+  signal: AbortSignal,
+  onBytes: (bytes: number) => void,
+): Promise<number> {
+  let bytes = 0;
+  async function* counted(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of input) {
+      onBytes((bytes += chunk.length));
+      yield chunk;
+    }
+  }
+  const failing = (verb: string, place: Place) => (error: Error) => {
+    throw new Error(`can't ${verb} ${place.name}: ${error.message}`);
+  };
+  try {
+    await connect(
+      (output, stop) => source.pack(output, stop).catch(failing('read', source)),
+      (input, stop) => target.unpack(counted(input), stop).catch(failing('write', target)),
+      signal,
+    );
+  } catch (error) {
+    await target.tidy().catch(() => undefined);
+    throw error;
+  }
+  await target.commit().catch((error: Error) => {
+    throw new UnfinishedCommit(`can't put the new files of ${target.name} in place: ${error.message}`);
+  });
+  return bytes;
+}
+
+/** The target may hold some old files and some new ones until `tidy` has run on it. */
+export class UnfinishedCommit extends Error {}
+
+/** `mover` takes the name of a command of mover.c, and supplies the folder. */
+export function moverPlace(name: string, mover: Program): Place {
+  return {
+    name,
+    async measure() {
+      const [entries = 0, usedBytes = 0, freeBytes = 0] = (await outputOf(mover, ['measure'])).output
+        .split(' ')
+        .map(Number);
+      return { entries, usedBytes, freeBytes };
+    },
+    async pack(output, signal) {
+      let bytes = 0;
+      const stdout = new PassThrough().on('error', () => undefined);
+      stdout.on('data', (chunk: Buffer) => (bytes += chunk.length));
+      const [{ errors }] = await Promise.all([
+        outputOf(mover, ['pack'], { stdout, signal }).then((result) => (stdout.end(), result)),
+        pipeline(stdout, output, { end: false, signal }),
+      ]);
+      const written = errors.trim().split('\n').at(-1);
+      if (written !== `${bytes}`) throw new Error(`${bytes} of ${written || 'its'} bytes arrived`);
+    },
+    async unpack(stdin, signal) {
+      await outputOf(mover, ['unpack'], { stdin, signal });
+    },
+    async commit() {
+      await outputOf(mover, ['commit']);
+    },
+    async tidy() {
+      await outputOf(mover, ['tidy']);
+    },
+  };
+}
+
+const compressors: readonly (readonly [RegExp, () => Transform])[] = [
+  [/\.(tar\.gz|tgz)$/, createGzip],
+  [/\.(tar\.zst|tzst)$/, createZstdCompress],
+];
+
+export const isArchiveName = (path: string): boolean => path === '-' || /\.(tar|tar\.gz|tgz|tar\.zst|tzst)$/.test(path);
+
+/** `-` is the standard input or output. */
+export function archivePlace(path: string): Place {
+  const isStandard = path === '-',
+    partial = `${path}.shoal-partial`;
+  return {
+    name: isStandard ? 'the piped archive' : `the archive ${path}`,
+    measure: async () => null,
+    async pack(output, signal) {
+      const input = isStandard ? process.stdin : createReadStream(path, { highWaterMark: 2 ** 18 });
+      await pipeline(await unpacked(addAbortSignal(signal, input)), output, { end: false, signal });
+    },
+    async unpack(input, signal) {
+      if (isStandard) return pipeline(input, process.stdout, { end: false, signal });
+      await rm(partial, { force: true });
+      const compress = compressors.find(([ending]) => ending.test(path))?.[1]() ?? new PassThrough();
+      // A volume's files may be secret.
+      await pipeline(input, compress, createWriteStream(partial, { flags: 'wx', mode: 0o600, flush: true }), {
+        signal,
+      });
+    },
+    commit: async () => (isStandard ? undefined : rename(partial, path)),
+    tidy: async () => (isStandard ? undefined : rm(partial, { force: true })),
+  };
+}
