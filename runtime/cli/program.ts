@@ -13,6 +13,7 @@ import {
 } from './arguments.ts';
 import { addAccessCommands } from './access-flags.ts';
 import { addCompletion } from './completion.ts';
+import { addCompose } from './compose.ts';
 import type { DashboardFlags } from './dashboard.ts';
 import { addDeploy } from './deploy.ts';
 import type { DevFlags } from './dev.ts';
@@ -205,6 +206,7 @@ program.command('dev').description('run a development cluster of several peers o
 addUpgrade(program, clientFlags);
 
 clientFlags(addDeploy(program));
+addCompose(program, clientFlags);
 
 addImageCommands(program, clientFlags);
 

@@ -1,0 +1,82 @@
+// A claim as a place: a pod runs the mover with the claim mounted.
+
+import { setInterval } from 'node:timers/promises';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { moverImage } from '../../engines/images/archive.ts';
+import { podKind } from '../deploy/installed.ts';
+import { managedByLabel, manager } from '../deploy/translate/context.ts';
+import { oneOffLabel, removePod, untilStarted } from './one-off-pod.ts';
+import { moverPlace } from './places.ts';
+import type { Place } from './places.ts';
+import { outputOf } from './programs.ts';
+import { podProgram } from './project.ts';
+import type { LiveProject } from './project.ts';
+
+export interface ClaimAccess {
+  readonly claim: string;
+  /** As messages name it. */
+  readonly title: string;
+  /** The pod spec of a service that mounts it. A new volume is created where that service can run. */
+  readonly user: unknown;
+  /** The project's claims that exist. */
+  readonly existing: ReadonlySet<string>;
+  readonly signal: AbortSignal;
+  waiting(reason: string): void;
+}
+
+/** The server closes a stream that has been silent for hours. */
+const heartbeatMs = 60_000;
+
+/** The caller holds the project's lock, so an earlier pod of this name belongs to a command that has died. */
+export async function withClaimPlace<T>(
+  project: LiveProject,
+  access: ClaimAccess,
+  work: (place: Place) => Promise<T>,
+): Promise<T> {
+  const { client, namespace } = project;
+  const labels = { [managedByLabel]: manager, [oneOffLabel]: 'data' };
+  const manifest = { ...podKind, metadata: { name: 'shoal-data', namespace, labels }, spec: specOf(access) };
+  const finished = new AbortController();
+  await removePod(client, manifest);
+  await client.create(manifest);
+  try {
+    const program = podProgram(project, await untilStarted(client, manifest, access.signal, access.waiting));
+    const mover: typeof program = (args, streams) => program(['/mover', ...args, '/data'], streams);
+    // If this command is killed, the pod notices by this stream, tidies up and ends.
+    const stdin = setInterval(heartbeatMs, Buffer.of(0), { signal: finished.signal });
+    outputOf(mover, ['keep'], { stdin, signal: finished.signal }).catch(() => undefined);
+    const place = moverPlace(access.title, mover);
+    await place.tidy();
+    return await work(place);
+  } finally {
+    finished.abort();
+    await client.delete(manifest).catch(() => undefined);
+  }
+}
+
+function specOf({ claim, user, existing }: ClaimAccess): object {
+  // Claims that a pod names together stay on one node, even if it mounts only one.
+  const neighbours = listAt(user, 'volumes')
+    .map((volume) => textAt(volume, 'persistentVolumeClaim.claimName'))
+    .filter((name) => name !== claim && existing.has(name));
+  return {
+    restartPolicy: 'Never',
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    nodeSelector: at(user, 'nodeSelector'),
+    tolerations: at(user, 'tolerations'),
+    affinity: { nodeAffinity: at(user, 'affinity.nodeAffinity') },
+    containers: [
+      {
+        name: 'mover',
+        image: moverImage.name,
+        securityContext: { runAsUser: 0 },
+        volumeMounts: [{ name: 'claim-0', mountPath: '/data' }],
+      },
+    ],
+    volumes: [claim, ...neighbours].map((claimName, index) => ({
+      name: `claim-${index}`,
+      persistentVolumeClaim: { claimName },
+    })),
+  };
+}

@@ -1,0 +1,169 @@
+// Stops and starts services in the order of `depends_on`.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import { endOf } from '../../../cluster/objects/job.ts';
+import type { Job } from '../../../cluster/objects/job.ts';
+import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import { nullIfMissing } from '../../../sdk/client.ts';
+import { readHistory } from '../deploy/history.ts';
+import { podKind, replicaSetKind, serviceOf, write } from '../deploy/installed.ts';
+import { mayRun, podsOf, stopWorkload } from '../deploy/stop.ts';
+import type { Unit } from '../deploy/translate/workload.ts';
+import { jobVerdict, rolloutVerdict } from '../deploy/verdict.ts';
+import type { Verdict } from '../deploy/verdict.ts';
+import { servicesOf } from './project.ts';
+import type { LiveProject, LiveService } from './project.ts';
+
+const pollMs = 500;
+/** As long as `shoal deploy` waits for a service by default. */
+const startMsMax = 10 * 60_000;
+
+type Dependencies = (label: string) => Unit['after'];
+
+/** As they were deployed, whatever the file says now. */
+async function dependenciesOf({ client, namespace }: LiveProject): Promise<Dependencies> {
+  const { current = [] } = await readHistory(client, namespace);
+  return (label) => current.find(({ workload }) => serviceOf(workload as KubeObject) === label)?.after ?? [];
+}
+
+/** Runs `work` for each service once it is done for those that `first` names. Lets all of them end before it fails. */
+async function inOrder(
+  services: readonly LiveService[],
+  first: (service: LiveService, other: LiveService) => boolean,
+  work: (service: LiveService) => Promise<void>,
+): Promise<void> {
+  const begun = new Map<LiveService, Promise<void>>();
+  function begin(service: LiveService): Promise<void> {
+    const running =
+      begun.get(service) ??
+      Promise.all(services.filter((other) => first(service, other)).map(begin)).then(() => work(service));
+    begun.set(service, running);
+    return running;
+  }
+  for (const result of await Promise.allSettled(services.map(begin)))
+    if (result.status === 'rejected') throw result.reason;
+}
+
+export interface StopOptions {
+  /** Shortens the time before a container is killed. */
+  readonly graceSeconds?: number | undefined;
+  done(text: string): void;
+}
+
+export async function stopServices(
+  project: LiveProject,
+  services: readonly LiveService[],
+  { graceSeconds, done }: StopOptions,
+): Promise<void> {
+  const { client } = project,
+    after = await dependenciesOf(project);
+  for (const { name, pods } of services) {
+    const own = pods[0]?.spec.terminationGracePeriodSeconds ?? Infinity;
+    if ((graceSeconds ?? 0) > own)
+      throw new Error(`${name} gets ${own} s to stop, which --timeout can only shorten; raise its stop_grace_period`);
+  }
+  /** A Job stays, so that it can be started again. */
+  async function halt(workload: KubeObject): Promise<void> {
+    if (workload.kind === 'Deployment') return stopWorkload(client, workload);
+    if (endOf(workload as Job) === null) await client.patch(workload, { spec: { suspend: true } });
+    for (const startMs = performance.now(); (await podsNow(project, workload)).some(mayRun); await sleep(pollMs))
+      if (performance.now() - startMs > startMsMax)
+        throw new Error(`${workload.metadata.name} has not stopped; see \`shoal status\`, and try again`);
+  }
+  async function hurry(workload: KubeObject, halting: Promise<void>): Promise<void> {
+    const isOver = halting.then(Boolean, Boolean).then(() => true);
+    // With 0, the pod would be forgotten before its container has stopped.
+    const query = `gracePeriodSeconds=${Math.max(1, graceSeconds ?? 0)}`;
+    while (!(await Promise.race([isOver, sleep(pollMs / 2, false)])))
+      for (const { metadata } of await podsNow(project, workload))
+        if (metadata.deletionTimestamp !== undefined)
+          await client
+            .request('DELETE', `/api/v1/namespaces/${project.namespace}/pods/${metadata.name}?${query}`)
+            .catch(nullIfMissing);
+  }
+  await inOrder(
+    services,
+    (service, other) => after(other.label).some(({ name }) => name === service.label),
+    async ({ name, workloads }) => {
+      await Promise.all(
+        workloads.flatMap((workload) => {
+          const halting = halt(workload);
+          return graceSeconds === undefined ? [halting] : [halting, hurry(workload, halting)];
+        }),
+      );
+      if (workloads.length > 0) done(`${name}: stopped`);
+    },
+  );
+}
+
+async function podsNow({ client, namespace }: LiveProject, workload: KubeObject): Promise<Pod[]> {
+  return podsOf(workload, (await client.list<Pod>(podKind, { namespace })).items);
+}
+
+/** These services, and all that they depend on. */
+export async function withDependencies(project: LiveProject, services: readonly LiveService[]): Promise<LiveService[]> {
+  const after = await dependenciesOf(project),
+    labels = new Set(services.map(({ label }) => label));
+  for (const label of labels) for (const { name } of after(label)) labels.add(name);
+  return (await servicesOf(project)).filter(({ label }) => labels.has(label));
+}
+
+/** Resolves once each is ready. A one-off runs again, and is waited for only if another service needs it complete. */
+export async function startServices(
+  project: LiveProject,
+  services: readonly LiveService[],
+  done: (text: string) => void,
+): Promise<void> {
+  const after = await dependenciesOf(project);
+  const needs = (service: LiveService, other: LiveService): boolean =>
+    after(service.label).some(({ name, needsHealth }) => name === other.label && needsHealth);
+  await inOrder(services, needs, async (service) => {
+    const isNeeded = services.some((other) => needs(other, service));
+    for (const workload of service.workloads) await start(project, workload);
+    const verdicts = await Promise.all(service.workloads.map((each) => untilUp(project, each, isNeeded)));
+    const failure = verdicts.find(({ state }) => state !== 'done');
+    if (failure !== undefined)
+      throw new Error(`${service.name} did not start: ${failure.text}; see \`shoal compose logs ${service.name}\``);
+    done(`${service.name}: ${verdicts[0]?.text}`);
+  });
+}
+
+async function start(project: LiveProject, workload: KubeObject): Promise<void> {
+  const { client } = project,
+    live = await client.get(workload);
+  if (live === null) return;
+  if (workload.kind === 'Deployment') {
+    const replicas = live.metadata.annotations?.[stoppedReplicasAnnotation];
+    if (replicas === undefined) return;
+    await client.patch(live, {
+      metadata: { annotations: { [stoppedReplicasAnnotation]: null } },
+      spec: { replicas: Number(replicas) },
+    });
+  } else if (endOf(live as Job) !== null) {
+    const { name, namespace, labels, annotations } = live.metadata,
+      { selector: _generated, template, ...spec } = (live as Job).spec;
+    const own = Object.entries(template.metadata?.labels ?? {}).filter(
+      ([key]) => !/(job-name|controller-uid)$/.test(key),
+    );
+    const fresh = { ...template, metadata: { ...template.metadata, labels: Object.fromEntries(own) } };
+    const metadata = { name, namespace, labels, annotations };
+    await write(client, { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: { ...spec, template: fresh } });
+  } else if (at(live, 'spec.suspend') === true) await client.patch(live, { spec: { suspend: false } });
+}
+
+async function untilUp(project: LiveProject, workload: KubeObject, mustComplete: boolean): Promise<Verdict> {
+  const { client, namespace } = project;
+  for (const startMs = performance.now(); ; await sleep(pollMs)) {
+    const live = await client.get(workload);
+    if (live === null) return { state: 'failed', text: `its ${workload.kind} was deleted meanwhile` };
+    const { items: sets } = await client.list<ReplicaSet>(replicaSetKind, { namespace });
+    const pods = await podsNow(project, workload),
+      isJob = workload.kind === 'Job';
+    const verdict = isJob ? jobVerdict(live as Job, pods) : rolloutVerdict(live as Deployment, sets, pods);
+    if (isJob && !mustComplete && verdict.text === 'running') return { ...verdict, state: 'done' };
+    if (verdict.state === 'done' || verdict.state === 'failed' || performance.now() - startMs > startMsMax)
+      return verdict;
+  }
+}

@@ -1,0 +1,53 @@
+// Pods that exist for one command: those of `shoal compose run`, and those that move data.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Client, ObjectInput } from '../../../sdk/client.ts';
+import { podKind } from '../deploy/installed.ts';
+import { mayRun } from '../deploy/stop.ts';
+import { isRunning } from './project.ts';
+
+/** `run` or `data`. Such a pod has no service label, so no Service sends it requests. */
+export const oneOffLabel = 'shoal.dev/one-off';
+
+const pollMs = 300;
+/** As long as `shoal deploy` waits for a service by default. */
+const startMsMax = 10 * 60_000;
+/** A pull is retried after 10 s and 30 s. */
+const stuckMsMax = 40_000;
+
+export async function listOneOffs(client: Client, namespace: string): Promise<Pod[]> {
+  return (await client.list<Pod>(podKind, { namespace, labelSelector: oneOffLabel })).items;
+}
+
+/** Resolves once the pod's container runs or has ended. `waiting` is told what holds it up. */
+export async function untilStarted(
+  client: Client,
+  created: ObjectInput,
+  signal: AbortSignal,
+  waiting: (reason: string) => void,
+): Promise<Pod> {
+  const startMs = performance.now();
+  for (let fineMs = startMs; ; await sleep(pollMs)) {
+    signal.throwIfAborted();
+    const pod = await client.get<Pod>(created);
+    if (pod === null) throw new Error(`the pod ${created.metadata.name} was deleted`);
+    if (isRunning(pod) || !mayRun(pod)) return pod;
+    const { conditions = [], initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+    const state = [...initContainerStatuses, ...containerStatuses].find((each) => each.state?.waiting)?.state?.waiting;
+    const unplaced = conditions.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
+    const reason = unplaced?.message ?? state?.message ?? '';
+    if (reason !== '') waiting(reason);
+    if (!/Err|BackOff|Invalid/.test(state?.reason ?? '')) fineMs = performance.now();
+    if (performance.now() - fineMs > stuckMsMax || performance.now() - startMs > startMsMax)
+      throw new Error(`the pod ${pod.metadata.name} did not start: ${reason || 'see `shoal status`'}`);
+  }
+}
+
+/** Waits until the pod is gone, since until then it may write to its volumes. */
+export async function removePod(client: Client, pod: ObjectInput): Promise<void> {
+  await client.delete(pod);
+  for (const startMs = performance.now(); (await client.get(pod)) !== null; await sleep(pollMs))
+    if (performance.now() - startMs > startMsMax)
+      throw new Error(`the pod ${pod.metadata.name} has not stopped; see \`shoal status\`, and try again`);
+}

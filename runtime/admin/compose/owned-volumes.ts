@@ -1,0 +1,26 @@
+// Decides which claims `down --volumes` deletes: those whose volumes Compose would.
+
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { isOurs } from '../deploy/installed.ts';
+import { objectName } from '../deploy/translate/context.ts';
+import type { Project } from '../deploy/translate/project.ts';
+
+const sourceAnnotation = 'shoal.dev/compose-source';
+
+/**
+ * The volumes that the file declares, unless they are external, and the anonymous ones of the `removed` services.
+ * Without a file, all of the project's volumes. A folder is never one of them.
+ */
+export function isOwnedVolume(claim: KubeObject, file: Project | null, removed: ReadonlySet<string>): boolean {
+  if (!isOurs(claim)) return false;
+  const { name, annotations } = claim.metadata,
+    [kind, source = ''] = annotations?.[sourceAnnotation]?.split(':') ?? [];
+  if (kind === 'anonymous') return file === null || removed.has(objectName(source));
+  // Release 0.4.0 recorded no source.
+  if (kind === undefined ? name.startsWith('folder-') : kind !== 'volume') return false;
+  if (file === null) return true;
+  const declared = Object.entries(file.volumes ?? {}).filter(([key, volume]) =>
+    kind === undefined ? objectName(key) === name || volume.name === name : volume.name === source,
+  );
+  return declared.length > 0 && declared.every(([, { external }]) => external !== true);
+}

@@ -1,0 +1,119 @@
+// Finds a project in the cluster, and its services by the names that the compose file gives them.
+
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { createClient } from '../../../sdk/client.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { endpointOf } from '../../client/kubeconfig.ts';
+import type { Endpoint } from '../../client/kubeconfig.ts';
+import { remoteCommand } from '../../client/remote-command.ts';
+import type { ContainerName } from '../../client/remote-command.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { createHttpTransport } from '../../client/transport.ts';
+import { openCompose } from '../deploy/compose.ts';
+import type { ComposeFlags } from '../deploy/compose.ts';
+import { namespaceFor } from '../deploy/history.ts';
+import { isOurs, kinds, podKind, serviceOf } from '../deploy/installed.ts';
+import { podsOf } from '../deploy/stop.ts';
+import { manager, objectName } from '../deploy/translate/context.ts';
+import type { Project } from '../deploy/translate/project.ts';
+import type { Program } from './programs.ts';
+
+export type ProjectFlags = ClientFlags & ComposeFlags;
+
+export interface LiveProject {
+  readonly client: Client;
+  readonly endpoint: Endpoint;
+  readonly name: string;
+  readonly namespace: string;
+  /** Null if only the project's name was given. */
+  readonly file: Project | null;
+  /** The names in the file, also those of profiles that are not active. */
+  allServices(): Promise<string[]>;
+}
+
+export interface LiveService {
+  /** As the file spells it. */
+  readonly name: string;
+  /** The value of its objects' service label. */
+  readonly label: string;
+  readonly workloads: readonly KubeObject[];
+  /** The oldest first. */
+  readonly pods: readonly Pod[];
+}
+
+/** As in Compose, `-p` without `-f` names a project whatever files there are, unless `needsFile`. */
+export async function openProject(flags: ProjectFlags, needsFile = false): Promise<LiveProject> {
+  const endpoint = endpointOf(flags),
+    client = createClient(createHttpTransport(endpoint), manager);
+  const isNamed = !needsFile && flags.projectName !== undefined && flags.file === undefined;
+  const compose = isNamed ? null : await openCompose(flags),
+    file = (await compose?.read()) ?? null;
+  const name = file?.name ?? flags.projectName ?? '';
+  const allServices = async (): Promise<string[]> => (await compose?.allServices()) ?? [];
+  return { client, endpoint, name, file, allServices, namespace: await namespaceFor(client, name) };
+}
+
+/** The services that `names` lists, or all that are deployed. One that is only in the file has no workloads. */
+export async function servicesOf(project: LiveProject, names: readonly string[] = []): Promise<LiveService[]> {
+  const { client, namespace, file } = project;
+  const [deployments, jobs] = await Promise.all(
+    [kinds.deployment, kinds.job].map((kind) => client.list(kind, { namespace })),
+  );
+  const { items: pods } = await client.list<Pod>(podKind, { namespace });
+  const all = [...(deployments?.items ?? []), ...(jobs?.items ?? [])].filter((each) => isOurs(each) && !isSeed(each));
+  const deployed = new Set(all.flatMap((each) => serviceOf(each) ?? [])),
+    inFile = Object.keys(file?.services ?? {});
+  for (const name of names) {
+    if (deployed.has(objectName(name)) || inFile.includes(name)) continue;
+    const known = deployed.size === 0 ? 'is not deployed' : `has ${[...deployed].sort().join(', ')}`;
+    throw new Error(`no such service: ${name}; the project ${project.name} ${known}`);
+  }
+  return [...(names.length > 0 ? new Set(names.map(objectName)) : deployed)].sort().map((label) => {
+    const workloads = all.filter((each) => serviceOf(each) === label);
+    return {
+      name: [...inFile, ...names].find((name) => objectName(name) === label) ?? label,
+      label,
+      workloads,
+      pods: workloads.flatMap((workload) => podsOf(workload, pods).sort(byAge)),
+    };
+  });
+}
+
+const isSeed = (workload: KubeObject): boolean =>
+  workload.kind === 'Job' && workload.metadata.name === `${serviceOf(workload)}-seed`;
+
+const byAge = ({ metadata: a }: Pod, { metadata: b }: Pod): number =>
+  `${a.creationTimestamp} ${a.name}` < `${b.creationTimestamp} ${b.name}` ? -1 : 1;
+
+export const claimsOf = (workload: object): string[] =>
+  listAt(workload, 'spec.template.spec.volumes').flatMap(
+    (each) => textAt(each, 'persistentVolumeClaim.claimName') || [],
+  );
+
+export const isRunning = ({ metadata, status }: Pod): boolean =>
+  metadata.deletionTimestamp === undefined && status?.containerStatuses?.[0]?.state?.running !== undefined;
+
+/** The service's running pods, or the one at `index`, counted from 1. Never empty. */
+export async function runningPods(project: LiveProject, name: string, index?: number): Promise<[Pod, ...Pod[]]> {
+  const running = (await servicesOf(project, [name])).flatMap(({ pods }) => pods.filter(isRunning));
+  const [first, ...rest] = index === undefined ? running : running.slice(index - 1, index);
+  if (first !== undefined) return [first, ...rest];
+  throw new Error(
+    running.length === 0
+      ? `service "${name}" is not running; see \`shoal compose ps --all\``
+      : `service "${name}" has no replica ${index}, only ${running.length}`,
+  );
+}
+
+export const containerOf = ({ metadata, spec }: Pod): ContainerName => ({
+  namespace: metadata.namespace ?? '',
+  pod: metadata.name,
+  container: spec.containers[0]?.name ?? '',
+});
+
+/** Its arguments are the whole command. */
+export const podProgram =
+  ({ endpoint }: LiveProject, pod: Pod): Program =>
+  (args, streams) =>
+    remoteCommand(endpoint, containerOf(pod), args, streams);

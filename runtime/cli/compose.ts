@@ -1,0 +1,153 @@
+// The commands and flags of `shoal compose`. They are spelled as in Docker Compose.
+
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import { secondsOf } from '../admin/deploy/translate/project.ts';
+import { between, number, WrongCall } from './arguments.ts';
+import type { CpFlags } from './compose/cp.ts';
+import type { DataFlags } from './compose/data.ts';
+import type { ExecFlags } from './compose/exec.ts';
+import type { DownFlags } from './compose/lifecycle.ts';
+import type { LogsFlags } from './compose/logs.ts';
+import type { PsFlags } from './compose/ps.ts';
+import type { RunFlags } from './compose/run.ts';
+import { addDeploy } from './deploy.ts';
+
+const repeated = (text: string, before: readonly string[] = []): string[] => [...before, text];
+const index = (): Option =>
+  new Option('--index <n>', 'which replica, counted from 1').argParser((text) => between(text, 1, 2 ** 16));
+
+/** In milliseconds since the epoch. */
+function moment(text: string): number {
+  if (/^([\d.]+(h|m|s|ms))+$/.test(text)) return Date.now() - secondsOf(text, 0) * 1000;
+  const ms = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : NaN;
+  if (Number.isNaN(new Date(ms).getTime()))
+    throw new WrongCall('Expected a time such as 2026-01-02T13:23:37Z, or an age such as 42m.');
+  return ms;
+}
+
+export function addCompose(program: Command, clientFlags: (command: Command) => Command): void {
+  const compose = clientFlags(program.command('compose'))
+    .description("manage a compose project with Docker Compose's commands")
+    .option('-f, --file <file>', 'a compose file; repeatable (default: the ones that Docker Compose finds)', repeated)
+    .option('-p, --project-name <name>', "the project (default: as in Compose, the folder's name)")
+    .option('--profile <name>', 'include the services of this profile; repeatable', repeated)
+    .option('--env-file <file>', 'read variables from this file instead of .env; repeatable', repeated)
+    .hook('preAction', (parent, command) => {
+      for (const [name, value] of Object.entries(parent.opts()))
+        if (command.getOptionValue(name) === undefined) command.setOptionValue(name, value);
+    });
+  const command = (name: string, description: string, parent = compose): Command =>
+    clientFlags(parent.command(name)).description(description);
+  const ofServices = (name: string, description: string): Command =>
+    command(name, description).argument('[services...]', 'default: all');
+
+  addUp(clientFlags(addDeploy(compose)));
+
+  ofServices('ps', 'list the containers of services')
+    .option('-a, --all', 'also show those that have stopped, and those of `run`')
+    .option('-q, --quiet', "print only the pods' names")
+    .option('--services', "print only the services' names")
+    .option('--status <state>', 'only created, running, restarting, removing or exited ones; repeatable', repeated)
+    .addOption(new Option('--format <format>', 'the output format').choices(['table', 'json']).default('table'))
+    .action(async (names: string[], flags: PsFlags) => (await import('./compose/ps.ts')).ps(names, flags));
+
+  ofServices('logs', 'print the output of services')
+    .option('-f, --follow', 'go on printing, also after restarts and updates')
+    .option('-n, --tail <lines>', 'only the last lines of each container (default: all)', (text) =>
+      text === 'all' ? -1 : number(text),
+    )
+    .option('--since <time>', 'only lines after this time or age, such as 42m', moment)
+    .option('--until <time>', 'only lines before this time or age', moment)
+    .option('-t, --timestamps', 'show the time of each line')
+    .option('--no-log-prefix', "leave out the services' names")
+    .option('--no-color', 'use no colours')
+    .addOption(index())
+    .action(async (names: string[], flags: LogsFlags) => (await import('./compose/logs.ts')).logs(names, flags));
+
+  withCommandFlags(command('exec', "run a command in a service's container"))
+    .argument('<command...>')
+    .addOption(index())
+    .action(async (service: string, words: string[], flags: ExecFlags) =>
+      (await import('./compose/exec.ts')).exec(service, words, flags),
+    );
+
+  withCommandFlags(command('run', 'run a command in a new container of a deployed service'))
+    .argument('[command...]', "default: the service's own")
+    .addOption(new Option('--rm', 'remove the container when it has ended').conflicts('detach'))
+    .option('--no-deps', "don't start the services that it depends on")
+    .option('--entrypoint <program>', "replace the image's entrypoint")
+    .action(async (service: string, words: string[], flags: RunFlags) =>
+      (await import('./compose/run.ts')).run(service, words, flags),
+    );
+
+  command('cp', "copy files between this computer and a service's container, whose image needs tar")
+    .argument('<source>', 'a path, SERVICE:PATH, or - for a tar stream')
+    .argument('<target>', 'the same')
+    .option('-a, --archive', "keep the files' owners")
+    .option('-L, --follow-link', 'copy what symbolic links point to')
+    .addOption(index())
+    .action(async (source: string, target: string, flags: CpFlags) =>
+      (await import('./compose/cp.ts')).cp(source, target, flags),
+    );
+
+  const lifecycle = {
+    stop: ofServices('stop', 'stop services until `start` or `up`'),
+    start: ofServices('start', 'start services that have stopped, and wait until they are ready'),
+    restart: ofServices('restart', 'stop and start services'),
+    down: ofServices('down', 'stop and remove services; their volumes stay')
+      .option('-v, --volumes', "also delete the file's volumes, but no folder's and no external one")
+      .option('--remove-orphans', 'also remove the services that have left the file'),
+  };
+  for (const [name, each] of Object.entries(lifecycle)) {
+    if (name !== 'start')
+      each.option('-t, --timeout <seconds>', 'kill containers sooner than stop_grace_period', number);
+    each.action(async (names: string[], flags: DownFlags) =>
+      (await import('./compose/lifecycle.ts'))[name as keyof typeof lifecycle](names, flags),
+    );
+  }
+
+  const data = compose.command('data').description('move the files of volumes into and out of the cluster');
+  const verbs = [
+    ['import', 'fill volumes from Docker, a folder or an archive', '[source]', 'importData'],
+    ['export', 'write volumes to Docker, a folder or an archive', '[target]', 'exportData'],
+  ] as const;
+  for (const [name, description, argument, run] of verbs)
+    command(name, description, data)
+      .argument('[volume]', 'its name in the file, a folder such as ./data, or SERVICE:PATH (default: all)')
+      .argument(argument, 'a folder, a tar archive, -, or docker:VOLUME (default: where Compose keeps the volume)')
+      .option('--live', "copy the source while it is in use, which can damage a database's copy")
+      .option('-y, --yes', 'replace files and stop services without asking')
+      .action(async (volume: string | undefined, other: string | undefined, flags: DataFlags) =>
+        (await import('./compose/data.ts'))[run](volume, other, flags),
+      );
+}
+
+/** `shoal deploy`, with the flags that Compose spells differently. */
+function addUp(up: Command): void {
+  up.name('up').description('the same as `shoal deploy`: build, push and run services');
+  const pull = up.options.find(({ long }) => long === '--pull');
+  if (pull !== undefined)
+    Object.assign(pull, { flags: '--pull [policy]', optional: true }).argParser((text: string) => {
+      if (text !== 'always' && text !== 'missing') throw new WrongCall('Expected always or missing.');
+      return text === 'always';
+    });
+  up.addOption(new Option('--remove-orphans', 'the same as --prune').implies({ prune: true }));
+  // What these ask for happens in any case.
+  for (const flags of ['-d, --detach', '--wait', '--build', '--quiet-pull'])
+    if (!up.options.some((option) => option.flags === flags)) up.addOption(new Option(flags).hideHelp());
+}
+
+/** What follows the service's name belongs to the command. */
+const withCommandFlags = (command: Command): Command =>
+  command
+    .passThroughOptions()
+    .argument('<service>')
+    .option('-d, --detach', 'run it in the background')
+    .option('-e, --env <name=value>', 'set a variable; repeatable', repeated)
+    .option('-u, --user <user>', 'run it as this user')
+    .option('-w, --workdir <path>', 'run it in this folder')
+    .option('-T, --no-TTY', 'give it no terminal')
+    .addOption(new Option('--no-tty').hideHelp())
+    .addOption(new Option('-t, --with-tty').hideHelp())
+    .addOption(new Option('-i, --interactive').hideHelp());

@@ -1,0 +1,246 @@
+// `shoal compose data import` and `export`: decides what moves where, asks, and stops the services meanwhile.
+
+import { existsSync, readdirSync } from 'node:fs';
+import { numberAt } from '../../../cluster/objects/fields.ts';
+import { claimNamesOf } from '../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { withClaimPlace } from '../../admin/compose/claim-place.ts';
+import { startServices, stopServices } from '../../admin/compose/lifecycle.ts';
+import { dockerContainers } from '../../admin/compose/local-places.ts';
+import { oneOffLabel } from '../../admin/compose/one-off-pod.ts';
+import { create, exists, homeOf, outsideOf, placeOf, refuseWriters, titleOf } from '../../admin/compose/outside.ts';
+import type { Outside } from '../../admin/compose/outside.ts';
+import { transfer, UnfinishedCommit } from '../../admin/compose/places.ts';
+import type { Place } from '../../admin/compose/places.ts';
+import { claimsOf, openProject, servicesOf } from '../../admin/compose/project.ts';
+import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
+import { projectVolumes } from '../../admin/compose/volumes.ts';
+import type { ProjectVolume } from '../../admin/compose/volumes.ts';
+import { kinds, podKind } from '../../admin/deploy/installed.ts';
+import { mayRun } from '../../admin/deploy/stop.ts';
+import { WrongCall } from '../arguments.ts';
+import { confirmed } from '../ask.ts';
+import { createProgress } from '../progress.ts';
+import { interruption, locked } from './terminal.ts';
+
+export interface DataFlags extends ProjectFlags {
+  readonly yes?: boolean;
+  readonly live?: boolean;
+}
+
+interface Move {
+  readonly volume: ProjectVolume;
+  readonly outside: Outside;
+}
+
+/** The standard output may carry an archive. */
+const progress = createProgress(process.stderr);
+
+export async function importData(
+  name: string | undefined,
+  source: string | undefined,
+  flags: DataFlags,
+): Promise<void> {
+  const project = await openProject(flags, true),
+    containers = await dockerContainers();
+  const moves: (Move & { place: Place })[] = [];
+  for (const volume of await projectVolumes(project, flags, name, true)) {
+    const outside = source === undefined ? homeOf(project, volume, containers) : outsideOf(source, 'read');
+    if (outside === null || !(await exists(outside))) {
+      const text = `${volume.names[0]}: ${outside === null ? 'Docker has no container with it' : `there is no ${titleOf(outside)}`}`;
+      if (name !== undefined) throw new Error(text);
+      progress.note(`${text}, so it is left out`);
+      continue;
+    }
+    if (flags.live !== true) refuseWriters(outside, containers, 'or pass --live to copy files that may be changing');
+    moves.push({ volume, outside, place: await placeOf(outside, 'read') });
+  }
+  if (moves.length === 0) throw new Error('there is nothing to import');
+  await moving(project, 'import', moves, async ({ volume, place }, { held, signal, pause, inClaim }) => {
+    const claim = { ...kinds.claim, metadata: { name: volume.claim, namespace: held.namespace } };
+    const isNew = (await held.client.get(claim)) === null,
+      usage = await place.measure();
+    if (volume.manifest !== undefined) await held.client.apply(volume.manifest);
+    try {
+      await inClaim(volume, async (target) => {
+        const { entries = 0, usedBytes = 0, freeBytes = 0 } = (await target.measure()) ?? {};
+        if (usage !== null && usage.usedBytes > freeBytes)
+          throw new Error(
+            `${place.name} takes ${sizeText(usage.usedBytes)}, and ${target.name} has ${sizeText(freeBytes)} free` +
+              `${entries > 0 ? ' beside its present files' : ''}; raise its x-shoal.size`,
+          );
+        if (entries > 0) {
+          const fromNothing = usage?.entries === 0 ? `, and ${place.name} is empty` : '';
+          await agree(flags, `${target.name} holds ${sizeText(usedBytes)}${fromNothing}. Its files will be replaced.`);
+        }
+        await pause();
+        await copy(place, target, usage?.usedBytes, signal);
+      });
+    } catch (error) {
+      // An empty claim would pass for the imported one at the next deployment.
+      if (isNew && !(error instanceof UnfinishedCommit)) await held.client.delete(claim).catch(() => undefined);
+      throw error;
+    }
+  });
+}
+
+export async function exportData(
+  name: string | undefined,
+  target: string | undefined,
+  flags: DataFlags,
+): Promise<void> {
+  const project = await openProject(flags, true),
+    containers = await dockerContainers();
+  const existing = await claimNames(project),
+    moves: Move[] = [];
+  for (const volume of await projectVolumes(project, flags, name, false)) {
+    if (!existing.has(volume.claim)) {
+      if (name !== undefined) throw new Error(`the volume ${name} does not exist in the cluster`);
+      continue;
+    }
+    const home = homeOf(project, volume, containers),
+      outside = target === undefined ? home : outsideOf(target, 'write');
+    if (outside === null)
+      throw new Error(
+        `Docker has no container for ${volume.names[0]}; run \`docker compose create\`, or name a target`,
+      );
+    const isHome = home?.type === 'folder' && outside.type === 'folder' && home.path === outside.path;
+    if (
+      outside.type === 'folder' &&
+      !isHome &&
+      existsSync(outside.path) &&
+      readdirSync(outside.path).some((each) => each !== '.shoal-import')
+    )
+      throw new Error(`the ${titleOf(outside)} is not empty; name a new folder or an archive`);
+    refuseWriters(outside, containers, 'and try again');
+    moves.push({ volume, outside });
+  }
+  if (moves.length === 0) throw new Error(`the project ${project.name} has no volumes in the cluster`);
+  await moving(project, 'export', moves, async ({ volume, outside }, { signal, pause, inClaim, users }) => {
+    const isThere = outside.type !== 'archive' || outside.path !== '-' ? await exists(outside) : false;
+    if (isThere && ((await (await placeOf(outside, 'read')).measure())?.entries ?? 1) > 0)
+      await agree(flags, `the ${titleOf(outside)} holds other data, which will be replaced.`);
+    if (flags.live !== true) {
+      const names = users().map((each) => each.name);
+      if (names.length > 0)
+        await agree(flags, `${names.join(', ')} will be down while the files are copied (--live avoids that).`);
+      await pause();
+    }
+    await inClaim(volume, async (source) => {
+      if (!isThere) await create(project, volume, outside);
+      await copy(source, await placeOf(outside, 'write'), (await source.measure())?.usedBytes, signal);
+    });
+  });
+}
+
+interface Session {
+  readonly held: LiveProject;
+  readonly signal: AbortSignal;
+  /** The services that `pause` would stop. */
+  users(): readonly LiveService[];
+  /** Stops the users of all volumes at once, so that their data belongs together. */
+  pause(): Promise<void>;
+  inClaim(volume: ProjectVolume, work: (place: Place) => Promise<void>): Promise<void>;
+}
+
+async function moving<T extends Move>(
+  project: LiveProject,
+  verb: string,
+  moves: readonly T[],
+  work: (move: T, session: Session) => Promise<void>,
+): Promise<void> {
+  await locked(project, `data ${verb}`, async (held) => {
+    const signal = interruption(),
+      claims = moves.map(({ volume }) => volume.claim);
+    const usesOne = (names: readonly string[]): boolean => names.some((name) => claims.includes(name));
+    const users = (await servicesOf(held)).filter(
+      ({ workloads, pods }) =>
+        usesOne(workloads.flatMap(claimsOf)) &&
+        (pods.some(mayRun) || workloads.some((each) => numberAt(each, 'spec.replicas'))),
+    );
+    let isPaused = false,
+      finished = 0;
+    async function pause(): Promise<void> {
+      if (isPaused) return;
+      const { items } = await held.client.list<Pod>(podKind, { namespace: held.namespace });
+      const known = new Set(users.flatMap(({ pods }) => pods.map(({ metadata }) => metadata.uid)));
+      const other = items.find(
+        (pod) =>
+          mayRun(pod) &&
+          usesOne(claimNamesOf(pod)) &&
+          !known.has(pod.metadata.uid) &&
+          pod.metadata.labels?.[oneOffLabel] !== 'data',
+      );
+      if (other !== undefined)
+        throw new Error(`the pod ${other.metadata.name} uses the volume; stop it, and try again`);
+      isPaused = true;
+      await stopServices(held, users, progress);
+    }
+    const inClaim: Session['inClaim'] = async ({ claim, names, user }, use) =>
+      withClaimPlace(
+        held,
+        {
+          claim,
+          user,
+          signal,
+          title: `the volume ${names[0]}`,
+          existing: await claimNames(held),
+          waiting: progress.step,
+        },
+        use,
+      );
+    try {
+      for (const move of moves) {
+        await work(move, { held, signal, pause, inClaim, users: () => (isPaused ? [] : users) });
+        finished++;
+      }
+    } catch (error) {
+      if (process.stderr.isTTY) console.error();
+      const isMixed = verb === 'import' && (finished > 0 || error instanceof UnfinishedCommit);
+      if (isPaused && !isMixed) await startServices(held, users, progress.done);
+      if (!isMixed || error instanceof WrongCall) throw error;
+      const stopped = isPaused && users.length > 0 ? `, and then \`shoal compose start\`` : '';
+      throw new Error(`${(error as Error).message}\nOnly a part was imported. Run this command again${stopped}.`);
+    }
+    if (isPaused) await startServices(held, users, progress.done);
+  });
+}
+
+async function copy(source: Place, target: Place, total: number | undefined, signal: AbortSignal): Promise<void> {
+  const everyMs = process.stderr.isTTY ? 250 : 10_000;
+  let shownMs = performance.now();
+  const bytes = await transfer(source, target, signal, (done) => {
+    if (performance.now() - shownMs < everyMs) return;
+    shownMs = performance.now();
+    progress.step(
+      `${target.name}: ${sizeText(done)}${total !== undefined && total >= done ? ` of ${sizeText(total)}` : ''}`,
+    );
+  }).catch((error: Error) => {
+    if (error instanceof UnfinishedCommit) throw error;
+    const advice = /write the volume.*No space left/.test(error.message)
+      ? '; raise its x-shoal.size'
+      : /the folder.*(Operation not permitted|Permission denied)/.test(error.message)
+        ? '; run this as root, or use an archive'
+        : '';
+    throw new Error(`${error.message}${advice}\nNothing in ${target.name} was changed.`);
+  });
+  progress.done(`Copied ${source.name} to ${target.name} (${sizeText(bytes)}).`);
+}
+
+async function agree({ yes }: DataFlags, text: string): Promise<void> {
+  if (yes === true) return;
+  if (!process.stdin.isTTY || !process.stdout.isTTY) throw new WrongCall(`${text} Pass --yes to go on.`);
+  if (!(await confirmed(`${text[0]?.toUpperCase()}${text.slice(1)} Go on?`))) throw new Error('cancelled');
+}
+
+async function claimNames({ client, namespace }: LiveProject): Promise<Set<string>> {
+  const { items } = await client.list(kinds.claim, { namespace });
+  return new Set(items.filter(({ metadata }) => !metadata.deletionTimestamp).map(({ metadata }) => metadata.name));
+}
+
+const sizeText = (bytes: number): string =>
+  bytes >= 2 ** 30
+    ? `${(bytes / 2 ** 30).toFixed(1)} GiB`
+    : bytes >= 2 ** 20
+      ? `${(bytes / 2 ** 20).toFixed(1)} MiB`
+      : `${Math.ceil(bytes / 2 ** 10)} KiB`;

@@ -1,0 +1,141 @@
+// `shoal compose stop`, `start`, `restart` and `down`.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { claimNamesOf } from '../../../cluster/objects/storage.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { startServices, stopServices, withDependencies } from '../../admin/compose/lifecycle.ts';
+import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
+import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
+import { claimsOf, openProject, servicesOf } from '../../admin/compose/project.ts';
+import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
+import { writeHistory } from '../../admin/deploy/history.ts';
+import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
+import { mayRun } from '../../admin/deploy/stop.ts';
+import { objectName } from '../../admin/deploy/translate/context.ts';
+import { createProgress } from '../progress.ts';
+import { locked } from './terminal.ts';
+
+export interface StopFlags extends ProjectFlags {
+  /** In seconds. */
+  readonly timeout?: number;
+}
+
+export interface DownFlags extends StopFlags {
+  readonly volumes?: boolean;
+  readonly removeOrphans?: boolean;
+}
+
+const { done } = createProgress();
+/** A claim goes within seconds of its last pod. */
+const claimGoneMsMax = 60_000;
+
+/** Without names: the services of the file, or without a file all of them. */
+async function chosen(project: LiveProject, names: readonly string[]): Promise<LiveService[]> {
+  const wanted = names.length > 0 ? names : Object.keys(project.file?.services ?? {});
+  return (await servicesOf(project, wanted)).filter(({ workloads }) => workloads.length > 0);
+}
+
+async function changing(
+  command: string,
+  names: readonly string[],
+  flags: ProjectFlags,
+  work: (project: LiveProject, services: LiveService[]) => Promise<void>,
+): Promise<void> {
+  const project = await openProject(flags);
+  if ((await chosen(project, names)).length === 0) {
+    const text = `${names.join(', ') || `the project ${project.name}`} is not deployed`;
+    if (command === 'stop') return console.error(text);
+    throw new Error(`${text}; run \`shoal compose up\``);
+  }
+  await locked(project, command, async (held) => work(held, await chosen(held, names)));
+}
+
+export const stop = (names: readonly string[], flags: StopFlags): Promise<void> =>
+  changing('stop', names, flags, (project, services) =>
+    stopServices(project, services, { graceSeconds: flags.timeout, done }),
+  );
+
+export const start = (names: readonly string[], flags: ProjectFlags): Promise<void> =>
+  changing('start', names, flags, async (project, services) =>
+    startServices(project, await withDependencies(project, services), done),
+  );
+
+export const restart = (names: readonly string[], flags: StopFlags): Promise<void> =>
+  changing('restart', names, flags, async (project, services) => {
+    await stopServices(project, services, { graceSeconds: flags.timeout, done });
+    await startServices(project, services, done);
+  });
+
+export async function down(names: readonly string[], flags: DownFlags): Promise<void> {
+  const project = await openProject(flags);
+  await servicesOf(project, names);
+  if (!(await listInstalled(project.client, project.namespace)).some(isOurs))
+    return console.error(`the project ${project.name} is not deployed`);
+  await locked(project, 'down', (held) => takeDown(held, names, flags));
+}
+
+async function takeDown(project: LiveProject, names: readonly string[], flags: DownFlags): Promise<void> {
+  const { client, namespace, file } = project;
+  const all = await servicesOf(project),
+    installed = await listInstalled(client, namespace);
+  const everyName = flags.removeOrphans === true && file !== null ? await project.allServices() : null;
+  const asked = (names.length > 0 ? names : Object.keys(file?.services ?? {})).map(objectName);
+  const isRemoved = (label: string): boolean =>
+    asked.includes(label) ||
+    (names.length === 0 && file === null) ||
+    everyName?.map(objectName).includes(label) === false;
+  const services = all.filter(({ label }) => isRemoved(label)),
+    staying = all.filter(({ label }) => !isRemoved(label));
+
+  await stopServices(project, services, { graceSeconds: flags.timeout, done: () => undefined });
+  if (staying.length === 0) for (const pod of await listOneOffs(client, namespace)) await removePod(client, pod);
+  // A rollback may need the Secrets. The next deployment deletes those that nothing names.
+  const keepsSecrets = flags.volumes !== true || staying.length > 0;
+  for (const object of installed) {
+    const label = serviceOf(object);
+    if (!isOurs(object) || label === undefined || !isRemoved(label) || object.kind === kinds.claim.kind) continue;
+    if (object.kind !== kinds.secret.kind || !keepsSecrets) await client.delete(object);
+  }
+  if (!keepsSecrets) await writeHistory(client, namespace, {});
+  for (const { name } of services) done(`${name}: removed`);
+  if (names.length === 0 && staying.length > 0)
+    console.error(
+      `Still there, but not in the file or not in an active profile: ${staying.map(({ name }) => name).join(', ')}. ` +
+        'Pass --remove-orphans or --profile.',
+    );
+  if (flags.volumes !== true) return;
+
+  const labels = new Set([...asked, ...services.map(({ label }) => label)]);
+  const theirs = services.flatMap(({ workloads }) => workloads.flatMap(claimsOf));
+  const claims = installed.filter(
+    (each) =>
+      each.kind === kinds.claim.kind &&
+      isOwnedVolume(each, file, labels) &&
+      (names.length === 0 || theirs.includes(each.metadata.name)),
+  );
+  await deleteClaims(project, claims, staying);
+}
+
+/** A claim that is deleted while in use would go the moment that its pod restarts, so those stay. */
+async function deleteClaims(
+  { client, namespace }: LiveProject,
+  claims: readonly KubeObject[],
+  staying: readonly LiveService[],
+): Promise<void> {
+  const { items: pods } = await client.list<Pod>(podKind, { namespace });
+  for (const claim of claims) {
+    const { name } = claim.metadata;
+    const user =
+      staying.find(({ workloads }) => workloads.flatMap(claimsOf).includes(name))?.name ??
+      pods.find((pod) => mayRun(pod) && claimNamesOf(pod).includes(name))?.metadata.name;
+    if (user !== undefined) {
+      console.error(`The volume ${name} stays, because ${user} uses it.`);
+      continue;
+    }
+    await client.delete(claim);
+    for (const startMs = performance.now(); (await client.get(claim)) !== null; await sleep(300))
+      if (performance.now() - startMs > claimGoneMsMax)
+        throw new Error(`the volume ${name} is not deleted yet; see \`kubectl -n ${namespace} describe pvc ${name}\``);
+    done(`volume ${name}: deleted`);
+  }
+}

@@ -1,0 +1,50 @@
+// What the compose commands share about the user's terminal: its streams, Ctrl-C, and the project's lock.
+
+import { withProjectLock } from '../../admin/deploy/lock.ts';
+import type { LiveProject } from '../../admin/compose/project.ts';
+import type { Streams } from '../../client/remote-command.ts';
+
+export interface StreamFlags {
+  readonly interactive?: boolean;
+  /** False with -T. */
+  readonly TTY?: boolean;
+  readonly tty?: boolean;
+}
+
+/** As in Compose, a program gets a terminal if this command has one. */
+export const wantsTerminal = ({ TTY, tty }: StreamFlags): boolean =>
+  TTY !== false && tty !== false && process.stdin.isTTY && process.stdout.isTTY;
+
+export async function withStreams<T>(flags: StreamFlags, work: (streams: Streams) => Promise<T>): Promise<T> {
+  const { stdin, stdout, stderr } = process,
+    terminal = wantsTerminal(flags) ? stdout : undefined;
+  if (terminal) stdin.setRawMode(true);
+  try {
+    return await work({ stdin: flags.interactive === false ? undefined : stdin, stdout, stderr, terminal });
+  } finally {
+    if (terminal && !stdin.destroyed) stdin.setRawMode(false);
+    stdin.destroy();
+  }
+}
+
+/** Aborts at the first Ctrl-C, so that the command can clean up. The second ends it at once. */
+export function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(name, () =>
+      controller.signal.aborted ? process.exit(130) : controller.abort(new Error('interrupted')),
+    );
+  return controller.signal;
+}
+
+export const locked = <T>(
+  project: LiveProject,
+  command: string,
+  work: (locked: LiveProject) => Promise<T>,
+): Promise<T> =>
+  withProjectLock(
+    project.client,
+    project.namespace,
+    { holder: `shoal compose ${command}`, waiting: (text) => console.error(text) },
+    (client) => work({ ...project, client }),
+  );

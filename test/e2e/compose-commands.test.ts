@@ -1,0 +1,136 @@
+// `shoal compose` on one real host, which also runs Docker Compose.
+
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { busybox } from '../docker.ts';
+import { describeTree, growTree } from '../file-trees.ts';
+import { until } from './cluster.ts';
+import { needingCompose, projectFolder } from './compose/desk.ts';
+import type { ProjectFolder, Tool } from './compose/desk.ts';
+import { patienceMs, startHostCluster } from './host-cluster.ts';
+import type { HostCluster } from './host-cluster.ts';
+
+const withCompose = needingCompose(test);
+let cluster: HostCluster | undefined;
+test.after(() => cluster?.close());
+
+async function project(name: string, file: object): Promise<ProjectFolder> {
+  cluster ??= await startHostCluster({ lans: [0] });
+  const folder = projectFolder(cluster.peer(1), cluster.peer(1).kubeconfig, name);
+  folder.write({ 'compose.yaml': file });
+  return folder;
+}
+
+const server = (more: object): object => ({
+  image: busybox,
+  command: ['sh', '-c', 'echo "started $$NAME"; trap exit TERM; sleep 9999 & wait'],
+  restart: 'always',
+  ...more,
+});
+
+async function refusal(tool: Tool, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await tool.run(args);
+  assert.is.not(code, 0, `${args.join(' ')} succeeded: ${stdout}${stderr}`);
+  return stderr;
+}
+
+const claims = async (namespace: string): Promise<string> =>
+  (await cluster?.peer(1).kubectl('-n', namespace, 'get', 'pvc', '-o', 'name'))?.replaceAll(/\S+\//g, '') ?? '';
+
+withCompose('the everyday commands work by the names of services', async () => {
+  const { shoal, dir, write } = await project('shop', {
+    services: {
+      web_app: server({ environment: { NAME: 'web' }, depends_on: ['db'], volumes: ['./uploads:/uploads'] }),
+      db: server({ environment: { NAME: 'db' }, volumes: ['data:/data'] }),
+      migrate: { image: busybox, command: 'sh -c "echo run >> /data/runs"', restart: 'no', volumes: ['data:/data'] },
+    },
+    volumes: { data: {} },
+  });
+  await shoal.ok('up', '-d', '--wait', '--remove-orphans');
+  assert.is(await shoal.ok('ps', '--services'), 'db\nweb_app');
+  assert.match(await shoal.ok('-p', 'shop', 'ps', '-a'), /migrate +Exited \(0\)/);
+  assert.match(await shoal.ok('logs', '--tail', '1'), /^db-1 +\| started db\nweb_app-1 +\| started web$/);
+  assert.match(await refusal(shoal, 'logs', 'nothing'), 'no such service: nothing');
+
+  const script = 'cat; echo "$A $NAME $PWD"; echo complaint >&2; exit 7';
+  const options = ['-T', '-w', '/tmp', 'web_app'];
+  assert.equal(await shoal.run(['exec', ...options, 'sh', '-c', script], 'in\n'), {
+    code: 7,
+    stdout: 'in\n web /tmp\n',
+    stderr: 'complaint\n',
+  });
+
+  const oneOff = ['run', '--rm', '-e', 'A=$(NAME)', '-u', '1000', '-w', '/tmp', 'web_app', 'sh', '-c', script];
+  assert.equal(await shoal.run(oneOff, 'in\n'), { code: 7, stdout: 'in\n$(NAME) web /tmp\n', stderr: 'complaint\n' });
+  assert.not.match(await shoal.ok('ps', '-aq'), '-run-');
+
+  write({ 'notes/a': 'one', 'notes/deep/b': 'two' });
+  await shoal.ok('cp', 'notes', 'db:/data/kept');
+  await shoal.ok('cp', 'db:/data/kept/deep/b', 'b.txt');
+  assert.is(readFileSync(join(dir, 'b.txt'), 'utf8'), 'two');
+  assert.match(await refusal(shoal, 'cp', 'db:/missing', '.'), 'No such file');
+
+  const follower = shoal.spawn('logs', '-f', 'db');
+  let followed = '';
+  follower.stdout?.on('data', (chunk) => (followed += chunk));
+  await until('the first line', async () => followed !== '', patienceMs);
+  assert.match(await shoal.ok('stop', '-t', '2'), /web_app: stopped[^]*db: stopped/);
+  assert.is(await shoal.ok('ps', '-q'), '');
+  assert.match(await refusal(shoal, 'exec', 'db', 'sh'), 'is not running');
+  await shoal.ok('start', 'web_app');
+  assert.is(await shoal.ok('ps', '--services'), 'db\nweb_app');
+  await until('the line of the new pod', async () => followed.match(/started db/g)?.length === 2, patienceMs);
+  follower.kill();
+  await shoal.ok('restart', 'migrate');
+  const runs = (): Promise<string> => shoal.ok('exec', 'db', 'cat', '/data/runs', '/data/kept/a');
+  await until('the second run', async () => (await runs()) === 'run\nrun\none', patienceMs);
+
+  await shoal.ok('down');
+  assert.is(await shoal.ok('ps', '-aq'), '');
+  assert.is(await claims('shop'), 'data\nfolder-uploads');
+  await shoal.ok('down', '-v');
+  assert.is(await claims('shop'), 'folder-uploads');
+});
+
+withCompose('data moves in from Compose and out again, and an interrupted import changes nothing', async () => {
+  const { shoal, compose, dir } = await project('moving', {
+    services: { db: server({ volumes: ['data:/data', './files:/files'] }) },
+    volumes: { data: {} },
+  });
+  const [files, copy] = [join(dir, 'files'), join(dir, 'copy')];
+  mkdirSync(files);
+  growTree(files, 1);
+  const tree = describeTree(files);
+  await compose.ok('up', '-d');
+  await compose.ok('exec', '-T', 'db', 'sh', '-c', 'echo compose > /data/rows');
+  assert.match(await refusal(shoal, 'data', 'import', 'data'), 'docker compose stop');
+  await compose.ok('stop');
+  await shoal.ok('data', 'import', 'data');
+  await shoal.ok('data', 'import', './files');
+  await shoal.ok('up', '-d');
+  await shoal.ok('exec', 'db', 'sh', '-c', 'echo shoal >> /data/rows');
+
+  assert.match(await refusal(shoal, 'data', 'import', 'data'), /will be replaced. Pass --yes/);
+  assert.match(await refusal(shoal, 'data', 'export', '-y', 'data', '.'), 'is not empty');
+  await shoal.ok('data', 'export', '--live', './files', 'files.tar');
+  const archive = readFileSync(join(dir, 'files.tar'));
+  const importing = shoal.spawn('data', 'import', '-y', 'data', '-');
+  await new Promise((sent) => importing.stdin?.write(archive.subarray(0, -4096), sent));
+  importing.kill('SIGINT');
+  assert.is((await once(importing, 'exit'))[0], 1);
+  assert.is(await shoal.ok('exec', 'db', 'sh', '-c', 'cd /data; echo .s* *; cat rows'), '.s* rows\ncompose\nshoal');
+
+  await shoal.ok('stop');
+  await shoal.ok('data', 'export', './files', copy);
+  assert.equal(describeTree(copy), tree);
+  await shoal.ok('data', 'export', '-y');
+  assert.equal(describeTree(files), tree);
+  assert.not(existsSync(join(files, '.shoal-import')));
+  await compose.ok('start');
+  assert.is(await compose.ok('exec', '-T', 'db', 'cat', '/data/rows'), 'compose\nshoal');
+});
+
+test.run();
