@@ -5,7 +5,7 @@ import { withApiVersion } from './docker/api-version.ts';
 import type { ContainersEvent, ContainersPort } from '../../cluster/ports.ts';
 import type { EngineSettings, RuntimeChoice } from './choice.ts';
 import { createDockerRuntime, probeReach } from './docker.ts';
-import { builtinImages } from './images/archive.ts';
+import { processImages } from './images/archive.ts';
 import { createProcessRuntime } from './process.ts';
 import type { Traffic } from '../network/traffic.ts';
 import { installTiny } from './images/install.ts';
@@ -139,7 +139,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
     log('under systemd, these pods outlive the peer only with KillMode=process, as in examples/shoal.service');
   }
   const tiny = installTiny(dir);
-  const builtins = tiny === null ? {} : Object.fromEntries(builtinImages.map(({ name, entrypoint,
+  const builtins = tiny === null ? {} : Object.fromEntries(processImages.map(({ name, entrypoint,
     command }) =>
     [name, { path: tiny, args: entrypoint.slice(1), defaultArgs: command }]));
   const runtime = createProcessRuntime({

@@ -108,19 +108,26 @@ withCompose('data moves in from Compose and out again, and an interrupted import
   await compose.ok('exec', '-T', 'db', 'sh', '-c', 'echo compose > /data/rows');
   assert.match(await refusal(shoal, 'data', 'import', 'data'), 'docker compose stop');
   await compose.ok('stop');
-  await shoal.ok('data', 'import', 'data');
   await shoal.ok('data', 'import', './files');
+  await shoal.ok('data', 'export', './files', 'files.tar');
+  const archive = readFileSync(join(dir, 'files.tar'));
+  async function interruptedImport(signal: NodeJS.Signals): Promise<number | null> {
+    const child = shoal.spawn('data', 'import', '-y', 'data', '-');
+    // More than a pipe holds, so the copy is under way when the write returns.
+    const start = Buffer.concat([archive.subarray(0, -1024), Buffer.alloc(2 ** 22)]);
+    await new Promise((sent) => child.stdin?.write(start, sent));
+    child.kill(signal);
+    return (await once(child, 'exit'))[0];
+  }
+  await interruptedImport('SIGKILL');
+  assert.match(await refusal(shoal, 'data', 'export', 'data', 'empty.tar'), 'did not finish');
+  await shoal.ok('data', 'import', 'data');
   await shoal.ok('up', '-d');
   await shoal.ok('exec', 'db', 'sh', '-c', 'echo shoal >> /data/rows');
 
   assert.match(await refusal(shoal, 'data', 'import', 'data'), /will be replaced. Pass --yes/);
   assert.match(await refusal(shoal, 'data', 'export', '-y', 'data', '.'), 'is not empty');
-  await shoal.ok('data', 'export', '--live', './files', 'files.tar');
-  const archive = readFileSync(join(dir, 'files.tar'));
-  const importing = shoal.spawn('data', 'import', '-y', 'data', '-');
-  await new Promise((sent) => importing.stdin?.write(archive.subarray(0, -4096), sent));
-  importing.kill('SIGINT');
-  assert.is((await once(importing, 'exit'))[0], 1);
+  assert.is(await interruptedImport('SIGINT'), 1);
   assert.is(await shoal.ok('exec', 'db', 'sh', '-c', 'cd /data; echo .s* *; cat rows'), '.s* rows\ncompose\nshoal');
 
   await shoal.ok('stop');

@@ -1,7 +1,6 @@
 // Stops and starts services in the order of `depends_on`.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
 import { at } from '../../../cluster/objects/fields.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
@@ -9,11 +8,11 @@ import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/o
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { readHistory } from '../deploy/history.ts';
 import { podKind, replicaSetKind, serviceOf, write } from '../deploy/installed.ts';
-import { mayRun, podsOf, stopWorkload } from '../deploy/stop.ts';
+import { mayRun, podsOf, startWorkload, stopWorkload } from '../deploy/stop.ts';
 import type { Unit } from '../deploy/translate/workload.ts';
 import { jobVerdict, rolloutVerdict } from '../deploy/verdict.ts';
 import type { Verdict } from '../deploy/verdict.ts';
-import { servicesOf } from './project.ts';
+import { refuseUnfinishedImports, servicesOf } from './project.ts';
 import type { LiveProject, LiveService } from './project.ts';
 
 const pollMs = 500;
@@ -116,6 +115,7 @@ export async function startServices(
   services: readonly LiveService[],
   done: (text: string) => void,
 ): Promise<void> {
+  await refuseUnfinishedImports(project, services);
   const after = await dependenciesOf(project);
   const needs = (service: LiveService, other: LiveService): boolean =>
     after(service.label).some(({ name, needsHealth }) => name === other.label && needsHealth);
@@ -134,14 +134,8 @@ async function start(project: LiveProject, workload: KubeObject): Promise<void> 
   const { client } = project,
     live = await client.get(workload);
   if (live === null) return;
-  if (workload.kind === 'Deployment') {
-    const replicas = live.metadata.annotations?.[stoppedReplicasAnnotation];
-    if (replicas === undefined) return;
-    await client.patch(live, {
-      metadata: { annotations: { [stoppedReplicasAnnotation]: null } },
-      spec: { replicas: Number(replicas) },
-    });
-  } else if (endOf(live as Job) !== null) {
+  if (workload.kind === 'Deployment') await startWorkload(client, live as Deployment);
+  else if (endOf(live as Job) !== null) {
     const { name, namespace, labels, annotations } = live.metadata,
       { selector: _generated, template, ...spec } = (live as Job).spec;
     const own = Object.entries(template.metadata?.labels ?? {}).filter(

@@ -7,6 +7,7 @@ import { addAbortSignal, PassThrough } from 'node:stream';
 import type { Transform, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip, createZstdCompress } from 'node:zlib';
+import { exposeCollector } from '../../host/node-flags.ts';
 import { unpacked } from '../images/source.ts';
 import { connect, outputOf } from './programs.ts';
 import type { Program } from './programs.ts';
@@ -31,6 +32,9 @@ export interface Place {
   tidy(): Promise<void>;
 }
 
+/** Left to itself, V8 lets some 64 MB of spent buffers pile up. */
+const garbageBytesMax = 4 * 2 ** 20;
+
 /** Returns the length of the stream. If it rejects with anything but `UnfinishedCommit`, the target is unchanged. */
 export async function transfer(
   source: Place,
@@ -38,11 +42,16 @@ export async function transfer(
   signal: AbortSignal,
   onBytes: (bytes: number) => void,
 ): Promise<number> {
-  let bytes = 0;
+  let bytes = 0,
+    collectedBytes = 0;
+  exposeCollector();
   async function* counted(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of input) {
       onBytes((bytes += chunk.length));
       yield chunk;
+      if (bytes - collectedBytes < garbageBytesMax) continue;
+      collectedBytes = bytes;
+      globalThis.gc?.({ type: 'minor' });
     }
   }
   const failing = (verb: string, place: Place) => (error: Error) => {

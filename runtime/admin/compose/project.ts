@@ -17,6 +17,7 @@ import { isOurs, kinds, podKind, serviceOf } from '../deploy/installed.ts';
 import { podsOf } from '../deploy/stop.ts';
 import { manager, objectName } from '../deploy/translate/context.ts';
 import type { Project } from '../deploy/translate/project.ts';
+import { unfinishedImportOf } from './import-marks.ts';
 import type { Program } from './programs.ts';
 
 export type ProjectFlags = ClientFlags & ComposeFlags;
@@ -91,8 +92,25 @@ export const claimsOf = (workload: object): string[] =>
     (each) => textAt(each, 'persistentVolumeClaim.claimName') || [],
   );
 
+/** One sentence for each of these claims that an import has left unfinished. */
+export async function unfinishedImports(
+  { client, namespace }: LiveProject,
+  claims: readonly string[],
+): Promise<string[]> {
+  const { items } = await client.list(kinds.claim, { namespace });
+  return items.flatMap((claim) => (claims.includes(claim.metadata.name) && unfinishedImportOf(claim)) || []);
+}
+
 export const isRunning = ({ metadata, status }: Pod): boolean =>
   metadata.deletionTimestamp === undefined && status?.containerStatuses?.[0]?.state?.running !== undefined;
+
+export async function refuseUnfinishedImports(project: LiveProject, services: readonly LiveService[]): Promise<void> {
+  const doubts = await unfinishedImports(
+    project,
+    services.flatMap(({ workloads }) => workloads.flatMap(claimsOf)),
+  );
+  if (doubts.length > 0) throw new Error(`${doubts.join('\n')}\nTo use the data as it is, run \`shoal compose up\`.`);
+}
 
 /** The service's running pods, or the one at `index`, counted from 1. Never empty. */
 export async function runningPods(project: LiveProject, name: string, index?: number): Promise<[Pod, ...Pod[]]> {

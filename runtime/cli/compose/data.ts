@@ -1,10 +1,11 @@
 // `shoal compose data import` and `export`: decides what moves where, asks, and stops the services meanwhile.
 
 import { existsSync, readdirSync } from 'node:fs';
-import { numberAt } from '../../../cluster/objects/fields.ts';
+import { at, fieldsOf, numberAt, withAt } from '../../../cluster/objects/fields.ts';
 import { claimNamesOf } from '../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { withClaimPlace } from '../../admin/compose/claim-place.ts';
+import { importAnnotation, mark, unmark } from '../../admin/compose/import-marks.ts';
 import { startServices, stopServices } from '../../admin/compose/lifecycle.ts';
 import { dockerContainers } from '../../admin/compose/local-places.ts';
 import { oneOffLabel } from '../../admin/compose/one-off-pod.ts';
@@ -12,12 +13,13 @@ import { create, exists, homeOf, outsideOf, placeOf, refuseWriters, titleOf } fr
 import type { Outside } from '../../admin/compose/outside.ts';
 import { transfer, UnfinishedCommit } from '../../admin/compose/places.ts';
 import type { Place } from '../../admin/compose/places.ts';
-import { claimsOf, openProject, servicesOf } from '../../admin/compose/project.ts';
+import { claimsOf, openProject, servicesOf, unfinishedImports } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
 import { kinds, podKind } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
+import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import { WrongCall } from '../arguments.ts';
 import { confirmed } from '../ask.ts';
 import { createProgress } from '../progress.ts';
@@ -56,31 +58,47 @@ export async function importData(
     moves.push({ volume, outside, place: await placeOf(outside, 'read') });
   }
   if (moves.length === 0) throw new Error('there is nothing to import');
-  await moving(project, 'import', moves, async ({ volume, place }, { held, signal, pause, inClaim }) => {
-    const claim = { ...kinds.claim, metadata: { name: volume.claim, namespace: held.namespace } };
-    const isNew = (await held.client.get(claim)) === null,
-      usage = await place.measure();
-    if (volume.manifest !== undefined) await held.client.apply(volume.manifest);
-    try {
+  await moving(project, 'import', moves, async ({ held, signal, pause, inClaim }) => {
+    const { client, namespace } = held,
+      existing = await claimNames(held);
+    const claimOf = ({ claim: name }: ProjectVolume): Manifest => ({ ...kinds.claim, metadata: { name, namespace } });
+    const markAs = (volume: ProjectVolume): Promise<void> => mark(client, claimOf(volume), volume.names[0] ?? '');
+
+    // Every question comes before the first change.
+    const empty: ProjectVolume[] = [];
+    for (const { volume, place } of moves.filter((each) => existing.has(each.volume.claim)))
       await inClaim(volume, async (target) => {
-        const { entries = 0, usedBytes = 0, freeBytes = 0 } = (await target.measure()) ?? {};
+        const { entries = 0, usedBytes = 0 } = (await target.measure()) ?? {};
+        if (entries === 0) return void empty.push(volume);
+        const fromNothing = (await place.measure())?.entries === 0 ? `, and ${place.name} is empty` : '';
+        await agree(flags, `${target.name} holds ${sizeText(usedBytes)}${fromNothing}. Its files will be replaced.`);
+      });
+    for (const volume of empty) await markAs(volume);
+    for (const { claim, manifest, names } of moves.map(({ volume }) => volume)) {
+      if (manifest === undefined) continue;
+      const annotations = { ...fieldsOf(at(manifest, 'metadata.annotations')), [importAnnotation]: names[0] };
+      if (existing.has(claim)) await client.apply(manifest);
+      else await client.create(withAt(manifest, 'metadata.annotations', annotations));
+    }
+
+    for (const [index, { volume, place }] of moves.entries())
+      await inClaim(volume, async (target) => {
+        const usage = await place.measure(),
+          { entries = 0, freeBytes = 0 } = (await target.measure()) ?? {};
         if (usage !== null && usage.usedBytes > freeBytes)
           throw new Error(
             `${place.name} takes ${sizeText(usage.usedBytes)}, and ${target.name} has ${sizeText(freeBytes)} free` +
               `${entries > 0 ? ' beside its present files' : ''}; raise its x-shoal.size`,
           );
-        if (entries > 0) {
-          const fromNothing = usage?.entries === 0 ? `, and ${place.name} is empty` : '';
-          await agree(flags, `${target.name} holds ${sizeText(usedBytes)}${fromNothing}. Its files will be replaced.`);
-        }
         await pause();
-        await copy(place, target, usage?.usedBytes, signal);
+        async function commit(): Promise<void> {
+          // From here on, the old data of the other volumes no longer matches this one's.
+          for (const later of moves.slice(index)) await markAs(later.volume);
+          await target.commit();
+          await unmark(client, claimOf(volume));
+        }
+        await copy(place, { ...target, commit }, usage?.usedBytes, signal);
       });
-    } catch (error) {
-      // An empty claim would pass for the imported one at the next deployment.
-      if (isNew && !(error instanceof UnfinishedCommit)) await held.client.delete(claim).catch(() => undefined);
-      throw error;
-    }
   });
 }
 
@@ -116,38 +134,47 @@ export async function exportData(
     moves.push({ volume, outside });
   }
   if (moves.length === 0) throw new Error(`the project ${project.name} has no volumes in the cluster`);
-  await moving(project, 'export', moves, async ({ volume, outside }, { signal, pause, inClaim, users }) => {
-    const isThere = outside.type !== 'archive' || outside.path !== '-' ? await exists(outside) : false;
-    if (isThere && ((await (await placeOf(outside, 'read')).measure())?.entries ?? 1) > 0)
-      await agree(flags, `the ${titleOf(outside)} holds other data, which will be replaced.`);
+  await moving(project, 'export', moves, async ({ held, signal, pause, inClaim, users }) => {
+    const doubts = await unfinishedImports(
+      held,
+      moves.map(({ volume }) => volume.claim),
+    );
+    if (doubts.length > 0) throw new Error(doubts.join('\n'));
+    for (const { outside } of moves)
+      if ((await isThere(outside)) && ((await (await placeOf(outside, 'read')).measure())?.entries ?? 1) > 0)
+        await agree(flags, `the ${titleOf(outside)} holds other data, which will be replaced.`);
     if (flags.live !== true) {
-      const names = users().map((each) => each.name);
+      const names = users.map((each) => each.name);
       if (names.length > 0)
         await agree(flags, `${names.join(', ')} will be down while the files are copied (--live avoids that).`);
       await pause();
     }
-    await inClaim(volume, async (source) => {
-      if (!isThere) await create(project, volume, outside);
-      await copy(source, await placeOf(outside, 'write'), (await source.measure())?.usedBytes, signal);
-    });
+    for (const { volume, outside } of moves)
+      await inClaim(volume, async (source) => {
+        if (!(await isThere(outside))) await create(project, volume, outside);
+        await copy(source, await placeOf(outside, 'write'), (await source.measure())?.usedBytes, signal);
+      });
   });
 }
+
+const isThere = async (outside: Outside): Promise<boolean> =>
+  (outside.type !== 'archive' || outside.path !== '-') && exists(outside);
 
 interface Session {
   readonly held: LiveProject;
   readonly signal: AbortSignal;
   /** The services that `pause` would stop. */
-  users(): readonly LiveService[];
+  readonly users: readonly LiveService[];
   /** Stops the users of all volumes at once, so that their data belongs together. */
   pause(): Promise<void>;
   inClaim(volume: ProjectVolume, work: (place: Place) => Promise<void>): Promise<void>;
 }
 
-async function moving<T extends Move>(
+async function moving(
   project: LiveProject,
   verb: string,
-  moves: readonly T[],
-  work: (move: T, session: Session) => Promise<void>,
+  moves: readonly Move[],
+  work: (session: Session) => Promise<void>,
 ): Promise<void> {
   await locked(project, `data ${verb}`, async (held) => {
     const signal = interruption(),
@@ -158,8 +185,7 @@ async function moving<T extends Move>(
         usesOne(workloads.flatMap(claimsOf)) &&
         (pods.some(mayRun) || workloads.some((each) => numberAt(each, 'spec.replicas'))),
     );
-    let isPaused = false,
-      finished = 0;
+    let isPaused = false;
     async function pause(): Promise<void> {
       if (isPaused) return;
       const { items } = await held.client.list<Pod>(podKind, { namespace: held.namespace });
@@ -190,17 +216,17 @@ async function moving<T extends Move>(
         use,
       );
     try {
-      for (const move of moves) {
-        await work(move, { held, signal, pause, inClaim, users: () => (isPaused ? [] : users) });
-        finished++;
-      }
+      await work({ held, signal, pause, inClaim, users });
     } catch (error) {
       if (process.stderr.isTTY) console.error();
-      const isMixed = verb === 'import' && (finished > 0 || error instanceof UnfinishedCommit);
-      if (isPaused && !isMixed) await startServices(held, users, progress.done);
-      if (!isMixed || error instanceof WrongCall) throw error;
+      const isWhole = await unfinishedImports(held, claims).then(
+        ({ length }) => length === 0,
+        () => false,
+      );
+      if (isPaused && isWhole) await startServices(held, users, progress.done);
+      if (isWhole || verb === 'export' || error instanceof WrongCall) throw error;
       const stopped = isPaused && users.length > 0 ? `, and then \`shoal compose start\`` : '';
-      throw new Error(`${(error as Error).message}\nOnly a part was imported. Run this command again${stopped}.`);
+      throw new Error(`${(error as Error).message}\nThe import is not finished. Run this command again${stopped}.`);
     }
     if (isPaused) await startServices(held, users, progress.done);
   });

@@ -6,7 +6,13 @@ import { at } from '../../../cluster/objects/fields.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { startServices, withDependencies } from '../../admin/compose/lifecycle.ts';
 import { removePod, untilStarted } from '../../admin/compose/one-off-pod.ts';
-import { containerOf, isRunning, openProject, servicesOf } from '../../admin/compose/project.ts';
+import {
+  containerOf,
+  isRunning,
+  openProject,
+  refuseUnfinishedImports,
+  servicesOf,
+} from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { runPodOf } from '../../admin/compose/run-pod.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
@@ -32,6 +38,7 @@ export async function run(name: string, command: readonly string[], flags: RunFl
     spec = at(service?.workloads[0], 'spec.template.spec');
   if (service === undefined || spec === undefined)
     throw new Error(`${name} is not deployed; run \`shoal compose up\` first, with its --profile if it has one`);
+  await refuseUnfinishedImports(project, [service]);
   const user = flags.user?.replace(/^root\b/, '0').replace(/:root$/, ':0');
   if (user !== undefined && !/^\d+(:\d+)?$/.test(user))
     throw new WrongCall('--user takes numbers, such as 1000:1000, or root');

@@ -24,7 +24,9 @@ export const helloImage: BuiltinImage = { name: 'shoal.dev/hello:1', entrypoint:
   command: ['8080'] };
 export const moverImage: BuiltinImage = { name: 'shoal.dev/mover:1', entrypoint: ['/mover'],
   command: ['hold', '/data'], program: moverProgram };
-export const builtinImages: readonly BuiltinImage[] = [sandboxImage, helloImage, moverImage];
+/** These also run as plain processes. The mover doesn't: it needs a file system of its own, as the pods that it serves do. */
+export const processImages: readonly BuiltinImage[] = [sandboxImage, helloImage];
+export const builtinImages: readonly BuiltinImage[] = [...processImages, moverImage];
 
 /** Docker's name of this machine's architecture, as far as `tiny` was compiled for it. */
 export function architecture(): string | null {

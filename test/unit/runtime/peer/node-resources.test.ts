@@ -18,7 +18,7 @@ import { WrongCall } from '../../../../runtime/cli/arguments.ts';
 import { evictionHard, systemReserved } from '../../../../runtime/cli/resource-flags.ts';
 import { nodeCapacity } from '../../../../runtime/peer/node-resources.ts';
 import { findEngine, otherSockets } from '../../../../runtime/engines/docker/discovery.ts';
-import { builtinImages } from '../../../../runtime/engines/images/archive.ts';
+import { builtinImages, processImages } from '../../../../runtime/engines/images/archive.ts';
 import { claimBase } from '../../../../runtime/engines/process/cgroup-base.ts';
 import { versionTwo } from '../../../../runtime/engines/process/cgroup.ts';
 
@@ -100,7 +100,11 @@ test('a runtime gets only the pods that it can and may run', () => {
       { spec: { securityContext, containers: [{ image }] } },
       { 'pod-security.kubernetes.io/enforce': level },
     ) === null;
-  for (const { name } of [...builtinImages, { name: 'shoal.dev/host:1' }]) assert.ok(fits('process', name), name);
+  for (const { name } of [...processImages, { name: 'shoal.dev/host:1' }]) assert.ok(fits('process', name), name);
+  for (const image of builtinImages) {
+    assert.is(fits('process', image.name), processImages.includes(image), image.name);
+    assert.ok(fits('docker', image.name), image.name);
+  }
   for (const level of ['baseline', 'restricted', 'misspelt']) assert.not(fits('process', 'shoal.dev/hello:1', level));
   assert.not(fits('process', 'nginx'));
   assert.not(fits('process', 'shoal.dev/host', 'privileged', { runAsUser: 1 }));
