@@ -51,6 +51,8 @@ export interface PeerConfig {
   readonly peers?: readonly string[];
   /** Why this host can't serve pods right now, or null. It makes the node NotReady. */
   readonly hostProblem?: () => string | null;
+  /** False while the process has no file descriptor left. */
+  readonly canOpenFiles?: () => boolean;
   /** Who gets stale answers while this peer has lost the log. Default: administrators and the dashboard. */
   readonly staleReads?: StaleReads | undefined;
   /** Objects that the founding peer puts into the new cluster's state: its CA, the first token keys. */

@@ -67,7 +67,14 @@ export function createPeer(
       if (replication.progress.isLost()) api.logLost();
     },
     node: () => ({ ...readiness(), ...agents.kubelet.free() }),
-    failed: stop,
+    failed(message) {
+      // A last heartbeat names a failed disk, so that the others can say why this peer is gone.
+      health.review();
+      if (health.findings().length > 0) {
+        for (const { id, voter } of replication.log.describe().members) if (voter) replication.gossip.ask(id);
+      }
+      stop(message);
+    },
   });
   const membership: Membership = createMembership(core, replication, recovery.log.snapshot.members, {
     isMember: () => phaseNow() === 'following' || phaseNow() === 'running',

@@ -93,6 +93,7 @@ export interface Problem {
     | 'StateNearlyFull'
     | 'StateFull'
     | 'MemberTooSmall'
+    | 'ClockMismatch'
     | 'NoPodSubnet'
     | 'PodNetwork'
     | 'TooFewVoters'

@@ -17,6 +17,8 @@ export const healthLimits = {
   engineHungTicks: 15,
   /** After an outage, the kubelet gets this long to find out which containers survived. */
   engineRecoveredTicks: 2,
+  /** A process at its limit of open files frees one now and then, so it must have some for this long. */
+  descriptorsRecoveredTicks: 5,
   /** How often a peer that serves no reads asks the leader whether its state is current. */
   logProbeMs: 2_000,
   /** Learners ask less often in a large cluster, so that the leader gets at most ten questions a second. */

@@ -4,7 +4,7 @@
 import { conditionOf } from './conditions.ts';
 import type { Node } from './types.ts';
 
-export const nodeChecks = ['disk', 'engine', 'network', 'dns', 'log', 'agent'] as const;
+export const nodeChecks = ['disk', 'engine', 'network', 'dns', 'log', 'agent', 'descriptors'] as const;
 export type NodeCheck = (typeof nodeChecks)[number];
 
 export interface Finding {
@@ -21,6 +21,7 @@ const headlines: Readonly<Record<NodeCheck, string>> = {
   dns: 'cluster DNS is down',
   log: "the peer can't follow the log",
   agent: 'an agent keeps failing',
+  descriptors: 'the peer is out of file descriptors',
 };
 
 export const fixes: Readonly<Record<NodeCheck, string>> = {
@@ -30,7 +31,14 @@ export const fixes: Readonly<Record<NodeCheck, string>> = {
   dns: 'Make sure that no firewall rule or other DNS server on that node takes UDP port 53 of that address.',
   log: 'Check that it can reach the peer port (7443 by default) of the leader and the other voters.',
   agent: "This is a bug in Shoal. That peer's log has the stack trace.",
+  descriptors: 'Raise its limit with `LimitNOFILE=` in its systemd unit or with `ulimit -n`, and restart it.',
 };
+
+export const outOfDescriptors: Finding = { check: 'descriptors', detail: "it can't open files or connections" };
+
+/** What an error from writing to the data directory says about the node. */
+export const findingOfDiskError = (message: string): Finding =>
+  /^E[MN]FILE\b/.test(message) ? outOfDescriptors : { check: 'disk', detail: message };
 
 export const describeFinding = ({ check, detail }: Finding): string => `${headlines[check]}: ${detail}`;
 

@@ -17,6 +17,13 @@ export interface DuplicateMember {
   readonly refused: string;
 }
 
+/** A member whose clock differs from this peer's by over an hour, so that the two can't connect. */
+export interface ClockMismatch {
+  readonly id: PeerId;
+  /** Whether the member's clock is the later one. */
+  readonly isAhead: boolean;
+}
+
 /**
  * Messages between peers over an encrypted, mutually authenticated channel: `from` is proved, not claimed.
  * At most once; order holds only while one connection lasts; a full queue drops the newest. Dials on demand.
@@ -43,6 +50,8 @@ export interface NetworkPort extends ContactsPort {
   stats?(): NetworkStats;
   /** Copies of members that were refused recently. */
   duplicates?(): readonly DuplicateMember[];
+  /** What recent handshakes have shown. Each new finding comes with a `disconnected` event. */
+  clockMismatches?(): readonly ClockMismatch[];
   /** The pairs of members that talk through a relay, where this peer is one of the two or the relay. */
   relayed?(): readonly (readonly [PeerId, PeerId])[];
 }

@@ -5,6 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { resolve as resolvePath } from 'node:path';
 import { givenUpReason, leftReason, promotedReason } from '../../actors/peer/departures.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
+import { describeFinding, findingOfDiskError, fixes } from '../../cluster/objects/node-checks.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import { maxSizeMBDefault } from '../peer/audit.ts';
 import { announceStarted } from '../host/compile-cache.ts';
@@ -75,12 +76,20 @@ export async function start(given: StartFlags): Promise<void> {
     throw new WrongCall(`--peer reconnects a member, and there is none in ${flags.dir}; use \`shoal join\` to become one`);
   }
   refuseTwice(flags.dir);
-  await run(flags, completePromotion(flags.dir, await merged(flags, null)));
+  await run(flags, completePromotion(flags.dir, await merged(flags, null))).catch(explainHostError);
 }
 
 export async function join(address: string, given: StartFlags & TokenFlags): Promise<void> {
   const flags = { ...given, dir: resolvePath(given.dir), token: await givenToken(given) };
-  await run(flags, await prepareJoin(address, flags));
+  await run(flags, await prepareJoin(address, flags)).catch(explainHostError);
+}
+
+/** Adds the cause and the fix to an error that a broken disk or a lack of descriptors gives. */
+function explainHostError(error: unknown): never {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  if (!['EROFS', 'EIO', 'EMFILE', 'ENFILE'].includes(code)) throw error;
+  const finding = findingOfDiskError(message);
+  throw new Error(`${describeFinding(finding)}. ${fixes[finding.check]}`, { cause: error });
 }
 
 /** Checks the address and the token, and clears away a former membership. Returns the settings to start with. */

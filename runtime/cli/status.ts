@@ -59,6 +59,8 @@ function versions(members: PeerStatus['members']): string {
 
 function verdict(found: PeerStatus): string {
   if (!found.quorum) {
+    // Members that only a clock keeps away are not lost, and a recovery would split the cluster.
+    if (found.problems?.some(({ reason }) => reason === 'ClockMismatch')) return pc.red('No quorum: writes are refused.');
     return pc.red('No quorum: writes are refused until enough voters are back.\n')
       + 'If their addresses have changed, restart with `shoal start --peer HOST:PORT`. '
       + 'If they are lost for good, run `shoal recover`.';

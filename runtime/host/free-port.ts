@@ -2,6 +2,7 @@
 
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
+import { isOutOfDescriptors } from './descriptors.ts';
 
 /** The port, once it is free again; 0 takes any. Rejects where somebody holds it. */
 export function freePort(wanted: number, host = '127.0.0.1'): Promise<number> {
@@ -16,7 +17,7 @@ export function freePort(wanted: number, host = '127.0.0.1'): Promise<number> {
 }
 
 export function isOwnAddress(ip: string): Promise<boolean> {
-  return freePort(0, ip).then(() => true, () => false);
+  return freePort(0, ip).then(() => true, isOutOfDescriptors);
 }
 
 /** Throws an error that names the flag by which another one is chosen. `at`: `host:port`. */

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import type { NetworkInterfaceInfo } from 'node:os';
+import { orLastKnown } from './descriptors.ts';
 
 export interface HostAddress {
   readonly ip: string;
@@ -30,10 +31,11 @@ export function floatingAmong<T extends { readonly address: string; readonly lab
   return ({ address, label }, isSingle) => label.endsWith(floatingLabelSuffix) || (isSingle && onLoopback.has(address));
 }
 
+const interfaces = orLastKnown(networkInterfaces);
+const routes = orLastKnown(() => procTable('route'));
+
 export function labelledAddresses(): LabelledAddress[] {
-  const all = Object.entries(networkInterfaces()).flatMap(([label, infos = []]) =>
-    infos.map((info) => ({ ...info, label })),
-  );
+  const all = Object.entries(interfaces()).flatMap(([label, infos = []]) => infos.map((info) => ({ ...info, label })));
   const isFloating = floatingAmong(all);
   return all.map((entry) => ({ ...entry, isFloating: isFloating(entry, isSingle(entry)) }));
 }
@@ -88,7 +90,7 @@ function allAddresses(): HostAddress[] {
 function defaultDevice(): string | undefined {
   const metric = 6,
     mask = 7;
-  return procTable('route')
+  return routes()
     .filter((row) => row[mask] === '00000000')
     .sort((a, b) => Number(a[metric]) - Number(b[metric]))[0]?.[0];
 }

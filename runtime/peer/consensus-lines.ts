@@ -25,11 +25,13 @@ export const consensusLines: Readonly<Record<string, Wording>> = {
     }`,
   ],
   'members/returned': ({ name, seconds }) => ['info', `member ${name} is reachable again after ${seconds} s`],
-  'members/no-quorum': ({ needed, missing, of }) => [
+  'members/no-quorum': ({ needed, missing, of, isClock }) => [
     'warn',
     `no quorum: this peer needs ${needed === of ? '' : `${needed} of `}${missing} ` +
-      'back to accept writes. If they have new addresses, restart with --peer HOST:PORT. ' +
-      'If they are lost for good, run `shoal recover`',
+      'back to accept writes. ' +
+      (isClock === true
+        ? "Their clocks differ from this machine's by over an hour; correct the wrong one"
+        : 'If they have new addresses, restart with --peer HOST:PORT. If they are lost for good, run `shoal recover`'),
   ],
   'members/no-leader': ({ seconds, voters }) => [
     'warn',
@@ -59,6 +61,7 @@ export const consensusLines: Readonly<Record<string, Wording>> = {
     'warn',
     `a call to the ${receiver} failed and will be retried: ${failure}`,
   ],
+  'clock/mismatch': ({ text }) => ['warn', String(text)],
   'clock/agrees': ({ name }) => ['info', `the clock of ${name} agrees with this node's again`],
 };
 

@@ -9,6 +9,7 @@ import { releaseInfo } from '../../cluster/objects/node-release.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import { memoryBudgetKey } from '../../cluster/state/capacity.ts';
 import { hostArchitecture } from '../host/architecture.ts';
+import { canOpenFiles } from '../host/descriptors.ts';
 import { machineIds } from '../host/machine.ts';
 import { memoryBudget } from '../host/memory-budget.ts';
 import { processFigures } from '../host/process-figures.ts';
@@ -20,6 +21,7 @@ export function nodeConfig(dir: string, settings: Settings, runtimeVersion: stri
   const arch = hostArchitecture();
   return {
     process: processFigures,
+    canOpenFiles,
     name: nodeName(settings.name),
     hostIP: settings.hostIP,
     apiPort: settings.apiPort,

@@ -15,9 +15,12 @@ import { limits } from '../../cluster/limits.ts';
 import { connectionLimits } from '../../cluster/limits/connections.ts';
 import { relayLimits } from '../../cluster/limits/relay.ts';
 import type { NetworkEvent, NetworkPort, NetworkStats } from '../../cluster/ports.ts';
+import { orLastKnown } from '../host/descriptors.ts';
 import { answerCallBack, callBackProtocol, remoteHost, requestCallBack } from './libp2p/call-back.ts';
 import type { CallBackReply } from './libp2p/call-back.ts';
 import { channel } from './libp2p/channel.ts';
+import { createClocks, isNotValidYet } from './libp2p/clocks.ts';
+import type { Clocks } from './libp2p/clocks.ts';
 import type { CircuitComponents } from './libp2p/circuits.ts';
 import { answerObserved, createContactBook, observedProtocol } from './libp2p/contacts.ts';
 import { formatAddress, parseAddress, parseListenAddress, reachable } from './libp2p/addresses.ts';
@@ -116,6 +119,8 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     forget: (peer) => { node().peerStore.delete(peer).catch(() => undefined); },
   });
   const handshakes = createHandshakes();
+  const clocks = createClocks(members.has, (peer) => tell({ type: 'disconnected', peer }));
+  const listening = orLastKnown(() => present(parts.listeners).getAddrs());
   const instances = createInstances({
     self,
     address: () => addresses()[0] ?? '',
@@ -124,7 +129,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
   });
   function addresses(): readonly string[] {
     if (announce !== undefined) return announce.map(formatAddress);
-    const all = reachable(present(parts.listeners).getAddrs());
+    const all = reachable(listening());
     return options.advertise?.(all) ?? all;
   }
   /** Lets a stream in if it comes from a member, and not from a copy of one. Until then its data is buffered. */
@@ -141,7 +146,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
   }
   const feeds = options.hasFeed === false ? null : await import('./libp2p/feed.ts');
   parts.node = await createLibp2p({
-    ...settings(key, options.listen), start: false,
+    ...settings(key, options.listen, clocks), start: false,
     connectionGater: gater(members, strangers, workers, handshakes),
     services: {
       circuits(components: CircuitComponents) {
@@ -182,7 +187,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
   return {
     self, peerId: self,
     addresses, contacts: book.contacts,
-    duplicates: instances.duplicates,
+    duplicates: instances.duplicates, clockMismatches: clocks.mismatches,
     relayed: relays.pairs,
     workers: workers.port,
     remoteHost: (peer) => connectionsOf(peer).map(remoteHost).at(-1) ?? null,
@@ -227,12 +232,12 @@ const openConnections = (node: Libp2p, peer: RemotePeer): Connection[] =>
 /** A few for each protocol, and the circuits of a relay. */
 const streamsMax = 16 + 2 * relayLimits.circuitsPerConnectionMax;
 
-function settings(privateKey: PrivateKey, listen: readonly string[]): Libp2pOptions {
+function settings(privateKey: PrivateKey, listen: readonly string[], clocks: Clocks): Libp2pOptions {
   return {
     privateKey,
     addresses: { listen: listen.map((text) => parseListenAddress(text).toString()) },
     transports: [transport()],
-    connectionEncrypters: [channel()],
+    connectionEncrypters: [clocks.observe(channel())],
     streamMuxers: [yamux({ maxInboundStreams: streamsMax, maxOutboundStreams: streamsMax })],
     // Links find out for themselves, by the frames they carry, whether a connection is alive.
     connectionMonitor: { enabled: false },
@@ -311,7 +316,7 @@ async function dial(node: Libp2p, address: string): Promise<Connection> {
 
 /** A peer's certificate is valid from an hour before its own time. */
 function clockAdvice(reason: string): string {
-  return reason.includes('not valid yet')
+  return isNotValidYet(reason)
     ? ", so this machine's clock is over an hour behind that peer's; run `timedatectl set-ntp true` on the one that is wrong"
     : '';
 }

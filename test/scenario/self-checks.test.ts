@@ -9,9 +9,10 @@ import { resources } from '../../cluster/objects/objects.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
 /** Three nodes with two replicas each. The victim is a follower. */
-function setUp(seed = 1) {
+function setUp(seed = 1, configOf = (_peer: number) => ({})) {
   const notes: { peer: string; what: string; fields: Record<string, unknown> }[] = [];
-  const scene = createScene(calmPlan(seed, 3), { onNote: (note) => notes.push(note) });
+  const nodes = [1, 2, 3].map((peer) => ({ config: configOf(peer) }));
+  const scene = createScene(calmPlan(seed, 3), { nodes, onNote: (note) => notes.push(note) });
   scene.form();
   accepted(scene.call(1, 'POST', deploymentsPath, deployment('web', 6)), 201);
   const spec = { selector: { app: 'web' }, ports: [{ port: 80 }] };
@@ -115,6 +116,26 @@ test('a frozen disk is named within 15 s even in an idle cluster, and its node k
     cluster.logged('recovered').map(({ check }) => check),
     ['disk'],
   );
+});
+
+test('the others name the disk of a member that stops because its file system is read-only', () => {
+  const { scene, leader, victim, third, ...cluster } = setUp();
+  scene.strike({ kind: 'disk-fails', peer: victim, forMs: 60_000 });
+  cluster.scale(7);
+  for (const peer of [leader, third]) {
+    scene.until('the problem', () => cluster.problems(peer).includes('unreachable'), 15_000);
+    assert.match(cluster.problems(peer), /is unreachable. Its last report was that the disk is failing: .*dmesg/);
+  }
+});
+
+test('a peer without file descriptors says so, and is Ready again once it has some', () => {
+  let exhausted = 0;
+  const { scene, leader, victim, ...cluster } = setUp(1, (peer) => ({ canOpenFiles: () => peer !== exhausted }));
+  exhausted = victim;
+  scene.until('NotReady', () => cluster.ready(victim)?.status === 'False', 10_000);
+  assert.match(cluster.problems(leader), /not ready: the peer is out of file descriptors.*LimitNOFILE/);
+  exhausted = 0;
+  scene.until('Ready', () => cluster.ready(victim)?.status === 'True', 15_000);
 });
 
 test('neither a disk that pauses nor a paused process fails a check', () => {

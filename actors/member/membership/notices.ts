@@ -4,10 +4,12 @@
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
+import type { ClockMismatch } from '../../../cluster/ports/network.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Core } from '../../core/core.ts';
 import type { RoleView } from '../replication/consensus.ts';
 import type { Replication } from '../replication/replication.ts';
+import { describeMismatch } from '../status/clock-problems.ts';
 import type { Directory } from './directory.ts';
 
 export interface Notices {
@@ -30,11 +32,14 @@ const closeExplainsMs = 10_000;
 export function createNotices(core: Core, { log, gossip }: Replication, directory: Directory): Notices {
   const absences = new Map<PeerId, Absence>();
   const closedMs = new Map<PeerId, number>();
+  const mismatched = new Set<PeerId>();
   let leader: PeerId | null = null;
   let outage: { readonly sinceMs: number; reported: string | null } | null = null;
   let survived = 0;
 
   const isDead = (peer: PeerId): boolean => gossip.liveness(peer).status === 'dead';
+  const mismatchWith = (peer: PeerId): ClockMismatch | undefined =>
+    core.ports.network.clockMismatches?.().find(({ id }) => id === peer);
   const secondsSince = (ms: number): number => Math.round((core.now() - ms) / 1_000);
   const namesOf = (members: readonly LogMember[]): string =>
     members
@@ -51,11 +56,18 @@ export function createNotices(core: Core, { log, gossip }: Replication, director
     const needed = quorum(voters.length) - (voters.length - missing.length);
     const patienceMs = needed > 0 ? limits.quorumNoticeMs : limits.leaderNoticeMs;
     if (core.now() - outage.sinceMs < patienceMs) return;
-    const report = needed > 0 ? `${needed} ${namesOf(missing)}` : '';
+    const isClock = missing.some(({ id }) => mismatchWith(id) !== undefined);
+    const report = needed > 0 ? `${needed} ${namesOf(missing)} ${isClock}` : '';
     // Voters that have just returned need a moment for their election.
     if (report === outage.reported || (needed <= 0 && outage.reported !== null)) return;
     outage.reported = report;
-    if (needed > 0) core.trace('members', 'no-quorum', { needed, missing: namesOf(missing), of: missing.length });
+    if (needed > 0)
+      core.trace('members', 'no-quorum', {
+        needed,
+        missing: namesOf(missing),
+        of: missing.length,
+        ...(isClock && { isClock }),
+      });
     else core.trace('members', 'no-leader', { seconds: secondsSince(outage.sinceMs), voters: namesOf(voters) });
   }
 
@@ -73,6 +85,7 @@ export function createNotices(core: Core, { log, gossip }: Replication, director
       if (absence.reported) core.trace('members', 'returned', { name, seconds: secondsSince(absence.sinceMs) });
       absences.delete(id);
       closedMs.delete(id);
+      mismatched.delete(id);
       return;
     }
     absences.set(id, absence);
@@ -84,7 +97,7 @@ export function createNotices(core: Core, { log, gossip }: Replication, director
 
   return {
     members(members) {
-      for (const known of [absences, closedMs]) {
+      for (const known of [absences, closedMs, mismatched]) {
         for (const peer of known.keys()) if (!directory.has(peer)) known.delete(peer);
       }
       const voters = members.filter(({ voter }) => voter);
@@ -103,6 +116,11 @@ export function createNotices(core: Core, { log, gossip }: Replication, director
     },
     disconnected(peer) {
       if (directory.has(peer)) closedMs.set(peer, core.now());
+      const mismatch = mismatchWith(peer);
+      const name = mismatch && directory.list().find(({ id }) => id === peer)?.name;
+      if (mismatch === undefined || name === undefined || mismatched.has(peer)) return;
+      mismatched.add(peer);
+      core.trace('clock', 'mismatch', { text: describeMismatch(name, mismatch.isAhead, core.config.name) });
     },
   };
 }

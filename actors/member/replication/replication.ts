@@ -33,6 +33,7 @@ import { createRoundTrips } from './round-trips.ts';
 import { createSpread } from './spread.ts';
 import type { Spread, SpreadHooks } from './spread.ts';
 import { keepStateLimit } from './state-limit.ts';
+import { withClockMismatches } from '../status/clock-problems.ts';
 import { peerStatus, unreachableVoters } from '../status/status.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { createTimeline } from './timeline.ts';
@@ -362,7 +363,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       const keepsUp = (peer: PeerId): boolean => lag.keepsUp(peer) && !failing.has(peer);
       const log = { ...consensus.describe(), leader: reachableLeader() };
       const status = peerStatus(core, log, phase, leaderHeardMs, spread.liveness, keepsUp);
-      return { ...status, problems: [...status.problems, ...roundTrips.problems()] };
+      return { ...status, problems: [...withClockMismatches(core, status), ...roundTrips.problems()] };
     },
     families: () => [...consensus.families(), ...roundTrips.families()],
   };

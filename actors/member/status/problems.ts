@@ -71,14 +71,18 @@ export function ofMember(
       `Remove it with \`shoal leave ${name}\`, or restart its peer to register it again.`;
     return { reason: 'NodeDeleted', subject, message };
   }
+  const failed = checksIn(beat?.reason ?? '');
   if (liveness !== 'alive') {
-    const message = `${name} is unreachable. Start its peer, or run \`shoal leave ${name}\` if it is gone for good.`;
+    const fatal = failed.find((check) => check === 'disk' || check === 'descriptors');
+    const cause = fatal === undefined ? '' : `Its last report was that ${beat?.reason}. ${fixes[fatal]} `;
+    const message = `${name} is unreachable. ${cause}Start its peer, or run \`shoal leave ${name}\` if it is gone for good.`;
     return { reason: 'Unreachable', subject, message };
   }
-  const failed = checksIn(beat?.reason ?? '');
   if (failed.length > 0) {
-    // A peer with a failing disk soon loses the log too, which needs no fix of its own.
-    const causes = failed.includes('disk') ? failed.filter((check) => check !== 'log') : failed;
+    // A peer with a failing disk soon loses the log too, and one without descriptors fails any check.
+    const causes = failed.includes('descriptors')
+      ? (['descriptors'] as const)
+      : failed.filter((check) => check !== 'log' || !failed.includes('disk'));
     const message = `${name} is not ready: ${beat?.reason}. ${causes.map((check) => fixes[check]).join(' ')}`;
     return { reason: member.voter && !member.keepsUp ? 'Behind' : 'NotReady', subject, message };
   }

@@ -1,6 +1,7 @@
 // Notices a disk that no longer completes writes. The log's own writes are proof enough; an idle disk gets a probe.
 
 import { healthLimits } from '../../../cluster/limits/health.ts';
+import { findingOfDiskError } from '../../../cluster/objects/node-checks.ts';
 import type { Finding } from '../../../cluster/objects/node-checks.ts';
 import type { DiskEvent, DiskPort } from '../../../cluster/ports.ts';
 
@@ -30,11 +31,12 @@ export function createDiskCheck(disk: Pick<DiskPort, 'probe'>): DiskCheck {
     },
     event(event) {
       idleTicks = 0;
+      if (event.type === 'disk-failed') problem = event.message;
       if (event.type !== 'disk-probed') return;
       if (event.error !== null) problem = event.error;
       else if ((probeTicks ?? 0) <= healthLimits.diskRecoveredTicks) problem = null;
       probeTicks = null;
     },
-    finding: () => (problem === null ? null : { check: 'disk', detail: problem }),
+    finding: () => (problem === null ? null : findingOfDiskError(problem)),
   };
 }

@@ -12,6 +12,7 @@ import type { Core } from '../../core/core.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { LogProgress } from '../link.ts';
 import { agentFinding } from './agent-check.ts';
+import { createDescriptorCheck } from './descriptor-check.ts';
 import { createDiskCheck } from './disk-check.ts';
 import type { DiskCheck } from './disk-check.ts';
 import { createEngineCheck } from './engine-check.ts';
@@ -38,12 +39,14 @@ export interface HealthSources {
 export function createHealth(core: Core, { gossip, progress, agents, runtime }: HealthSources): Health {
   const disk = createDiskCheck(core.ports.disk);
   const engine = createEngineCheck(runtime, agents.kubelet.ready);
+  const descriptors = createDescriptorCheck(() => core.config.canOpenFiles?.() ?? true);
   const failingSinceMs = new Map<NodeCheck, number>();
   const failingPeers = new Set<PeerId>();
   let findings: readonly Finding[] = [];
 
   function tick(): void {
     core.arm('health', healthLimits.tickMs, tick);
+    descriptors.tick();
     disk.tick();
     engine.tick();
     progress?.tick();
@@ -53,7 +56,7 @@ export function createHealth(core: Core, { gossip, progress, agents, runtime }: 
   function review(): void {
     const before = textOf(findings);
     findings = [
-      disk.finding(),
+      descriptors.finding() ?? disk.finding(),
       engine.finding(),
       ...agents.findings(),
       agentFinding(core),

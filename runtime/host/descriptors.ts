@@ -1,0 +1,42 @@
+// This process's file descriptors: how many it may have, and how to get by while it has none left.
+
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { devNull } from 'node:os';
+
+export function isOutOfDescriptors(error: unknown): boolean {
+  // `os.networkInterfaces` reports the bare number.
+  const { code, info } = error as { code?: string; info?: { errno?: number } };
+  return code === 'EMFILE' || code === 'ENFILE' || [23, 24].includes(Math.abs(info?.errno ?? 0));
+}
+
+export function canOpenFiles(): boolean {
+  try {
+    closeSync(openSync(devNull, 'r'));
+    return true;
+  } catch (error) {
+    return !isOutOfDescriptors(error);
+  }
+}
+
+/** Wraps a reading of the host, so that it repeats its last result while no descriptor is left. */
+export function orLastKnown<T>(read: () => T): () => T {
+  let last: { readonly value: T } | undefined;
+  return () => {
+    try {
+      last = { value: read() };
+    } catch (error) {
+      if (last === undefined || !isOutOfDescriptors(error)) throw error;
+    }
+    return last.value;
+  };
+}
+
+/** The soft limit, which `prlimit` can change at any time. Infinity where it is unknown. */
+export const descriptorsMax = orLastKnown((): number => {
+  try {
+    return Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
+    return Infinity;
+  }
+});
