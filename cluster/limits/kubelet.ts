@@ -1,6 +1,8 @@
 // Limits of the kubelet.
 
 export const kubeletLimits = {
+  /** How long a sandbox must outlive a container that exited with 0, to show that neither was told to stop. */
+  finishDelayMs: 2_000,
   containerBackoffMsMin: 10_000,
   containerBackoffMsMax: 300_000,
   /** A container that ran this long is healthy again: its back-off starts over. */

@@ -34,12 +34,12 @@ export interface ContainersPort {
 export type RuntimeCall =
   /** The credentials are tried in order, before those of the host. */
   | { readonly call: 'pull'; readonly image: string; readonly credentials?: readonly RegistryCredential[] }
-  /** Is the image here? Completion's `value` is its id, or '' if not. */
-  | { readonly call: 'image'; readonly image: string }
+  /** Is the image here? Completion's `value` is its id, or '' if not. With `inspect`, it is an `InspectedImage` in JSON. */
+  | { readonly call: 'image'; readonly image: string; readonly inspect?: true }
   | { readonly call: 'create-sandbox'; readonly sandbox: SandboxSpec }
   | { readonly call: 'create-container'; readonly container: ContainerSpec }
   | { readonly call: 'start-container'; readonly id: string }
-  /** SIGTERM, then SIGKILL after the grace period. Completes when it has stopped. */
+  /** The container's stop signal, then SIGKILL after the grace period. Completes when it has stopped. */
   | { readonly call: 'stop-container'; readonly id: string; readonly graceMs: number }
   | { readonly call: 'remove-container'; readonly id: string }
   /** Of a pod that is over: gives back its address and ports. What its containers said stays. */
@@ -92,6 +92,8 @@ export interface SandboxSpec {
   readonly resources?: ContainerResources;
   /** The pod's users are mapped to unprivileged ones of the host. Needs `UserNamespaces`. */
   readonly userNamespace?: true;
+  /** On the pod network, queries to 127.0.0.11 go to cluster DNS. */
+  readonly dockerResolver?: true;
   /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */
   readonly sysctls?: Readonly<Record<string, string>>;
   readonly ports: readonly {
@@ -127,6 +129,8 @@ export interface ContainerSpec {
   readonly tty: boolean;
   /** Its input ends with that of the first who attached to it. */
   readonly stdinOnce?: boolean;
+  /** Such as `SIGINT`. Absent: the image's, or SIGTERM. */
+  readonly stopSignal?: string;
   readonly security?: ContainerSecurity;
   /** In any order. */
   readonly mounts?: readonly ContainerMount[];
@@ -216,6 +220,8 @@ export interface ContainerFact {
   readonly state: 'created' | 'running' | 'exited';
   readonly exitCode: number;
   readonly oomKilled: boolean;
+  /** The engine was told to send it a signal, as by `docker stop`. Not every runtime can tell. */
+  readonly signalled?: true;
   /** Wall-clock milliseconds; 0 while it has not happened. */
   readonly startedAtMs: number;
   readonly finishedAtMs: number;

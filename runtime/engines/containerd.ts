@@ -10,7 +10,7 @@ import type { CriClient } from './containerd/client.ts';
 import { Containers } from './containerd/containers.ts';
 import { ExecProcesses } from './containerd/exec-processes.ts';
 import { beginFlow } from './containerd/flows.ts';
-import { containerdImages } from './containerd/images.ts';
+import { containerdImages, inspectImage } from './containerd/images.ts';
 import { LogFiles } from './containerd/log-files.ts';
 import { Sandboxes } from './containerd/sandboxes.ts';
 import type { SandboxOptions } from './containerd/sandboxes.ts';
@@ -65,7 +65,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
       case 'pull':
         return ofPods.pull(call.image, call.credentials, signal);
       case 'image':
-        return { value: await ofPods.find(call.image) };
+        return { value: await (call.inspect ? inspectImage(cri, ofPods.local(call.image)) : ofPods.find(call.image)) };
       case 'list-images':
         return { value: '', images: await removableImages(images) };
       case 'remove-image':

@@ -17,7 +17,7 @@ import { messageOf, statusOf } from './shared/errors.ts';
 import { label, podLabels } from './shared/labels.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
-import { dockerImages, load, repoDigestsOf } from './docker/images.ts';
+import { dockerImages, inspectImage, load, repoDigestsOf } from './docker/images.ts';
 import { hostnameMounts, removeHostnameFile } from './docker/hostname-file.ts';
 import { openDockerLog } from './docker/logs.ts';
 import { confinement } from './docker/confinement.ts';
@@ -138,7 +138,7 @@ async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal
   const { docker } = machine;
   switch (call.call) {
     case 'pull': return machine.images.pull(call.image, call.credentials, signal);
-    case 'image': return { value: await machine.images.find(call.image) };
+    case 'image': return { value: await (call.inspect ? inspectImage(docker, machine.images.local(call.image)) : machine.images.find(call.image)) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);
     case 'start-container': return start(machine, call.id);
@@ -184,6 +184,7 @@ async function createContainer({ docker, owner, dir, messages, pulled, images }:
     ...user === '' ? {} : { User: user },
     Env: spec.env.map(({ name, value }) => `${name}=${value}`),
     Healthcheck: { Test: ['NONE'] },
+    ...spec.stopSignal === undefined ? {} : { StopSignal: spec.stopSignal },
     OpenStdin: spec.stdin, StdinOnce: spec.stdin && spec.stdinOnce === true, Tty: spec.tty,
     Labels: {
       ...podLabels(owner, 'container', spec.pod, spec.attempt),

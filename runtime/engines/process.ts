@@ -31,6 +31,7 @@ import { machineUsage } from '../host/machine.ts';
 import type { RuntimeUsage } from '../../cluster/usage.ts';
 import { warnOfFallback } from './shared/log-rotation.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
+import { inspectedImageText } from './images/inspected-image.ts';
 
 export interface ProcessRuntimeOptions {
   /** This runtime's own directory; made if it is not there. */
@@ -158,7 +159,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
 
   async function perform(call: RuntimeCall): Promise<Done> {
     switch (call.call) {
-      case 'image': return { value: imageId(call.image, builtins) };
+      case 'image': return { value: call.inspect ? inspectedImageText({ name: call.image }, {}, []) : imageId(call.image, builtins) };
       case 'pull': {
         const value = imageId(call.image, builtins);
         if (value === '') throw new RuntimeError('ErrImagePull', refusal(call.image, builtins), false);

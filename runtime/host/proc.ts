@@ -47,13 +47,13 @@ function statOf(pid: number): Stat | null {
 }
 
 /** Signals the group that the process leads, or, before it leads one, the process. */
-export function signalGroup(identity: ProcessIdentity, signal: 'SIGTERM' | 'SIGKILL'): void {
+export function signalGroup(identity: ProcessIdentity, signal: number | 'SIGTERM' | 'SIGKILL'): void {
   if (!isAlive(identity)) return;
   if (!send(-identity.pid, signal)) send(identity.pid, signal);
 }
 
 /** False where there is nothing to signal any more. */
-export function send(pid: number, signal: NodeJS.Signals): boolean {
+export function send(pid: number, signal: number | NodeJS.Signals): boolean {
   try {
     process.kill(pid, signal);
     return true;

@@ -207,6 +207,13 @@ function images(run: Run): void {
     assert.ok((await call({ call: 'image', image })).value.length > 0, 'the id of an image that is here');
   });
 
+  run("reads an image's configuration", async ({ harness, call }) => {
+    const image = harness.pulledImage ?? harness.program({ does: 'run' }).image;
+    await call({ call: 'pull', image });
+    const { config } = JSON.parse((await call({ call: 'image', image, inspect: true })).value);
+    assert.equal([config.volumes, config.healthcheck], [[], undefined]);
+  });
+
   run('does not have what is not there, and says why it can not be pulled', async (bench) => {
     const { harness, call, refused } = bench;
     assert.is((await call({ call: 'image', image: harness.missingImage })).value, '');
@@ -281,6 +288,15 @@ function stops(run: Run): void {
     await call({ call: 'stop-container', id, graceMs: 50_000 });
     const fact = await exited(id, 5_000);
     assert.ok(fact.finishedAtMs - fact.startedAtMs < 40_000);
+  });
+
+  run('a container gets its own stop signal', async (bench) => {
+    const { sandbox, create, start, call, exited, ready } = bench;
+    const id = await create((await sandbox()).id, { does: 'ignore-term' }, { stopSignal: 'SIGUSR1' });
+    await start(id);
+    await ready(id);
+    await call({ call: 'stop-container', id, graceMs: 50_000 });
+    assert.is.not((await exited(id)).exitCode, 137);
   });
 
   run('SIGKILL ends one that does not listen', async (bench) => {

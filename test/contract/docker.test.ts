@@ -3,6 +3,7 @@
 import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -15,10 +16,10 @@ import { ensureBridge } from '../../runtime/network/podnetwork/bridge.ts';
 import { openLeases } from '../../runtime/network/podnetwork/leases.ts';
 import { createSandboxNetwork } from '../../runtime/network/podnetwork/sandboxes.ts';
 import type { SandboxNetwork } from '../../runtime/network/podnetwork/sandboxes.ts';
-import { busybox, containersOf, makeBusybox, needingDocker } from '../docker.ts';
+import { busybox, busyboxFiles, containersOf, finished, makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { containersContract } from './containers.ts';
-import { engineContract, engineHarness, engineTests, exportContract, launch, makePod, nothing } from './engine.ts';
+import { engineContract, engineHarness, engineTests, exited, exportContract, launch, makePod, nothing } from './engine.ts';
 import type { EngineHarness } from './engine.ts';
 import { podNetworkContract } from './pod-network.ts';
 import { pullContract } from './pulls.ts';
@@ -75,6 +76,22 @@ onDockerOnly('a restart is refused in a sandbox that died with the engine, so it
   await docker.getContainer(container.sandbox).stop({ t: 0 });
   assert.match((await harness.fails({ call: 'create-container', container })).message, 'is not running');
   assert.is((await containersOf(docker, harness.owner)).length, 1);
+});
+
+onDockerOnly('an exit after `docker stop` is told from one that the program chose', async (harness) => {
+  const id = await launch(harness, "trap 'exit 0' TERM; while :; do sleep 0.05; done");
+  const own = await exited(harness, await launch(harness, 'exit 0'));
+  await docker.getContainer(id).stop({ t: 5 });
+  assert.equal([own.signalled, (await exited(harness, id)).signalled], [undefined, true]);
+});
+
+onDockerOnly("an image's volumes, ports, user and health check are read", async (harness) => {
+  const repo = `shoal.test/configured-${process.pid}`;
+  const changes = ['VOLUME /data', 'EXPOSE 80', 'USER app', 'HEALTHCHECK --interval=2s CMD true'];
+  await finished(docker, await docker.importImage(Readable.from(busyboxFiles()), { repo, changes }));
+  const { value } = await harness.call({ call: 'image', image: repo, inspect: true }).finally(() => docker.getImage(repo).remove());
+  const { volumes, ports, user, healthcheck: { test: check, interval } } = JSON.parse(value).config;
+  assert.equal([volumes, ports, user, check, interval], [['/data'], ['80/tcp'], 'app', ['CMD-SHELL', 'true'], '2000ms']);
 });
 
 onDockerOnly('a privileged container is created as such', async (harness) => {

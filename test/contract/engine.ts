@@ -239,6 +239,12 @@ export function engineContract(it) {
     assert.is.not((await exited(harness, alone)).exitCode, 0, 'another pod has a loopback of its own');
   });
 
+  it('a container can use a device of the node under another name', async (harness) => {
+    const devices = [{ source: '/dev/zero', target: '/dev/sensor', permissions: 'r' }];
+    const id = await launch(harness, '[ -c /dev/sensor ] && head -c 1 /dev/sensor', { devices });
+    assert.is((await exited(harness, id)).exitCode, 0);
+  });
+
   it('a program leaves its last words', async (harness) => {
     const path = '/dev/termination-log',
       file = { terminationMessagePath: path };

@@ -43,6 +43,21 @@ export function podNetworkContract(it: (what: string, body: (harness: EngineHarn
     assert.is(await read('own', { mounts: [{ source, target: '/etc/hostname', readOnly: true }] }), 'own');
   });
 
+  it("Docker's resolver address leads to the node, for a pod that asks for it", async (harness) => {
+    const place = await makePod(harness, { dockerResolver: true }),
+      clients = [];
+    const server = createServer((socket) => {
+      clients.push(socket.remoteAddress);
+      socket.end();
+    });
+    await once(server.listen(53, place.ip.replace(/\d+$/, '1')).unref(), 'listening');
+    const ask = async (where): Promise<number> =>
+      (await exited(harness, await launch(harness, 'nc -w 20 127.0.0.11 53', {}, where))).exitCode;
+    const codes = [await ask(place), await ask(await makePod(harness))];
+    server.close();
+    assert.equal([codes, clients], [[0, 1], [place.ip]]);
+  });
+
   it('a container on the pod network has its usage counted', async (harness) => {
     const id = await launch(harness, 'sleep 600');
     const { usage } = await harness.call({ call: 'usage', detailed: true });

@@ -8,7 +8,7 @@ import type { ContainerSpec } from '../../cluster/ports.ts';
 export type Program =
   /** Prints `ready`, runs until SIGTERM, then ends at once (with any exit code). */
   | { readonly does: 'run' }
-  /** Prints `ready`, takes no notice of SIGTERM. */
+  /** Prints `ready`, takes no notice of SIGTERM, and ends on SIGUSR1. */
   | { readonly does: 'ignore-term' }
   /** Prints the lines, waits, exits with the code. */
   | {
@@ -41,7 +41,7 @@ export type Launch = Pick<ContainerSpec, 'image' | 'command' | 'args'>
 export function shellOf(program: Exclude<Program, { does: 'serve' }>): string {
   switch (program.does) {
     case 'run': return "trap 'exit 0' TERM; echo ready; while :; do sleep 0.05; done";
-    case 'ignore-term': return "trap '' TERM; echo ready; while :; do sleep 1; done";
+    case 'ignore-term': return "trap '' TERM; trap 'exit 0' USR1; echo ready; while :; do sleep 1; done";
     case 'exit': return [
       ...program.lines.map((line) => `echo '${line}'`),
       `sleep ${program.afterMs / 1000}`, `exit ${program.code}`,

@@ -12,6 +12,8 @@ import type { PeerServices } from '../../core/services.ts';
 import { attempt } from '../../core/supervisor.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { deniedClient } from './egress.ts';
+import type { DnsClient } from './egress.ts';
+import { lookupShortName } from './short-names.ts';
 import { lookup } from './zone.ts';
 
 export function createDnsAgent(services: PeerServices, paths?: Reachability): Agent | null {
@@ -36,8 +38,10 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
   let recorder: Recorder | undefined;
   const told = new Set<string>();
 
+  const clientAt = (ip: string): DnsClient => ({ ip, uid: services.host?.ports.podNetwork?.podAt?.(ip) });
+
   function mayLeaveCluster(ip: string): boolean {
-    const denied = deniedClient(services.state(), { ip, uid: services.host?.ports.podNetwork?.podAt?.(ip) });
+    const denied = deniedClient(services.state(), clientAt(ip));
     if (denied === null) return true;
     if (denied === 'unknown' || told.has(denied.metadata.uid)) return false;
     if (told.size >= dnsLimits.deniedPodsMax) told.clear();
@@ -54,7 +58,8 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
   }
 
   function answerTo({ question, client }: DnsEvent): DnsAnswer {
-    const answer = lookup({ state: services.state(), isNodeDead }, question);
+    const zone = { state: services.state(), isNodeDead };
+    const answer = (client && lookupShortName(zone, question, clientAt(client))) || lookup(zone, question);
     // The target of an ExternalName Service is not the client's choice, so it carries no data.
     const isOutside = answer.forward !== undefined && answer.records.length === 0;
     if (isOutside && client !== undefined && !mayLeaveCluster(client)) return { code: 'REFUSED', records: [] };

@@ -31,10 +31,15 @@ export function deniedClient(state: State, { ip, uid }: DnsClient): Pod | 'unkno
   const server = firstAddress(subnet);
   // The node's own addresses, on its bridge and its tunnel.
   if (ip === server || ip === formatAddress(subnet.base)) return null;
-  const pods = podsOnNode(state, node.metadata.name).filter(
+  const pods = podsAt(state, { ip, uid });
+  return pods.length === 0 ? 'unknown' : (pods.find((pod) => !mayUseDns(state, pod, server)) ?? null);
+}
+
+export function podsAt(state: State, { ip, uid }: DnsClient): Pod[] {
+  const node = nodeOfPodAddress(state, ip);
+  return (node === null ? [] : podsOnNode(state, node.metadata.name)).filter(
     (pod) => !isEnded(pod) && (uid === undefined ? pod.status?.podIP === ip : pod.metadata.uid === uid),
   );
-  return pods.length === 0 ? 'unknown' : (pods.find((pod) => !mayUseDns(state, pod, server)) ?? null);
 }
 
 function mayUseDns(state: State, pod: Pod, server: string): boolean {

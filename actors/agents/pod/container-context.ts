@@ -13,6 +13,7 @@ import type { ProbeInput, ProbeKind } from './probe-machine.ts';
 import { mayRestart, restartPolicyOf } from './restart-policy.ts';
 import type { CallInput } from './runtime-call.ts';
 import { isSuperseded } from './restart-all.ts';
+import { finishOnSuccessAnnotation, isMarked } from '../../../cluster/objects/compose-annotations.ts';
 
 export interface ContainerInput {
   readonly deps: PodDependencies;
@@ -42,6 +43,10 @@ export interface ContainerContext extends ContainerInput {
   readonly backOffStep: number;
   /** The resources that were allocated when the last run was launched. */
   readonly launchedWith: ResourceRequirements | undefined;
+  /** The run that has ended by itself for good, in a pod that finishes on success. */
+  readonly finishedId: string | null;
+  /** The last run that was told to stop. After a restart of the peer, one that had ended without finishing its pod. */
+  readonly stoppedId: string | null;
   /** Failed stop calls in this run. */
   readonly failures: number;
 }
@@ -49,7 +54,7 @@ export interface ContainerContext extends ContainerInput {
 export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness';
 
 export function initialContext(input: ContainerInput): ContainerContext {
-  const backOffStep = storedStatus(input.deps.facts.pod, input.name)?.restartCount ?? 0;
+  const { restartCount: backOffStep = 0, state } = storedStatus(input.deps.facts.pod, input.name) ?? {};
   return {
     ...input,
     wanted: false,
@@ -58,6 +63,8 @@ export function initialContext(input: ContainerInput): ContainerContext {
     started: false,
     stopCause: null,
     backOffStep,
+    finishedId: null,
+    stoppedId: state?.terminated?.containerID?.replace(/^[^:]*:\/\//, '') ?? null,
     failures: 0,
     launchedWith: specOf(input).resources,
   };
@@ -99,10 +106,31 @@ export function hasRun(context: ContainerContext): boolean {
 /** Whether the exited container runs again. A run that was ended for a cause has failed, whatever its exit code. */
 export function restarts(context: ContainerContext): boolean {
   const last = latest(context);
-  if (last === null) return false;
+  if (last === null || last.fact.id === context.finishedId) return false;
   return (
     isSuperseded(context.deps.facts, last) ||
     mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id)
+  );
+}
+
+/**
+ * Whether the run looks as if it has ended by itself with 0, in a pod that finishes then. A reboot or a stopping engine
+ * also ends the sandbox, which may show a moment later.
+ */
+export function mayFinish(context: ContainerContext): boolean {
+  const { facts } = context.deps,
+    last = latest(context),
+    sandbox = currentSandbox(facts)?.fact;
+  if (last === null || !isMarked(facts.pod, finishOnSuccessAnnotation) || roleOf(facts.pod, context.name) !== 'app')
+    return false;
+  const { id, exitCode, signalled } = last.fact;
+  const wasStopped = signalled === true || id === context.stoppedId;
+  return (
+    exitCode === 0 &&
+    last.cause === null &&
+    !wasStopped &&
+    sandbox?.running === true &&
+    sandbox.id === last.fact.sandbox
   );
 }
 

@@ -8,6 +8,7 @@
 // `deciding` picks the state that matches what the runtime has, which is also how a restarted peer resumes.
 
 import { and, assertEvent, assign, cancel, forwardTo, not, or, raise, setup } from 'xstate';
+import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
 import { clearsBackoff, retryDelayMs } from './backoff.ts';
 import * as container from './container-context.ts';
 import type { ContainerContext, ContainerInput, StopOrder } from './container-context.ts';
@@ -60,6 +61,7 @@ export const containerMachine = setup({
     hasRun: ({ context }) => container.hasRun(context),
     runEnded: ({ context }) => container.runEnded(context),
     mayRestart: ({ context }) => container.restarts(context),
+    mayFinish: ({ context }) => container.mayFinish(context),
     restartIsDue: ({ context }) => container.restartDelayMs(context) === 0,
     imageChanged: ({ context }) => container.latest(context)?.fact.image !== container.specOf(context).image,
     specChanged: ({ context }) => container.specChanged(context),
@@ -79,6 +81,7 @@ export const containerMachine = setup({
   },
   delays: {
     crashBackOff: ({ context }) => container.restartDelayMs(context),
+    finishDelay: kubeletLimits.finishDelayMs,
     graceLeft: ({ context }) => container.graceLeftMs(context),
     retry: ({ context }) => retryDelayMs(context.failures),
   },
@@ -93,6 +96,8 @@ export const containerMachine = setup({
     stopBecause: assign(({ context }, cause: container.StopCause) => container.stopBecause(context, cause)),
     tellLaunch: forwardTo('launch'),
     beginRun: assign(({ context }) => container.newRun(context)),
+    markFinished: assign({ finishedId: ({ context }) => container.latest(context)?.fact.id ?? null }),
+    markStopped: assign({ stoppedId: ({ context }) => context.id }),
     markStarted: assign({ started: true }),
     countFailure: assign({ failures: ({ context }) => context.failures + 1 }),
     countRestart: assign({ backOffStep: ({ context }) => context.backOffStep + 1 }),
@@ -203,7 +208,7 @@ export const containerMachine = setup({
             },
             stopping: {
               id: 'stopping',
-              entry: 'reportKilling',
+              entry: ['markStopped', 'reportKilling'],
               initial: 'draining',
               states: {
                 // What precedes SIGTERM counts against the grace period.
@@ -273,10 +278,15 @@ export const containerMachine = setup({
       entry: 'forgiveLongRun',
       always: [
         { guard: not('mayRestart'), target: 'finished' },
+        { guard: 'mayFinish', target: 'finishing' },
         { guard: 'specChanged', target: 'launching', actions: 'clearBackOff' },
         { guard: 'restartIsDue', target: 'launching', actions: 'countRestart' },
         { target: 'backOff' },
       ],
+    },
+    finishing: {
+      after: { finishDelay: { target: 'finished', actions: 'markFinished' } },
+      always: { guard: or([not('isWanted'), not('mayFinish'), 'isRunning']), target: 'deciding' },
     },
     backOff: {
       entry: 'reportBackOff',

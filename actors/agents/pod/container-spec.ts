@@ -1,7 +1,7 @@
 // Describes one attempt of a container to the container runtime.
 
-import type { EphemeralContainer } from '../../../cluster/objects/types.ts';
-import type { ContainerSpec } from '../../../cluster/ports.ts';
+import type { EphemeralContainer, Pod } from '../../../cluster/objects/types.ts';
+import type { ContainerDevice, ContainerSpec } from '../../../cluster/ports.ts';
 import { currentSandbox, identityOf, newestIn } from './context.ts';
 import type { PodContext } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
@@ -12,6 +12,7 @@ import { words } from './words.ts';
 import { profilesOf } from './profiles.ts';
 import { resourcesInPod } from './resize.ts';
 import { hasPodCgroup } from './sandbox-spec.ts';
+import { devicesAnnotation } from '../../../cluster/objects/compose-annotations.ts';
 
 interface ConfigError {
   readonly error: string;
@@ -32,6 +33,9 @@ export function containerSpec(
   const { name, image, terminationMessagePath, terminationMessagePolicy } = container;
   const profiles = profilesOf(pod, container, settings);
   if ('error' in profiles) return profiles;
+  const devices = devicesOf(pod);
+  if ('error' in devices) return devices;
+  const stopSignal = container.lifecycle?.stopSignal;
   const security = { ...securityOf(pod, container), ...profiles };
   return {
     pod: identityOf(pod),
@@ -49,12 +53,27 @@ export function containerSpec(
     stdin: container.stdin === true,
     tty: container.tty === true,
     ...processes,
+    ...(devices.length > 0 && { devices }),
+    ...(stopSignal && { stopSignal }),
     ...(pod.spec.hostIPC === true ? { hostIPC: true } : {}),
     ...(container.stdinOnce === true ? { stdinOnce: true } : {}),
     ...(Object.keys(security).length === 0 ? {} : { security }),
     ...(terminationMessagePath === undefined ? {} : { terminationMessagePath }),
     ...(terminationMessagePolicy === 'FallbackToLogsOnError' ? { terminationMessagePolicy } : {}),
   };
+}
+
+/** PodSecurity doesn't know the annotation, so the pod also needs a hostPath volume, which only privileged pods may have. */
+function devicesOf({ metadata, spec }: Pod): ContainerDevice[] | ConfigError {
+  const entries = metadata.annotations?.[devicesAnnotation]?.split(',') ?? [];
+  const devices = entries.flatMap((entry) => {
+    const [, source, target = '', permissions = ''] = /^(\/dev\/[^:]+):(\/[^:]+):([rwm]{1,3})$/.exec(entry) ?? [];
+    return source === undefined || entry.includes('..') ? [] : { source, target, permissions };
+  });
+  if (devices.length < entries.length)
+    return { error: `${devicesAnnotation} must list /dev/SOURCE:TARGET:PERMISSIONS` };
+  const hasDev = spec.volumes?.some(({ hostPath }) => hostPath?.path === '/dev') === true;
+  return devices.length === 0 || hasDev ? devices : { error: `${devicesAnnotation} needs a hostPath volume of /dev` };
 }
 
 function processNamespace(

@@ -18,6 +18,11 @@ import { isImageReference, pullPolicy } from './image.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent, CallInput } from './runtime-call.ts';
 import { words } from './words.ts';
+import {
+  imageInspectedReason,
+  inspectImageAnnotation,
+  isMarked,
+} from '../../../cluster/objects/compose-annotations.ts';
 
 export interface LaunchInput {
   readonly deps: PodDependencies;
@@ -58,6 +63,7 @@ export const launchMachine = setup({
   actors: { runtimeCall },
   guards: {
     isImageOnly: ({ context }) => context.imageOnly === true,
+    isInspection: ({ context }) => isMarked(context.deps.facts.pod, inspectImageAnnotation),
     isCancelled: ({ context }) => context.cancelled,
     isCreated: ({ context }) => factOf(context)?.state === 'created',
     canStart: ({ context }) => factOf(context)?.state === 'created' && !context.cancelled,
@@ -92,6 +98,10 @@ export const launchMachine = setup({
     noteFailure: assign(({ context, event }) => {
       assertEvent(event, 'call.failed');
       return failedWith(context, event.failure.reason, event.failure.message);
+    }),
+    noteImageConfig: assign(({ event }) => {
+      assertEvent(event, 'call.done');
+      return { trouble: { reason: imageInspectedReason, message: event.value } };
     }),
     noteInvalidImage: assign(({ context }) =>
       failedWith(context, 'InvalidImageName', words.invalidImage(context.image)),
@@ -188,7 +198,22 @@ export const launchMachine = setup({
           always: untilPushed,
           after: { pullBackOff: 'resolving' },
         },
-        imageReady: { always: [{ guard: 'isImageOnly', target: '#launch.done' }, { target: 'configuring' }] },
+        imageReady: {
+          always: [
+            { guard: 'isImageOnly', target: '#launch.done' },
+            { guard: 'isInspection', target: 'readingConfig' },
+            { target: 'configuring' },
+          ],
+        },
+        readingConfig: {
+          invoke: calling(({ image }) => ({ call: 'image', image, inspect: true })),
+          on: {
+            'call.done': { target: 'inspected', actions: 'noteImageConfig' },
+            'call.failed': { target: 'imageBackOff', actions: ['noteFailure', 'reportFailure'] },
+          },
+        },
+        // The pod exists only to report its image's configuration.
+        inspected: {},
         // Waits here while a ConfigMap, a Secret or a volume is missing.
         configuring: {
           entry: 'configure',

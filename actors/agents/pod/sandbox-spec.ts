@@ -12,6 +12,7 @@ import { requestOf } from '../../../cluster/objects/requests.ts';
 import { hasFeature } from '../../core/kubelet-settings.ts';
 import type { KubeletSettings } from '../../core/kubelet-settings.ts';
 import { runtimeResources } from './resize.ts';
+import { dockerResolverAnnotation, isMarked } from '../../../cluster/objects/compose-annotations.ts';
 
 export function sandboxSpec(
   { pod, sandboxAttempts }: PodContext,
@@ -39,6 +40,7 @@ export function sandboxSpec(
     ...(spec.hostPID === true || spec.shareProcessNamespace === true ? {} : { hidden: true }),
     ...(hasPodCgroup(pod, settings) ? { resources: podResources(pod) } : {}),
     ...(spec.hostUsers === false ? { userNamespace: true } : {}),
+    ...(isMarked(pod, dockerResolverAnnotation) ? { dockerResolver: true } : {}),
     ...(sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) }),
   };
 }

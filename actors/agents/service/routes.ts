@@ -7,7 +7,7 @@
 import { isIngressService } from '../../../cluster/objects/ingress.ts';
 import { isIpv4, parseSubnet } from '../../../cluster/objects/ipv4.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
-import { allPortsAnnotation } from '../../../cluster/objects/service-annotations.ts';
+import { allPortsAnnotation, localFallbackAnnotation } from '../../../cluster/objects/service-annotations.ts';
 import { grantedClaims, nameOfPort } from '../../../cluster/objects/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
@@ -73,7 +73,8 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
   const own = candidates.filter(({ backend }) => backend.node === from.node);
   const internal = spec.internalTrafficPolicy === 'Local';
   // The virtual IP stays on its node whether or not that has an Ingress proxy, so a node without one uses the others'.
-  const external = spec.externalTrafficPolicy === 'Local' && (!isIngressService(service) || own.some(isReady));
+  const fallsBack = isIngressService(service) || service.metadata.annotations?.[localFallbackAnnotation] === 'true';
+  const external = spec.externalTrafficPolicy === 'Local' && (!fallsBack || own.some(isReady));
   const addresses = externalAddresses(service, port);
   const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   return {

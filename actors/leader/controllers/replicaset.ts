@@ -29,6 +29,7 @@ import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects
 import { podFromTemplate } from './pod-template.ts';
 import { rejectionWaitMs } from './replacement.ts';
 import { keysOfAll } from './steps.ts';
+import { isFinished } from '../../../cluster/objects/compose-annotations.ts';
 
 export const replicaSetController: ControllerDefinition = {
   name: 'replicaset',
@@ -56,7 +57,9 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
   const claimed = claim(set, selectorOf(set), near, resources.pods);
   const steps: Step[] = claimed.ops.length > 0 ? [{ ops: claimed.ops, independent: true }] : [];
   const pods = claimed.own;
-  const surplus = pods.length - (set.spec.replicas ?? 1);
+  // A pod that has finished keeps its place, so that it doesn't run again.
+  const finished = finishedPodsOf(set, candidates).length;
+  const surplus = pods.length - Math.max(0, (set.spec.replicas ?? 1) - finished);
   const backoffMs = surplus < 0 ? rejectionWaitMs(candidates.filter(controllerOf), context.nowWallMs) : 0;
   if (set.metadata.deletionTimestamp === undefined && steps.length === 0) {
     if (surplus < 0 && backoffMs === 0) {
@@ -78,6 +81,9 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
     .concat(backoffMs).filter((ms) => ms > 0);
   return waits.length === 0 ? nothing : { steps: [], requeueAfterMs: waits.reduce((a, b) => Math.min(a, b)) };
 }
+
+export const finishedPodsOf = (set: ReplicaSet, pods: readonly Pod[]): readonly Pod[] =>
+  pods.filter((pod) => isFinished(pod) && controllerOf(pod)?.uid === set.metadata.uid);
 
 // ── making and deleting pods ─────────────────────────────────────────────────────────────────────────────
 

@@ -6,6 +6,11 @@ import { apiAccessPrefix } from '../../objects/volumes.ts';
 import { isEmpty } from '../resources/unsupported.ts';
 import { zoneMs } from '../resources/cron.ts';
 import { fenceAnnotation } from '../../objects/fencing.ts';
+import {
+  devicesAnnotation,
+  finishOnSuccessAnnotation,
+  inspectImageAnnotation,
+} from '../../objects/compose-annotations.ts';
 
 /** By path, whether a value that isn't empty has an effect. */
 type Rules = Readonly<Record<string, (value: unknown) => boolean>>;
@@ -100,6 +105,13 @@ export const sinceLevel3: NewerFields = {
     hostUsers: (value) => value === false,
   },
   podAnnotations: [],
+  specs: {},
+};
+
+export const sinceLevel5: NewerFields = {
+  container: always('lifecycle.stopSignal'),
+  podSpec: {},
+  podAnnotations: [devicesAnnotation, finishOnSuccessAnnotation, inspectImageAnnotation],
   specs: {},
 };
 

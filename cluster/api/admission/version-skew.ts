@@ -11,12 +11,16 @@ import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
-import { fieldsUsed, sinceEarlyBuild, sinceLevel2, sinceLevel3 } from './newer-fields.ts';
+import { fieldsUsed, sinceEarlyBuild, sinceLevel2, sinceLevel3, sinceLevel5 } from './newer-fields.ts';
 import type { NewerFields } from './newer-fields.ts';
 
 export function checkVersionSkew(write: Admission): Problem | null {
   const { route, state } = write.writing;
-  if (levelOf(state) >= featureLevels.nodeHealth || route.subresource === 'status' || !hasReleases(state)) return null;
+  if (levelOf(state) >= featureLevels.release05 || route.subresource === 'status' || !hasReleases(state)) return null;
+  const latest = added(write, sinceLevel5);
+  if (latest !== '')
+    return denied(write, `feature level ${featureLevels.release05} is required for ${latest}; ${finishUpgradeHint}`);
+  if (levelOf(state) >= featureLevels.nodeHealth) return null;
   const newest = added(write, sinceLevel3)
     .replace(/\bcontainers\b/, "a container's restartPolicy")
     .replace('volumeMounts', 'recursiveReadOnly');

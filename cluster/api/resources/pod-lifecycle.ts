@@ -6,6 +6,8 @@ import { labelKeyErrors, portNameErrors, portNumberErrors } from './names.ts';
 import { validateRestartRules } from './restart-rules.ts';
 import { forbidden, invalid, invalidEach, nonNegative, oneOf, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
+import { signalNumbers } from '../../objects/signals.ts';
+import { textAt } from '../../objects/fields.ts';
 
 const probeFields = ['livenessProbe', 'readinessProbe', 'startupProbe'] as const;
 const hookFields = ['postStart', 'preStop'] as const;
@@ -60,6 +62,11 @@ export function validateLifecycle(errors: Errors, spec: Loose<PodSpec>, path: st
       const at = `${path}.${list}[${i}]`;
       const isSidecar = list === 'initContainers' && container.restartPolicy === 'Always';
       validateRestartRules(errors, container, at);
+      const signal = container.lifecycle?.stopSignal;
+      if (signal !== undefined && textAt(spec, 'os.name') === '')
+        forbidden(errors, `${at}.lifecycle.stopSignal`, 'may not be set for containers with empty `spec.os.name`');
+      else if (signal !== undefined)
+        oneOf(errors, `${at}.lifecycle.stopSignal`, signal, [...signalNumbers.keys()].sort());
       if (list === 'containers' || isSidecar) validateHandlers(errors, container, at, graceSeconds);
       else forbidHandlers(errors, container, at);
     }

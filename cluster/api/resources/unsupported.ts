@@ -24,7 +24,6 @@ const no = (path: string, ...harmless: readonly unknown[]): Refused =>
 const only = (path: string, ...harmful: readonly unknown[]): Refused => ({ path, harmful });
 
 export const refusedInContainer: readonly Refused[] = [
-  no('lifecycle.stopSignal'),
   no('resources.claims'),
   only('ports[].protocol', 'SCTP'),
   no('env[].valueFrom.fileKeyRef'),

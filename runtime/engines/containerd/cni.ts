@@ -15,6 +15,7 @@ import { settles } from './client.ts';
 import type { CriClient } from './client.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import type { DaemonConfig } from './daemon-config.ts';
+import { resolverRoute, resolverRules } from '../../network/podnetwork/docker-resolver.ts';
 
 const name = 'shoal';
 /** containerd uses the first file in alphabetical order. */
@@ -46,6 +47,10 @@ address add $address broadcast + dev $CNI_IFNAME
 link set $CNI_IFNAME up
 route add default via $gateway
 END
+if [ -f "$request.resolver" ]; then
+  printf '%s\\n' 'link set lo up' "${resolverRoute('${address%/*}')}" | nsenter --net="$CNI_NETNS" ip -batch -
+  echo "${resolverRules('$gateway')}" | nsenter --net="$CNI_NETNS" nft -f -
+fi
 printf '{"cniVersion":"0.4.0","interfaces":[{"name":"%s","sandbox":"%s"}],' "$CNI_IFNAME" "$CNI_NETNS"
 printf '"ips":[{"version":"4","interface":0,"address":"%s","gateway":"%s"}]}' "$address" "$gateway"
 `;
@@ -92,7 +97,7 @@ export function removeCni(config: DaemonConfig): void {
 /** Lets the plugin connect this pod while `runSandbox` runs. */
 export async function withLink<Result>(
   bridge: Bridge,
-  { uid, ip }: Lease,
+  { uid, ip, dockerResolver }: Lease & { readonly dockerResolver?: true | undefined },
   runSandbox: () => Promise<Result>,
 ): Promise<Result> {
   const { subnet, mtu } = bridge;
@@ -102,10 +107,11 @@ export async function withLink<Result>(
     request,
     `${bridge.name} ${vethName(ip)} ${mtu} ${macOf(ip)} ${ip}/${subnet.prefix} ${firstAddress(subnet)}\n`,
   );
+  if (dockerResolver) writeFileSync(`${request}.resolver`, '');
   try {
     return await runSandbox();
   } finally {
-    rmSync(request, { force: true });
+    for (const path of [request, `${request}.resolver`]) rmSync(path, { force: true });
   }
 }
 

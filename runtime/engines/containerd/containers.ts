@@ -2,6 +2,7 @@
 
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../cluster/limits.ts';
 import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
 import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
@@ -12,7 +13,7 @@ import { isSlice, limitPids } from './cgroups.ts';
 import { CriError, hasCode, nullIfGone } from './client.ts';
 import type { CriClient } from './client.ts';
 import { containerConfig, resourcesOf } from './container-config.ts';
-import { findImage } from './images.ts';
+import { ctrFlags, findImage } from './images.ts';
 import { kubernetesLabels, label } from './labels.ts';
 import type { LogFiles } from './log-files.ts';
 import { containerState } from './messages.ts';
@@ -25,6 +26,8 @@ import { removeLog } from '../shared/pod-logs.ts';
 import type { PodLogs } from '../shared/pod-logs.ts';
 import { userNamespaceOf } from './user-namespaces.ts';
 import { graceSecondsOf } from '../shared/grace.ts';
+import { runTool } from '../../host/command.ts';
+import { signalNumbers } from '../../../cluster/objects/signals.ts';
 
 const messageFile = 'termination-message';
 /** The name of a log that is in its container's directory, as in earlier releases. */
@@ -120,13 +123,24 @@ export class Containers {
   }
 
   async stop(id: string, graceMs: number): Promise<void> {
-    const request = { id, graceSeconds: graceSecondsOf(graceMs) };
+    const request = { id, graceSeconds: (await this.#sendOwnSignal(id, graceMs)) ? 0 : graceSecondsOf(graceMs) };
     try {
       await this.#cri.call('StopContainer', request, request.graceSeconds * 1000 + limits.runtimeCallTimeoutMs);
     } catch (error) {
       // containerd can report an error for a container that exits by itself at that moment.
       if (!hasCode(error, 'NOT_FOUND') && (await this.get(id)).state !== containerState.exited) throw error;
     }
+  }
+
+  /** containerd would send the image's signal. True once the container has had its own, and its time to exit. */
+  async #sendOwnSignal(id: string, graceMs: number): Promise<boolean> {
+    const isRunning = async (): Promise<boolean> => (await nullIfGone(this.get(id)))?.state === containerState.running;
+    const signal = signalNumbers.get((await nullIfGone(this.get(id)))?.labels[label.stopSignal] ?? '');
+    if (signal === undefined || graceMs === 0) return false;
+    const deadlineMs = performance.now() + graceMs;
+    const { ok } = await runTool('ctr', [...ctrFlags(this.#cri.socket), 'tasks', 'kill', '--signal', `${signal}`, id]);
+    while (ok && performance.now() < deadlineMs && (await isRunning())) await sleep(100);
+    return ok;
   }
 
   async update(id: string, resources: ContainerResources): Promise<ContainerFact> {
@@ -212,6 +226,7 @@ function specLabels({
   stdin,
   stdinOnce,
   pidsLimit,
+  stopSignal,
   terminationMessagePolicy,
 }: ContainerSpec): Labels {
   return {
@@ -219,6 +234,8 @@ function specLabels({
     'io.kubernetes.container.name': name,
     [label.image]: image,
     ...(stdin && { [label.stdin]: stdinOnce ? 'once' : 'open' }),
+    // A container inherits its image's labels, so this one is set even if it is empty.
+    [label.stopSignal]: stopSignal ?? '',
     ...(pidsLimit !== undefined && { [label.pidsLimit]: String(pidsLimit) }),
     ...(terminationMessagePolicy === 'FallbackToLogsOnError' && { [label.messageFromLog]: 'true' }),
   };

@@ -11,10 +11,12 @@ import { isMissingProgram } from '../../host/missing-program.ts';
 import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
-import type { EngineImages } from '../images/pod-images.ts';
+import type { EngineImages, LocalImage } from '../images/pod-images.ts';
 import { criNamespace, settles } from './client.ts';
 import type { CriClient } from './client.ts';
 import type { Image } from './messages.ts';
+import { inspectedImageText } from '../images/inspected-image.ts';
+import { at } from '../../../cluster/objects/fields.ts';
 
 export function containerdImages(cri: CriClient): EngineImages {
   return {
@@ -60,6 +62,17 @@ export function containerdImages(cri: CriClient): EngineImages {
 export async function findImage(cri: CriClient, name: string): Promise<Image | null> {
   return (await cri.call('ImageStatus', { image: { name } })).image;
 }
+
+/** CRI leaves out Docker's health check, so the configuration comes from the content store, where its digest is the id. */
+export async function inspectImage(cri: CriClient, local: LocalImage): Promise<string> {
+  const image = await findImage(cri, local.name);
+  if (image === null) throw new Error(`No such image: ${local.name}`);
+  const { ok, output, error } = await runTool('ctr', [...ctrFlags(cri.socket), 'content', 'get', image.id]);
+  if (!ok) throw new Error(`can't read the configuration of ${local.name}: ${error}`);
+  return inspectedImageText(local, at(JSON.parse(output), 'config'), image.repoDigests);
+}
+
+export const ctrFlags = (socket: string): string[] => ['--address', socket, '--namespace', criNamespace];
 
 /** Loads under way, by socket and image, so that pods that start together share one. */
 const loads = new Map<string, Promise<string>>();
@@ -113,7 +126,7 @@ function runCtr(
   args: readonly string[],
   signal: AbortSignal,
 ): { child: ChildProcessWithoutNullStreams; failure: Promise<string | null> } {
-  const child = spawn('ctr', ['--address', socket, '--namespace', criNamespace, 'images', ...args], { signal });
+  const child = spawn('ctr', [...ctrFlags(socket), 'images', ...args], { signal });
   const complaint = text(child.stderr).catch(() => '');
   const failure = once(child, 'close').then(
     async ([code]) => (code === 0 ? null : (await complaint).trim() || 'ctr was stopped'),

@@ -13,6 +13,7 @@ export const label = {
   /** The host's ID for root in the pod's user namespace. */
   firstHostId: 'dev.shoal.first-host-id',
   imageId: 'dev.shoal.image-id',
+  stopSignal: 'dev.shoal.stop-signal',
   pidsLimit: 'dev.shoal.pids-limit',
   stdin: 'dev.shoal.stdin',
 } as const;

@@ -10,7 +10,8 @@ import type { BuiltinImage } from '../images/archive.ts';
 import { statusOf } from '../shared/errors.ts';
 import { pullWithCredentials, serverAddress } from '../shared/host-credentials.ts';
 import { ignoring } from './idempotent.ts';
-import type { EngineImages } from '../images/pod-images.ts';
+import type { EngineImages, LocalImage } from '../images/pod-images.ts';
+import { inspectedImageText } from '../images/inspected-image.ts';
 
 export function dockerImages(docker: Dockerode): EngineImages {
   return {
@@ -56,6 +57,11 @@ export const imageId = async (docker: Dockerode, image: string): Promise<string>
 
 export const repoDigestsOf = async (docker: Dockerode, image: string): Promise<readonly string[]> =>
   (await inspect(docker, image))?.RepoDigests ?? [];
+
+export async function inspectImage(docker: Dockerode, image: LocalImage): Promise<string> {
+  const { Config, RepoDigests } = await docker.getImage(image.name).inspect();
+  return inspectedImageText(image, Config, RepoDigests ?? []);
+}
 
 /** Returns the image's id. */
 export async function pull(

@@ -24,6 +24,8 @@ export interface Messages {
   drop(name: string): Promise<void>;
   /** If the kernel's notice reaches Docker after the exit, Docker sends the event but leaves `OOMKilled` false. */
   ranOutOfMemory(id: string): void;
+  /** Only Docker's events say that it has sent a container a signal. */
+  signalled(id: string): void;
 }
 
 const killedExitCode = 137;
@@ -32,7 +34,7 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
   const home = join(dir, 'messages');
   mkdirSync(home, { recursive: true, mode: 0o711 });
   const pathOf = (name: string): string => join(home, name.replace(/^\//, ''));
-  const outOfMemory = new Set<string>();
+  const outOfMemory = new Set<string>(), signalled = new Set<string>();
   async function lastWords(info: Dockerode.ContainerInspectInfo): Promise<string> {
     const said = firstBytes(pathOf(info.Name));
     const labels: Labels = info.Config.Labels;
@@ -43,6 +45,7 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
     async factOf(info) {
       const fact = containerFact(info, lifeOf(info) === 'exited' ? await lastWords(info) : '');
       if (info.State.ExitCode === killedExitCode && outOfMemory.has(info.Id)) return { ...fact, oomKilled: true };
+      if (fact.state === 'exited' && signalled.has(info.Id)) return { ...fact, signalled: true };
       const isDiscarded = info.State.Running && !info.HostConfig.Memory && !(await featuresOf(docker)).limitsMemory;
       return isDiscarded ? { ...fact, unenforced: ['memory'] } : fact;
     },
@@ -53,12 +56,15 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
       return { Type: 'bind', Source: path, Target: spec.terminationMessagePath, ReadOnly: false };
     },
     drop: (name) => removeMessageFile(pathOf(name)),
-    ranOutOfMemory(id) {
-      outOfMemory.add(id);
-      const [oldest = ''] = outOfMemory;
-      if (outOfMemory.size > kubeletLimits.oomEventsKept) outOfMemory.delete(oldest);
-    },
+    ranOutOfMemory: (id) => remember(outOfMemory, id),
+    signalled: (id) => remember(signalled, id),
   };
+}
+
+function remember(ids: Set<string>, id: string): void {
+  ids.add(id);
+  const [oldest = ''] = ids;
+  if (ids.size > kubeletLimits.oomEventsKept) ids.delete(oldest);
 }
 
 async function endOfLog(docker: Dockerode, info: Dockerode.ContainerInspectInfo): Promise<string> {

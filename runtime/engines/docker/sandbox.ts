@@ -22,6 +22,7 @@ import { writeHostnameFile } from './hostname-file.ts';
 
 /** Holds the sysctls of eth0, so that a restarted peer can finish setting the sandbox up. */
 const sysctlsLabel = 'dev.shoal.interface-sysctls';
+const resolverLabel = 'dev.shoal.docker-resolver';
 
 export const podCgroupLabel = 'dev.shoal.pod-cgroup';
 
@@ -53,6 +54,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec, dir: st
     Labels: {
       ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt),
       ...(ip === null ? {} : { [label.podIP]: ip }),
+      ...(spec.dockerResolver && { [resolverLabel]: 'true' }),
       ...(cgroup !== null && { [podCgroupLabel]: cgroup }),
       ...(Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) }),
     },
@@ -125,7 +127,13 @@ async function attach({ docker, network }: SandboxHost, info: Dockerode.Containe
     if (!isInside(pid, id)) {
       throw new Error(`the sandbox's process ${pid} has exited or is not visible; run Shoal in Docker's PID namespace`);
     }
-    await network.attach({ id, pid, ip, uid: labels[label.podUid] ?? '' });
+    await network.attach({
+      id,
+      pid,
+      ip,
+      uid: labels[label.podUid] ?? '',
+      ...(resolverLabel in labels && { dockerResolver: true }),
+    });
     const sysctls = labels[sysctlsLabel];
     // Once the pod has containers they were set, and a privileged one may have changed them since.
     if (sysctls !== undefined && (await isEmpty(docker, id)))

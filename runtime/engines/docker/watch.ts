@@ -13,13 +13,13 @@ import { observeSandbox } from './sandbox.ts';
 import type { SandboxHost } from './sandbox.ts';
 
 /** `died` and `remove` are Podman's names. */
-const actions = ['start', 'die', 'died', 'oom', 'destroy', 'remove', 'stop', 'pause', 'unpause'];
+const actions = ['start', 'die', 'died', 'oom', 'kill', 'destroy', 'remove', 'stop', 'pause', 'unpause'];
 const reconnectMsMin = 200, reconnectMsMax = 5_000;
 
 export interface EngineWatch { close(): Promise<void> }
 
 export interface Watched extends SandboxHost {
-  readonly messages: { readonly factOf: FactOf; ranOutOfMemory?(id: string): void };
+  readonly messages: { readonly factOf: FactOf; ranOutOfMemory?(id: string): void; signalled?(id: string): void };
 }
 
 export function watchEngine(watched: Watched, deliver: (event: ContainersEvent) => void): EngineWatch {
@@ -70,6 +70,7 @@ export function watchEngine(watched: Watched, deliver: (event: ContainersEvent) 
   function event({ Action: action, Actor: { ID: id, Attributes: attributes } }: EngineEvent): void {
     const sandbox = attributes[label.kind] === 'sandbox';
     if (action === 'destroy') return gone(id, sandbox);
+    if (action === 'kill') return messages.signalled?.(id);
     if (action === 'oom') messages.ranOutOfMemory?.(id);
     look(id, sandbox).then((found) => { if (!closed) deliver(found); }, (error: unknown) => {
       // Gone between the event and the look: its `destroy` follows. Anything else shows in the next list.

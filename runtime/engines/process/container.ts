@@ -32,6 +32,7 @@ import { unlessDiskFull } from './full-disk.ts';
 import { processMark } from './process-mark.ts';
 import { removeLog } from '../shared/pod-logs.ts';
 import { after } from '../../host/clock.ts';
+import { signalNumbers } from '../../../cluster/objects/signals.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -328,7 +329,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
 
   const hasExited = (): boolean => !['running', 'starting'].includes(records.life(record).state);
 
-  function signal(name: 'SIGTERM' | 'SIGKILL'): void {
+  function signal(name: number | 'SIGTERM' | 'SIGKILL'): void {
     const { program, state } = records.life(record);
     if (program !== null && state === 'running') signalGroup(program, name);
     if (name !== 'SIGKILL') return;
@@ -341,7 +342,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (hasExited()) return;
     beginWatching();
     await until(() => records.life(record).state !== 'starting', startTimeoutMs);
-    if (graceMs > 0) signal('SIGTERM');
+    if (graceMs > 0) signal(signalNumbers.get(record.spec.stopSignal ?? '') ?? 'SIGTERM');
     const cancelKill = after(graceMs, () => signal('SIGKILL'));
     await until(hasExited, graceMs + killTimeoutMs);
     cancelKill();

@@ -7,6 +7,7 @@ import { attempt, run, runBatch } from '../../host/command.ts';
 import { enableSysctl } from './forwarding.ts';
 import type { HostLink } from './host.ts';
 import { macOf, shortHash } from './names.ts';
+import { resolverRoute, resolverRules } from './docker-resolver.ts';
 
 export interface Bridge {
   readonly name: string;
@@ -53,6 +54,7 @@ export interface Sandbox {
   readonly id: string;
   readonly pid: number;
   readonly ip: string;
+  readonly dockerResolver?: boolean | undefined;
 }
 
 /** There is one link per address, so two namespaces can never answer for the same pod. */
@@ -71,7 +73,7 @@ export async function isConnected(sandbox: Sandbox): Promise<boolean> {
  * that is up is complete. The kernel removes the pair together with the namespace.
  */
 export async function connect(bridge: Bridge, sandbox: Sandbox): Promise<void> {
-  const { pid, ip } = sandbox;
+  const { pid, ip, dockerResolver } = sandbox;
   const veth = vethName(ip);
   const { name, subnet, mtu } = bridge;
   const create = (): Promise<string> =>
@@ -92,7 +94,10 @@ export async function connect(bridge: Bridge, sandbox: Sandbox): Promise<void> {
       `address add ${ip}/${subnet.prefix} broadcast + dev eth0`,
       'link set eth0 up',
       `route add default via ${firstAddress(subnet)}`,
+      ...(dockerResolver ? ['link set lo up', resolverRoute(ip)] : []),
     ],
   );
+  if (dockerResolver)
+    await run('nsenter', [`--net=/proc/${pid}/ns/net`, 'nft', '-f', '-'], [resolverRules(firstAddress(subnet))]);
   await run('ip', ['-batch', '-'], [...joinBridge(veth, name), `link set ${veth} alias ${name}/${tagOf(sandbox)} up`]);
 }

@@ -22,6 +22,7 @@ export interface SandboxNetwork {
 export interface RunningSandbox extends Lease {
   readonly id: string;
   readonly pid: number;
+  readonly dockerResolver?: boolean;
 }
 
 export interface BridgeKeeper {
@@ -41,9 +42,9 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
   /** Addresses that were just handed out, so that no sandbox can be connected at them yet. */
   const fresh = new Set<string>();
 
-  async function attach({ id, pid, uid, ip }: RunningSandbox): Promise<void> {
+  async function attach({ id, pid, uid, ip, dockerResolver }: RunningSandbox): Promise<void> {
     if (!fresh.delete(ip) && (await isConnected({ id, pid, ip }))) return;
-    await connect(await prepare({ uid, ip }), { id, pid, ip });
+    await connect(await prepare({ uid, ip }), { id, pid, ip, dockerResolver });
   }
 
   async function prepare({ uid, ip }: Lease): Promise<Bridge> {

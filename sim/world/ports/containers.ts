@@ -10,6 +10,7 @@
 import { hash32, hashText } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { unreachable } from '../../../cluster/assert.ts';
+import { imageConfigOf } from '../../../cluster/objects/image-config.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type {
   ContainerFact, ContainerResources, ContainersEvent, ContainersPort, ContainerSpec, RuntimeCall, RuntimeFailure,
@@ -211,7 +212,8 @@ export function createSimHost(options: SimHostOptions): SimHost {
     switch (runtimeCall.call) {
       case 'pull': return pull(runtimeCall.image, answer);
       case 'image': {
-        const { image } = runtimeCall;
+        const { image, inspect } = runtimeCall;
+        if (inspect) return answer({ done: { value: JSON.stringify({ config: imageConfigOf({}), ref: null }) } });
         return answer({ done: { value: images.has(image) ? imageId(image) : '' } });
       }
       case 'create-sandbox': return createSandbox(runtimeCall.sandbox, answer);

@@ -37,6 +37,8 @@ import {
   replicasOf, shrinkOld,
 } from './rolling.ts';
 import type { Scale } from './rolling.ts';
+import { finishedSteps } from './finished.ts';
+import { isFinished } from '../../../../cluster/objects/compose-annotations.ts';
 
 export const deploymentController: ControllerDefinition = {
   name: 'deployment',
@@ -77,6 +79,8 @@ export function reconcileDeployment(state: State, key: string, context: Reconcil
   if (deployment.metadata.deletionTimestamp !== undefined) {
     return conclude(rollout, [], [], context, 'counted');
   }
+  const finished = finishedSteps(state, deployment, newSet, oldSets);
+  if (finished.length > 0) return { steps: finished };
   const paused = pausedCondition(deployment, context.nowWallMs);
   if (paused !== null) return { steps: [{ ops: [updateOp(resources.deployments, deployment, paused)] }] };
   if (deployment.spec.paused === true || isScaled(deployment, rollout.all)) return resize(rollout, context);
@@ -101,7 +105,7 @@ function deploymentsOf(state: State, { key, object, previous }: Change): readonl
   const above = set === null ? null : controllerOf(set);
   if (above === null) return [];
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, above.name));
-  if (deployment === null || (isRolling(deployment) && !awaitsHandOver(object as Pod))) return [];
+  if (deployment === null || (isRolling(deployment) && !awaitsHandOver(object as Pod) && !isFinished(object as Pod))) return [];
   return [keyOf(resources.deployments, deployment)];
 }
 

@@ -2,6 +2,7 @@
 // how its containers ended; and who has to go keeps the time that it was given. Judged from the committed
 // history and from what kubelets ask of their runtime.
 
+import { isFinished } from '../../../../cluster/objects/compose-annotations.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
@@ -47,7 +48,7 @@ export function createEndingsOracle(
       return say(`its containers' exit codes are ${codes.join(', ') || 'missing'}`);
     }
     const { restartPolicy = 'Always' } = pod.spec;
-    if (pod.metadata.deletionTimestamp !== undefined || restartPolicy === 'Never') return;
+    if (pod.metadata.deletionTimestamp !== undefined || restartPolicy === 'Never' || isFinished(pod)) return;
     if (phase === 'Failed' || restartPolicy === 'Always') {
       say( `its restart policy ${restartPolicy} calls for a restart`);
     }

@@ -56,7 +56,7 @@ export function behaviourOf(spec: ContainerSpec): Behaviour {
     exitCode: fails ? 1 : isSpared ? 0 : number('SIM_EXIT_CODE') ?? (oom ? 137 : 0),
     oom,
     termCode: number('SIM_TERM_CODE') ?? 143,
-    ignoresTerm: env.get('SIM_IGNORE_TERM') === '1',
+    ignoresTerm: env.get('SIM_IGNORE_TERM') === '1' && (spec.stopSignal ?? 'SIGTERM') === 'SIGTERM',
     startError: env.get('SIM_START_ERROR') ?? '',
     prints: [
       ...words('SIM_PRINT'),

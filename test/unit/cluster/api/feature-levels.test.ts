@@ -30,7 +30,7 @@ function cluster(level, node = oldNode({ labels: runtimeLabel })) {
   put('core/namespaces', { metadata: { name: 'default' } });
   put('core/nodes', node);
   function createPod(container, volumes) {
-    const spec = { containers: [{ name: 'c', image: 'i', ...container }], volumes };
+    const spec = { os: { name: 'linux' }, containers: [{ name: 'c', image: 'i', ...container }], volumes };
     const body = Buffer.from(JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'p' }, spec }));
     const headers = { 'content-type': 'application/json' };
     const { response } = world.ask({ method: 'POST', path: '/api/v1/namespaces/default/pods', headers, body });
@@ -72,6 +72,12 @@ test('the fields of 0.2.0 wait for level 2', () => {
   const volumes = [{ name: 'model', image: { reference: 'model:1' } }];
   assert.match(cluster(1).createPod({}, volumes), 'feature level 2 is required for volumes');
   assert.is(cluster(2).createPod({}, volumes), 'created');
+});
+
+test('a stop signal waits for level 5', () => {
+  const container = { lifecycle: { stopSignal: 'SIGINT' } };
+  assert.match(cluster(4).createPod(container), 'feature level 5 is required for');
+  assert.is(cluster(5).createPod(container), 'created');
 });
 
 test('from level 2, a quota counts what a pod still holds', () => {

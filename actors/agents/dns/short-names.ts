@@ -1,0 +1,20 @@
+// Resolves a Service's bare name for a pod that expects Docker's resolver. Programs such as nginx use no search path.
+
+import { dockerResolverAnnotation, isMarked } from '../../../cluster/objects/compose-annotations.ts';
+import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
+import type { DnsAnswer, DnsQuestion } from '../../../cluster/ports/dns.ts';
+import { podsAt } from './egress.ts';
+import type { DnsClient } from './egress.ts';
+import { lookup } from './zone.ts';
+import type { Zone } from './zone.ts';
+
+/** Null unless the name is that of a Service in such a pod's namespace. */
+export function lookupShortName(zone: Zone, { name, type }: DnsQuestion, client: DnsClient): DnsAnswer | null {
+  if (name === '' || name.includes('.')) return null;
+  const pod = podsAt(zone.state, client).find((each) => isMarked(each, dockerResolverAnnotation));
+  if (pod === undefined) return null;
+  const full = `${name}.${pod.metadata.namespace}.svc.${clusterDomain}`,
+    answer = lookup(zone, { name: full, type });
+  if (answer.code !== 'NOERROR') return null;
+  return { ...answer, records: answer.records.map((record) => (record.name === full ? { ...record, name } : record)) };
+}
