@@ -71,7 +71,8 @@ export interface Startup {
 export interface Failure {
   /** `node-2 fails`. */
   readonly title: string;
-  readonly kind: 'node' | 'zone' | 'pair' | 'drain';
+  /** `change`: manifests are applied to a dump. The failures start from the cluster as that leaves it. */
+  readonly kind: 'node' | 'zone' | 'pair' | 'drain' | 'change';
   readonly nodes: readonly string[];
 }
 
@@ -109,6 +110,8 @@ export interface Outcome {
   readonly belowBudgetSeconds?: number | null;
   readonly losesData?: true;
   readonly blocksDrain?: true;
+  /** Some pods that a change asks for never become ready. */
+  readonly blocksRollout?: true;
   /** The real outcome may be worse than this one; `why` says what could not be judged. */
   readonly unknown?: true;
   readonly obstacle: Obstacle | null;
@@ -128,13 +131,14 @@ function knownSeverity({
   belowBudgetSeconds,
   losesData,
   blocksDrain,
+  blocksRollout,
   obstacle,
 }: Outcome): number {
   if (losesData) return 7;
   if (downSeconds === null) return 6;
   if (downSeconds > 0 || belowBudgetSeconds === null) return 5;
   if (belowBudgetSeconds !== undefined || ['room', 'quorum', 'webhook', 'admission'].includes(obstacle ?? '')) return 4;
-  if (blocksDrain || obstacle === 'budget') return 3;
+  if (blocksDrain || blocksRollout || obstacle === 'budget') return 3;
   return degradedSeconds === null ? 2 : 1;
 }
 
@@ -164,6 +168,7 @@ export function verdict(outcome: Outcome | undefined): string {
   if (losesData) return downSeconds === 0 ? 'loses its data' : `loses its data; ${down}`;
   if (downSeconds !== 0) return down;
   if (belowBudgetSeconds !== undefined) return `below its budget ${lasting(belowBudgetSeconds)}`;
+  if (outcome.blocksRollout) return 'never finishes its rollout';
   return blocksDrain || obstacle === 'budget' ? 'blocks the drain' : `degraded ${lasting(degradedSeconds)}`;
 }
 
@@ -185,6 +190,7 @@ export function impactsOn(id: string, trials: readonly Trial[]): Impact[] {
       (a, b) =>
         severity(b.outcome) - severity(a.outcome) ||
         knownSeverity(b.outcome) - knownSeverity(a.outcome) ||
+        Number(b.trial.failure.kind === 'change') - Number(a.trial.failure.kind === 'change') ||
         seconds(b.outcome) - seconds(a.outcome),
     );
 }

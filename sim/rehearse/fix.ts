@@ -5,7 +5,7 @@ import { strategicPatch } from '../../cluster/api/patch/strategic.ts';
 import { isPatchRefusal } from '../../cluster/api/patch/json.ts';
 import { builtIn } from '../../cluster/api/routing/registry.ts';
 import { assert, present } from '../../cluster/assert.ts';
-import { numberAt } from '../../cluster/objects/fields.ts';
+import { numberAt, textAt } from '../../cluster/objects/fields.ts';
 import type { Json } from '../../cluster/objects/json.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
@@ -13,10 +13,12 @@ import type { ObjectInput } from '../../sdk/client.ts';
 import { loadPolicy } from '../world/policy/load.ts';
 import { applicationId } from '../scenario/runner/applications.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
+import { playChange } from './change.ts';
+import type { Played } from './change.ts';
 import { controlPlaneOf, spreadVoters } from './copy/membership.ts';
 import { populate } from './model/populate.ts';
-import { rollOut } from './model/rollout.ts';
-import type { RolledOut } from './model/rollout.ts';
+import { rollsByItself } from './model/rollout.ts';
+import { isWeakness, verdict } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { asReplicated } from './volume-fixes.ts';
 
@@ -35,6 +37,12 @@ export interface Fix {
 interface Patch {
   readonly target: ObjectInput;
   readonly spec: object;
+}
+
+export interface RolledOut {
+  readonly snapshot: Snapshot;
+  /** Why an application's rollout does harm or doesn't finish, by its id. */
+  readonly troubles: ReadonlyMap<string, string>;
 }
 
 export const quorumId = 'quorum';
@@ -89,13 +97,39 @@ export async function rehearseFixes(snapshot: Snapshot, fixes: readonly Fix[]): 
   };
   const { policy, close } = await loadPolicy(snapshot.scheduler, snapshot.baseDir);
   try {
-    const { snapshot: updated, troubles } =
-      rolled.size === 0 ? { snapshot: changed, troubles: new Map() } : rollOut(changed, policy, rolled);
-    const fresh = new Set([...rolled, ...scales.keys(), ...daemons.map(applicationId)]);
-    return { snapshot: populate(updated, policy, fresh).snapshot, troubles };
+    const ids = new Set([...rolled, ...scales.keys()]);
+    const played = ids.size === 0 ? null : playChange(changed, policy, { prefix: 'u', changed: ids, rolled });
+    const fresh = new Set([...ids, ...daemons.map(applicationId)]);
+    return {
+      snapshot: populate(played?.snapshot ?? changed, policy, fresh).snapshot,
+      troubles: played === null ? new Map() : troublesOf(played, rolled),
+    };
   } finally {
     close();
   }
+}
+
+function troublesOf(
+  { trial: { outcomes }, snapshot, culprits }: Played,
+  rolled: ReadonlySet<string>,
+): Map<string, string> {
+  const troubles = new Map<string, string>();
+  const workloads = new Map(snapshot.objects.workloads.map((each) => [applicationId(each), each]));
+  for (const { id, name, ready, needs } of snapshot.applications) {
+    const outcome = outcomes[id],
+      culprit = culprits.get(id),
+      workload = workloads.get(id);
+    const isShort = outcome?.timeline.some((sample) => sample.ready < Math.min(ready, needs?.replicas ?? 1));
+    // A preempted pod that finds no other node is a loss too, even if its application stays up.
+    if (culprit !== undefined && (isShort || isWeakness(outcome) || outcome?.degradedSeconds === null))
+      troubles.set(culprit, `would leave ${name} ${verdict(outcome)}: ${outcome?.why}`);
+    else if (!rolled.has(id) || workload === undefined) continue;
+    else if (!rollsByItself(workload)) troubles.set(id, "wouldn't reach the pods that run");
+    else if (textAt(workload, 'spec.strategy.type') === 'Recreate') troubles.set(id, 'would stop all its pods at once');
+    else if (isShort) troubles.set(id, 'would stop pods that it needs');
+    else if (outcome?.blocksRollout) troubles.set(id, `would never finish: ${outcome.why}`);
+  }
+  return troubles;
 }
 
 function withPatch<T extends KubeObject>(object: T, { spec }: Patch): T {

@@ -5,6 +5,7 @@ import { podFromTemplate } from '../../actors/leader/controllers/pod-template.ts
 import { conform } from '../../cluster/api/decoding/decode.ts';
 import { builtIn } from '../../cluster/api/routing/registry.ts';
 import { validateMetadata } from '../../cluster/api/write/metadata.ts';
+import { sameContent } from '../../cluster/canonical.ts';
 import { at, numberAt } from '../../cluster/objects/fields.ts';
 import type { Json } from '../../cluster/objects/json.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../cluster/objects/types.ts';
@@ -22,22 +23,36 @@ import { modelLimits } from './model/limits.ts';
 import { namingContext } from './model/new-pods.ts';
 import { unstored } from './model/placer.ts';
 
+const restartMark = 'kubectl.kubernetes.io/restartedAt';
+
 export interface Loaded {
   readonly objects: readonly KubeObject[];
   /** The ids of the applications whose pods have yet to be placed. */
   readonly fresh: ReadonlySet<string>;
   /** Whether some pods were dumped with their nodes. */
   readonly hasPlacements: boolean;
+  /** The pods and ReplicaSets of a dump whose workload a manifest gives a new template. They are not among `objects`. */
+  readonly outdated: readonly KubeObject[];
+  /** Whether manifests are applied to a dump of a running cluster. */
+  readonly isChange: boolean;
 }
 
 /** `nodes` names the nodes of the rehearsal. Pods of a dump that ran on none of them are placed anew. */
 export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet<string>): Loaded {
-  const byId = new Map(
-    manifests.map((manifest, i) => {
-      const object = stored(manifest, `m${i}`);
-      return [`${object.apiVersion.split('/')[0]}/${applicationId(object)}`, { object, isDumped: isDumped(manifest) }];
-    }),
-  );
+  const byId = new Map<string, { object: KubeObject; isDumped: boolean }>();
+  /** The workloads whose manifest has the template that their pods have already. */
+  const unrolled = new Set<string>();
+  // A manifest replaces the dumped object, whichever file comes first.
+  for (const [i, manifest] of manifests.toSorted((a, b) => Number(isDumped(b)) - Number(isDumped(a))).entries()) {
+    let object = stored(manifest, `m${i}`);
+    const id = `${object.apiVersion.split('/')[0]}/${applicationId(object)}`,
+      live = byId.get(id);
+    if (live?.isDumped && !isDumped(manifest) && workloadKinds.includes(object.kind)) {
+      object = appliedTo(live.object as Workload, object as Workload, manifest);
+      if (sameContent(templateOf(live.object), templateOf(object))) unrolled.add(applicationId(object));
+    }
+    byId.set(id, { object, isDumped: isDumped(manifest) });
+  }
   const entries = [...byId.values()],
     all = entries.map(({ object }) => object);
   const ownerOf = ownersAmong(ofKind<Workload>(all, ...workloadKinds));
@@ -48,6 +63,7 @@ export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet
   const fresh = new Set(ofKind(isNew, ...workloadKinds, 'Job', 'Pod').map((object) => ownerOf(object).id));
   const context = namingContext('j'),
     withJobPods = new Set(ofKind(all, 'Pod').map((pod) => ownerOf(pod).id));
+  const outdated: KubeObject[] = [];
   const objects = entries.flatMap(({ object, isDumped: dumped }): KubeObject[] => {
     if (
       object.kind === 'Job' &&
@@ -67,6 +83,10 @@ export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet
     if (object.kind !== 'Pod' && object.kind !== 'ReplicaSet') return [object];
     const { id, workload } = ownerOf(object);
     if (!fresh.has(id) || workload === object) return [object];
+    if (hasPlacements && dumped && workload !== undefined && workload.spec.replicas !== 0) {
+      if (unrolled.has(id)) return [object];
+      outdated.push(object);
+    }
     // Its workload makes new pods.
     if (workload !== undefined || object.kind !== 'Pod') return [];
     const {
@@ -76,7 +96,25 @@ export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet
     if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return [];
     return [unplaced(dumped ? { ...object, spec } : (object as Pod))];
   });
-  return { objects, fresh, hasPlacements };
+  return { objects, fresh, hasPlacements, outdated, isChange: hasPlacements && fresh.size > 0 };
+}
+
+/** As with `kubectl apply`, a manifest without `replicas` leaves their number as it is. */
+function appliedTo(live: Workload, given: Workload, { original, object }: Manifest): Workload {
+  const keepsReplicas = at(original ?? object, 'spec.replicas') === undefined && live.spec.replicas !== undefined;
+  const isSame = sameContent(templateOf(live), templateOf(given));
+  return {
+    ...given,
+    ...(isSame && live.status && { status: live.status }),
+    spec: { ...given.spec, ...(keepsReplicas && { replicas: live.spec.replicas }) },
+  };
+}
+
+/** Without the mark of `kubectl rollout restart`, which applying a manifest doesn't remove. */
+function templateOf(workload: KubeObject): object {
+  const { metadata, spec } = (workload as Workload).spec.template ?? {};
+  const annotations = Object.entries(metadata?.annotations ?? {}).filter(([key]) => key !== restartMark);
+  return { spec, labels: metadata?.labels, annotations: Object.fromEntries(annotations) };
 }
 
 const unplaced = ({ status, ...pod }: Pod): Pod => pod;

@@ -95,16 +95,19 @@ function applicationSection({ name, impacts }: Ranked): Markup {
     outcome.why,
   ]);
   return html`<h2>${name}</h2>${chartLegend}
-    ${replicaChart(name, worst.outcome.timeline, { ...worst.trial, faults: [fault] })}
+    ${replicaChart(name, worst.outcome.timeline, { ...worst.trial, faults: kind === 'change' ? [] : [fault] })}
     ${htmlTable([['When', 'Result', 'Why'], ...rows])}`;
 }
 
 function headline({ survives, result, trials, namespaces }: Findings & Pick<Rehearsal, 'namespaces'>): string {
-  const [only] = trials.length === 1 ? trials : [],
+  const lost = trials.filter(({ failure }) => failure.kind !== 'change'),
+    change = lost.length < trials.length ? 'the change and ' : '';
+  const [only] = lost.length === 1 ? lost : [],
     where = namespaces && `the namespace${namespaces.length === 1 ? '' : 's'} ${namespaces.join(', ')}`;
-  const failures = only === undefined ? plural(trials.length, 'failure') : `1 failure (${only.failure.title})`;
+  const counted = only === undefined ? plural(lost.length, 'failure') : `1 failure (${only.failure.title})`,
+    failures = `${change}${counted}`;
   if (survives)
-    return `${where === undefined ? 'The cluster' : `Every application in ${where}`} survives ${only ? '' : 'all '}${failures}.`;
+    return `${where === undefined ? 'The cluster' : `Every application in ${where}`} survives ${change}${only ? '' : 'all '}${counted}.`;
   const scope = where === undefined ? '' : `, for ${where}`;
   if (result === 'unknown')
     return `Unknown: a rehearsal of ${failures}${scope} found no weakness, but could not judge everything.`;
@@ -164,9 +167,9 @@ function overview(findings: Findings): string[][] {
 /** Leaves out replicas that are simply replaced while others serve. Each different verdict is shown before any repeats. */
 function lastingImpacts(impacts: readonly Impact[]): string[] {
   const lasting = impacts.filter(({ outcome }) => outcome.obstacle !== null || severity(outcome) >= weakFrom);
-  const firsts = [...Map.groupBy(lasting, ({ outcome }) => verdict(outcome).replace(/\d+/, '')).values()].map(
-    ([first]) => first,
-  );
+  const sort = ({ trial, outcome }: Impact): string =>
+    trial.failure.kind === 'change' ? 'change' : verdict(outcome).replace(/\d+/, '');
+  const firsts = [...Map.groupBy(lasting, sort).values()].map(([first]) => first);
   const shown = new Set([...new Set([...firsts, ...lasting])].slice(0, impactsShownMax));
   const lines = lasting
     .filter((impact) => shown.has(impact))

@@ -17,7 +17,7 @@ import { createPool } from './pool.ts';
 import { findRemedy } from './remedy.ts';
 import type { Attempt } from './remedy.ts';
 import { hasWeakness, isAlreadyDown, isSurvived } from './report.ts';
-import type { Findings, Rehearsal } from './report.ts';
+import type { Findings, Rehearsal, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { fromFiles, fromInventory, fromScenario } from './sources.ts';
 import type { Files, Subject } from './sources.ts';
@@ -48,11 +48,14 @@ const parallelFrom = 1_000_000;
 /** By default, because each thread holds a copy of the cluster. */
 const workersMax = 8;
 
+const harmfulChange =
+  'Applying the change does harm by itself, with no failure. The failures and any fixes are rehearsed on the cluster as the change leaves it.';
+
 export async function rehearse(
   source: ScenarioSource | Inventory | Files,
   options: RehearseOptions = {},
 ): Promise<Rehearsal> {
-  const { snapshot, assumptions, unknowns: doubts } = await subjectOf(source, options);
+  const { snapshot, assumptions, unknowns: doubts, change } = await subjectOf(source, options);
   const { namespaces = [], failures: choices = [] } = options;
   const empty = namespaces.find((namespace) => snapshot.applications.every(({ id }) => namespaceOf(id) !== namespace));
   if (empty !== undefined) throw new BadInput(`the namespace "${empty}" has no applications`);
@@ -72,28 +75,37 @@ export async function rehearse(
       total = failures.length;
     const all = await pool.run(subject, failures, (done) => options.onProgress?.({ round, done, total }));
     round += 1;
+    return findingsOf(subject.applications, all);
+  }
+
+  function findingsOf(every: Findings['applications'], all: readonly Trial[]): Findings {
     const trials = all.map((trial) => ({
       ...trial,
       outcomes: Object.fromEntries(Object.entries(trial.outcomes).filter(([id]) => isJudged(namespaceOf(id)))),
     }));
-    const applications = subject.applications.filter(({ id }) => isJudged(namespaceOf(id)));
+    const applications = every.filter(({ id }) => isJudged(namespaceOf(id)));
     const isWeak = applications.some(isAlreadyDown) || trials.some(hasWeakness);
     const survives = !isWeak && unknowns.length === 0 && trials.every(isSurvived);
     return { survives, result: isWeak ? 'weak' : survives ? 'survives' : 'unknown', unknowns, applications, trials };
   }
 
+  /** Fixes are tried on the cluster as the change leaves it, so none of them alters the change's own trial. */
+  const withChange = (findings: Findings): Findings =>
+    change === undefined ? findings : findingsOf(findings.applications, [...findings.trials, change]);
+
   try {
     const original: Attempt = { fixes: [], snapshot, findings: await examine(snapshot) };
     const { fixes, findings, withheld = [] } = options.fixes === false ? original : await findRemedy(original, examine);
+    const isHarmful = change !== undefined && findingsOf([], [change]).result === 'weak';
     return {
-      ...original.findings,
+      ...withChange(original.findings),
       platform: snapshot.platform,
       voters: snapshot.voters,
       ...(namespaces.length > 0 && { namespaces }),
       assumptions,
-      cautions: [...cautionsOf(snapshot, original.findings), ...withheld],
+      cautions: [...(isHarmful ? [harmfulChange] : []), ...cautionsOf(snapshot, original.findings), ...withheld],
       fixes: fixes.map((fix) => ({ description: fix.description, command: commandOf(fix) })),
-      afterFixes: fixes.length === 0 ? null : findings,
+      afterFixes: fixes.length === 0 ? null : withChange(findings),
     };
   } finally {
     await pool.close();

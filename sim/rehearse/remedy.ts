@@ -34,9 +34,10 @@ export async function findRemedy(
   async function attempt(fixes: readonly Fix[]): Promise<Attempt> {
     const { snapshot, troubles } = await rehearseFixes(original.snapshot, fixes);
     if (troubles.size === 0) return { fixes, snapshot, findings: await examine(snapshot) };
-    for (const fix of fixes.filter(rollsOut)) {
-      const trouble = troubles.get(fix.helps[0] ?? '');
-      if (trouble !== undefined) withhold(fix, `Its rollout ${trouble}`);
+    for (const [id, trouble] of troubles) {
+      const own = fixes.filter(({ patch, helps }) => patch !== undefined && helps[0] === id);
+      // More replicas may be harmless without the new template, so they get another try.
+      for (const fix of own.some(rollsOut) ? own.filter(rollsOut) : own) withhold(fix, `Its rollout ${trouble}`);
     }
     return attempt(fixes.filter(({ description }) => !withheld.has(description)));
   }

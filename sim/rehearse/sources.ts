@@ -1,6 +1,7 @@
 // The cluster to rehearse: a live one as it was read, a scenario, or files of manifests and dumped objects.
 
-import type { Node } from '../../cluster/objects/types.ts';
+import type { SchedulingPolicy } from '../../cluster/objects/scheduling-policy.ts';
+import type { KubeObject, Node } from '../../cluster/objects/types.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { BadInput } from '../world/artefact.ts';
 import { loadPolicy } from '../world/policy/load.ts';
@@ -14,12 +15,16 @@ import { expandNodes, nodeGroup } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { checkSize } from '../scenario/size.ts';
 import { assumptionsOf, listing, unknownsOf, unusedImageRules } from './assumptions.ts';
+import { playChange } from './change.ts';
+import type { Change } from './change.ts';
 import { platformOf } from './copy/membership.ts';
+import { ownersAmong } from './copy/owners.ts';
 import { ofKind } from './copy/types.ts';
 import { loadManifests } from './manifests.ts';
 import { populate } from './model/populate.ts';
 import type { Populated } from './model/populate.ts';
 import { nodeGroupsOf, readNodeList } from './node-list.ts';
+import type { Trial } from './report.ts';
 import { takeSnapshot } from './snapshot.ts';
 import type { Settings, Snapshot } from './snapshot.ts';
 import type { TimingsChoice } from './timings.ts';
@@ -27,6 +32,8 @@ import type { TimingsChoice } from './timings.ts';
 export interface Subject extends Populated {
   /** What can't be judged, by namespace; the empty one concerns all. */
   readonly unknowns: readonly (readonly [namespace: string, text: string])[];
+  /** The trial of applying manifests to a dump. The snapshot is the cluster after that. */
+  readonly change?: Trial;
 }
 
 /** Files or folders of manifests, or the output of `kubectl get -A -o yaml`. */
@@ -49,14 +56,20 @@ export function fromInventory(
 export function fromScenario(scenario: Scenario, timingsChoice?: TimingsChoice): Promise<Subject> {
   const { nodes, voters, images, timings, manifests } = scenario;
   const unused = (['faults', 'changes', 'controllers', 'expect'] as const).filter((key) => scenario[key].length > 0);
-  const { objects, fresh, hasPlacements } = loadChecked(manifests, nodes);
+  const { objects, fresh, hasPlacements, outdated, isChange } = loadChecked(manifests, nodes);
   const notes = [
     ...(hasPlacements ? [] : [placedAnew]),
     ...listing('These sections apply only to `shoal sim run`', unused),
     ...unusedImageRules(scenario, objects),
   ];
   const files = { nodes: nodes.map(withPlatformLabels), voters, images, timings };
-  return subjectOf({ objects, members: null, timings: {} }, { ...scenario, timingsChoice, files }, fresh, notes);
+  return subjectOf(
+    { objects, members: null, timings: {} },
+    { ...scenario, timingsChoice, files },
+    fresh,
+    notes,
+    isChange ? outdated : null,
+  );
 }
 
 export function fromFiles(
@@ -80,7 +93,10 @@ export function fromFiles(
   const nodes = expandNodes(
     groups.map(({ name = 'node', ...group }) => ({ ...check(group, nodeGroup, () => '--nodes'), name })),
   );
-  const { objects, fresh, hasPlacements } = loadChecked([...listed, ...given.filter((each) => !isNode(each))], nodes);
+  const { objects, fresh, hasPlacements, outdated, isChange } = loadChecked(
+    [...listed, ...given.filter((each) => !isNode(each))],
+    nodes,
+  );
   const platform = platformOf(listed.map(({ original, object }) => (original ?? object) as Node));
   const files = { images: [], platform, ...(!hasPlacements && { nodes: nodes.map(withPlatformLabels) }) };
   const timings = ofKind<Node & { data?: Record<string, string> }>(objects, 'ConfigMap').find(
@@ -94,6 +110,7 @@ export function fromFiles(
     { seed: 1, scheduler, baseDir: '.', timingsChoice, files },
     fresh,
     notes,
+    isChange ? outdated : null,
   );
 }
 
@@ -107,11 +124,13 @@ const withPlatformLabels = (node: ScenarioNode): ScenarioNode => ({
   labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels },
 });
 
+/** With `outdated`, the `fresh` applications are a change to a running cluster, and those are their old pods. */
 async function subjectOf(
   inventory: Inventory,
   settings: Settings,
   fresh: ReadonlySet<string>,
   notes: readonly string[],
+  outdated: readonly KubeObject[] | null = null,
 ): Promise<Subject> {
   const taken = takeSnapshot(inventory, settings);
   // An autoscaler adds these replicas as soon as it looks.
@@ -121,20 +140,49 @@ async function subjectOf(
   const raised = taken.applications.filter(
     ({ id, ready, replicas }) => ready > 0 && replicas > (scaled.get(id) ?? Infinity),
   );
-  const { snapshot, assumptions } = await completed(taken, new Set([...fresh, ...raised.map(({ id }) => id)]));
+  const starting = new Set([...fresh, ...raised.map(({ id }) => id)]);
+  const { policy, close } = await loadPolicy(taken.scheduler, taken.baseDir);
+  let subject: Omit<Subject, 'unknowns'>;
+  try {
+    if (outdated === null) subject = populate(taken, policy, starting);
+    else {
+      const objects = [...inventory.objects, ...outdated];
+      const running = outdated.length === 0 ? taken : takeSnapshot({ ...inventory, objects }, settings);
+      const ownerOf = ownersAmong(running.objects.workloads);
+      const rolled = new Set(outdated.map((object) => ownerOf(object).id));
+      subject = applied(withPodsOf(running, taken), policy, { changed: starting, rolled });
+    }
+  } finally {
+    close();
+  }
+  const { snapshot, assumptions } = subject;
   return {
-    snapshot,
+    ...subject,
     assumptions: [...notes, ...assumptionsOf(snapshot, inventory, settings, fresh), ...assumptions],
     unknowns: unknownsOf(snapshot, inventory, fresh),
   };
 }
 
-/** Places the pods that the snapshot lacks, by its scheduling policy. */
-export async function completed(snapshot: Snapshot, fresh: ReadonlySet<string>): Promise<Populated> {
-  const { policy, close } = await loadPolicy(snapshot.scheduler, snapshot.baseDir);
-  try {
-    return populate(snapshot, policy, fresh);
-  } finally {
-    close();
-  }
+/** The applications are as their new templates describe them, but start no faster than their old pods did. */
+function withPodsOf(running: Snapshot, next: Snapshot): Snapshot {
+  const measured = new Map(running.applications.map(({ id, startup }) => [id, startup]));
+  const applications = next.applications.map((each) => {
+    const startup = measured.get(each.id) ?? each.startup;
+    return startup.seconds > each.startup.seconds ? { ...each, startup } : each;
+  });
+  return { ...next, applications, objects: running.objects };
+}
+
+function applied(
+  snapshot: Snapshot,
+  policy: SchedulingPolicy,
+  change: Pick<Change, 'changed' | 'rolled'>,
+): Omit<Subject, 'unknowns'> {
+  const { objects } = snapshot;
+  const { placed = [], pods = [] } = Object.groupBy(objects.pods, ({ status }) => (status?.phase ? 'placed' : 'pods'));
+  const before = populate({ ...snapshot, objects: { ...objects, pods: placed } }, policy, new Set(), change.changed);
+  const played = playChange(before.snapshot, policy, { ...change, pods, prefix: 'c' });
+  const after = populate(played.snapshot, policy, change.changed);
+  const assumptions = [...new Set([before, played, after].flatMap((each) => each.assumptions))];
+  return { snapshot: after.snapshot, assumptions, change: played.trial };
 }

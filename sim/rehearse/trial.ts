@@ -62,27 +62,28 @@ export function chosenFailures(snapshot: Snapshot, choices: readonly string[]): 
   });
 }
 
-export interface Bench {
-  run(failure: Failure): Trial;
-  /** Throws `BadInput` if the scheduling policy ever failed. */
-  close(): void;
-}
-
-/** Indexes the snapshot once, for any number of trials. */
-export async function openBench(snapshot: Snapshot): Promise<Bench> {
+/** Indexes the snapshot once, for all the trials. Rejects with `BadInput` if the scheduling policy ever failed. */
+export async function runTrials(
+  snapshot: Snapshot,
+  failures: readonly Failure[],
+  afterEach?: () => Promise<void>,
+): Promise<Trial[]> {
   const { policy, close } = await loadPolicy(snapshot.scheduler, snapshot.baseDir);
-  const model = createModel(snapshot, policy);
-  return { run: (failure) => trialOf(model, failure), close };
-}
-
-export async function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
-  const bench = await openBench(snapshot);
   try {
-    return bench.run(failure);
+    const model = createModel(snapshot, policy),
+      trials: Trial[] = [];
+    for (const failure of failures) {
+      trials.push(trialOf(model, failure));
+      await afterEach?.();
+    }
+    return trials;
   } finally {
-    bench.close();
+    close();
   }
 }
+
+export const runTrial = async (snapshot: Snapshot, failure: Failure): Promise<Trial> =>
+  (await runTrials(snapshot, [failure]))[0] as Trial;
 
 /** Where room is short, the order in which pods are placed decides who gets it. Each application gets its worse lot. */
 function trialOf(model: Model, failure: Failure): Trial {
@@ -110,20 +111,21 @@ function play(model: Model, failure: Failure, order: Order): { trial: Trial; had
   const run = new Run(model, failure, order);
   try {
     run.play();
-    const outcomes = judge(run),
-      { hasQuorum, electionSeconds } = run.outage;
-    const lastChange = Object.values(outcomes).reduce(
-      (last, { timeline }) => Math.max(last, timeline.at(-1)?.at ?? 0),
-      0,
-    );
-    const durationSeconds = lastChange + tailSeconds,
-      without = hasQuorum ? electionSeconds : durationSeconds;
-    const quorumOutages = without === 0 ? [] : [{ from: 0, to: without }];
-    return {
-      trial: { failure, quorumOutages, durationSeconds, quorumLost: !hasQuorum, outcomes },
-      hadChoice: run.hadChoice,
-    };
+    return { trial: trialFrom(run), hadChoice: run.hadChoice };
   } finally {
     model.placer.rollBack();
   }
+}
+
+export function trialFrom(run: Run): Trial {
+  const outcomes = judge(run),
+    { hasQuorum, electionSeconds } = run.outage;
+  const lastChange = Object.values(outcomes).reduce(
+    (last, { timeline }) => Math.max(last, timeline.at(-1)?.at ?? 0),
+    0,
+  );
+  const durationSeconds = lastChange + tailSeconds,
+    without = hasQuorum ? electionSeconds : durationSeconds;
+  const quorumOutages = without === 0 ? [] : [{ from: 0, to: without }];
+  return { failure: run.failure, quorumOutages, durationSeconds, quorumLost: !hasQuorum, outcomes };
 }

@@ -24,10 +24,18 @@ export function judge(run: Run): Record<string, Outcome> {
   const blocked = Map.groupBy(run.toEvict, ({ app }) => app);
   return Object.fromEntries(
     run.model.apps.flatMap((app) => {
-      const outcome =
-        run.health.readings.has(app) || blocked.has(app) ? outcomeOf(run, app, blocked.get(app)?.[0]) : null;
+      const isAffected = run.health.readings.has(app) || blocked.has(app) || stuckOf(run, app).length > 0;
+      const outcome = isAffected ? outcomeOf(run, app, blocked.get(app)?.[0]) : null;
       return outcome === null ? [] : [[app.id, outcome]];
     }),
+  );
+}
+
+/** The pods that a change has brought to a running application, and that never become ready. */
+function stuckOf(run: Run, app: App): Replica[] {
+  if (run.failure.kind !== 'change' || app.ready === 0) return [];
+  return (run.replicas.get(app) ?? []).filter(
+    ({ isUpdated, cause, phase }) => isUpdated && cause === app && ['wanted', 'pending', 'bound'].includes(phase),
   );
 }
 
@@ -35,16 +43,21 @@ function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome 
   const readings = run.health.readings.get(app) ?? [],
     lines = linesOf(run, app);
   if (app.service !== undefined) return serviceOutcome(run, app, readings);
-  const isDaemon = app.controller === 'daemon';
-  if (isDaemon && readings.every(({ level }) => level === 'up')) return null;
+  const isDaemon = app.controller === 'daemon',
+    isChange = run.failure.kind === 'change';
+  const stuck = stuckOf(run, app),
+    preemptions = preemptionsOf(run, app);
+  if (isDaemon && stuck.length === 0 && preemptions === null && readings.every(({ level }) => level === 'up'))
+    return null;
   const downSeconds = duration(readings, ({ level }) => level === 'down');
   const belowBudgetSeconds = budgetBreach(readings);
-  const degradedSeconds = duration(readings, ({ ready, level }) => ready < app.ready || level !== 'up');
-  const missing = lines.lost.filter((replica) => !replica.isReady);
+  const usual = isChange ? Math.min(app.ready, app.replicas) : app.ready;
+  const degradedSeconds = duration(readings, ({ ready, level }) => ready < usual || level !== 'up');
+  const missing = [...new Set([...lines.lost.filter((replica) => !replica.isReady), ...stuck])];
   const worst = readings.findLast(({ level }) => level === 'down') ?? readings.findLast(({ level }) => level !== 'up');
   const blockage = unevicted?.hold ? holdFinding(unevicted.hold) : null;
   const findings = [
-    missing.length > 0 && !isDaemon ? obstacleOf({ run, app, missing }) : null,
+    missing.length > 0 && (!isDaemon || stuck.length > 0) ? obstacleOf({ run, app, missing }) : null,
     blockage,
     dependencyFinding(readings),
   ].filter((finding) => finding !== null);
@@ -55,8 +68,10 @@ function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome 
     missing.length > 0
       ? null
       : (lines.before.map(({ pod }) => stallOf(run.model, pod, run.failure)).find(Boolean)?.reason ?? null);
+  if (isChange && degradedSeconds === 0 && stuck.length === 0 && data.loss === null && doubts.length === 0) return null;
   const why = [
     exposure(run, lines),
+    preemptions,
     stall,
     shortage(app, worst),
     ...findings.map(([, text]) => text),
@@ -69,6 +84,7 @@ function outcomeOf(run: Run, app: App, unevicted: Replica | undefined): Outcome 
     ...(belowBudgetSeconds !== 0 && { belowBudgetSeconds }),
     ...(data.loss !== null && { losesData: true }),
     ...(blockage !== null && { blocksDrain: true }),
+    ...(stuck.length > 0 && { blocksRollout: true }),
     ...(doubts.length > 0 && { unknown: true }),
     obstacle: findings.find(([obstacle]) => obstacle !== 'dependency' || degradedSeconds === null)?.[0] ?? null,
     why: why.filter((part) => part !== null).join('; '),
@@ -110,7 +126,10 @@ function linesOf(run: Run, app: App): Lines {
   ];
   return {
     before: lines.map(([first]) => first as Replica),
-    lost: lines.filter(([first]) => first?.isReady === false).map((line) => line.at(-1) as Replica),
+    lost: lines
+      .filter(([first]) => first?.isReady === false)
+      // A pod that a scale-down removed has no successor, and isn't missed.
+      .flatMap((line) => line.findLast(({ isRetired }) => !isRetired) ?? []),
   };
 }
 
@@ -158,11 +177,23 @@ function exposure({ failure, outage }: Run, { before, lost }: Lines): string | n
   const where =
     failure.kind === 'zone' && new Set(hit).size > 3 ? 'in that zone' : `on ${[...new Set(hit)].sort().join(', ')}`;
   if (lost.length > hit.length && !outage.hasQuorum) return 'its fenced pods stop when their leases expire';
-  if (hit.length === 0)
-    return lost.every(({ hold }) => hold?.by === 'copies') ? null : 'its pods are displaced by others';
+  if (hit.length === 0) return before.some(({ isRetired }) => isRetired) ? 'its controller stops its old pods' : null;
   if (before.length === 1) return `its only replica is ${where}`;
   if (hit.length === before.length) return `${hit.length === 2 ? 'both' : `all ${hit.length}`} replicas are ${where}`;
   return `${hit.length} of ${before.length} replicas ${hit.length === 1 ? 'is' : 'are'} ${where}`;
+}
+
+/** Other applications are named first, because a chain begins with them. */
+function preemptionsOf(run: Run, app: App): string | null {
+  const victims = (run.replicas.get(app) ?? []).filter(({ preemptor }) => preemptor !== undefined);
+  if (victims[0] === undefined) return null;
+  const priority = ({ pod }: Replica): string => `(priority ${pod.spec.priority ?? 0})`;
+  const preemptors = victims
+    .map(({ preemptor }) => preemptor as Replica)
+    .sort((a, b) => Number(a.app === app) - Number(b.app === app))
+    .map((each) => `${each.app === app ? 'its own new pods' : each.app.name} ${priority(each)}`);
+  const who = [...new Set(preemptors)].slice(0, 3).join(' and by ');
+  return `${victims.length} of its pods ${priority(victims[0])} ${victims.length === 1 ? 'is' : 'are'} displaced, preempted by ${who}`;
 }
 
 const hasLeft = ({ pod, origin }: Replica): boolean =>
@@ -200,6 +231,7 @@ function doubtsOf(run: Run, app: App, { lost }: Lines, stayedUp: boolean): strin
   const mayReturn =
     run.model.snapshot.platform === 'kubernetes' &&
     run.failure.kind !== 'drain' &&
+    run.failure.kind !== 'change' &&
     first.phase !== 'lost' &&
     first.pod.spec.tolerations?.some((toleration) =>
       tolerates(toleration, { key: taintUnreachable, effect: 'NoSchedule' }),

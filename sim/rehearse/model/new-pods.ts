@@ -5,11 +5,13 @@ import { podFromTemplate } from '../../../actors/leader/controllers/pod-template
 import { newStatefulPod, ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import { withFastFailover } from '../../../cluster/objects/outages.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import type { Container, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { revisionLabel } from '../../../cluster/objects/workloads.ts';
 import type { StatefulSet } from '../../../cluster/objects/workloads.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
+import type { Snapshot } from '../copy/types.ts';
 
 /** Names and uids that follow from `prefix` alone, so that a trial doesn't depend on those before it. */
 export function namingContext(prefix: string): ReconcileContext {
@@ -81,7 +83,17 @@ function fromTemplate(template: PodSpec, old: PodSpec, mayBeMutated: boolean): P
 }
 
 /** The first pod of a Deployment, ReplicaSet or ReplicationController, and the ReplicaSet that a Deployment gets. */
-export function firstReplica(workload: Workload, context: ReconcileContext): { pod: Pod; sets: Workload[] } {
+export function firstPod(
+  { platform, timings }: Snapshot,
+  workload: Workload,
+  context: ReconcileContext,
+): { pod: Pod; sets: Workload[] } {
+  const { pod, sets } = firstReplica(workload, context),
+    template = workload.spec.template as PodTemplateSpec;
+  return { sets, pod: platform === 'shoal' ? withFastFailover(pod, template, timings.tolerationSeconds) : pod };
+}
+
+function firstReplica(workload: Workload, context: ReconcileContext): { pod: Pod; sets: Workload[] } {
   const template = workload.spec.template as PodTemplateSpec;
   if (workload.kind !== 'Deployment') return { pod: podFromTemplate(workload, template, context), sets: [] };
   const {

@@ -4,9 +4,8 @@ import { newDaemonPod, slotsOf } from '../../../actors/leader/controllers/daemon
 import { firstOrdinal, newStatefulPod, podName } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
-import { withFastFailover } from '../../../cluster/objects/outages.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
-import type { Node, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimTemplate, DaemonSet, StatefulSet } from '../../../cluster/objects/workloads.ts';
 import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import { BadInput } from '../../world/artefact.ts';
@@ -18,10 +17,10 @@ import type { Snapshot } from '../copy/types.ts';
 import { createAdmission } from './admission.ts';
 import { budgetsOf } from './budgets.ts';
 import { modelLimits } from './limits.ts';
-import { boundTo, firstReplica, namingContext, replacementOf, running } from './new-pods.ts';
+import { boundTo, firstPod, namingContext, replacementOf, running } from './new-pods.ts';
 import { withOpenServices } from './open-services.ts';
 import { Placer } from './placer.ts';
-import { Provisioner } from './provisioning.ts';
+import { Provisioner, withStorageOf } from './provisioning.ts';
 import { Quotas } from './quotas.ts';
 import { attachmentCheck } from './volumes.ts';
 
@@ -32,9 +31,14 @@ export interface Populated {
 
 /**
  * New pods of the `fresh` applications become ready. Those of others were seen to be missing, for reasons that may be
- * unknown here, so they only take up room.
+ * unknown here, so they only take up room. The `untouched` applications get no pods.
  */
-export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: ReadonlySet<string>): Populated {
+export function populate(
+  snapshot: Snapshot,
+  policy: SchedulingPolicy,
+  fresh: ReadonlySet<string>,
+  untouched: ReadonlySet<string> = new Set(),
+): Populated {
   const { objects, applications } = snapshot,
     total = applications.reduce((sum, { replicas }) => sum + replicas, 0);
   if (total > modelLimits.podsMax)
@@ -66,7 +70,7 @@ export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: Re
   function missingPods({ id, replicas }: RehearsedApplication): Pod[] {
     const workload = workloads.get(id),
       own = podsById.get(id) ?? [];
-    if (workload === undefined) return [];
+    if (workload === undefined || untouched.has(id)) return [];
     if (workload.kind === 'DaemonSet') {
       const slots = fresh.has(id)
         ? slotsOf(
@@ -86,14 +90,9 @@ export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: Re
         .filter((ordinal) => own.every(({ metadata }) => metadata.name !== podName(set, ordinal)))
         .map((ordinal) => newStatefulPod(set, ordinal, version, context));
     }
-    const first = own[0] === undefined ? firstReplica(workload, context) : { pod: own[0], sets: [] };
-    sets.push(...first.sets);
-    const { platform, timings } = snapshot,
-      template = workload.spec.template as PodTemplateSpec;
-    const pod =
-      platform === 'shoal' && own.length === 0
-        ? withFastFailover(first.pod, template, timings.tolerationSeconds)
-        : first.pod;
+    const { pod, sets: added } =
+      own[0] === undefined ? firstPod(snapshot, workload, context) : { pod: own[0], sets: [] };
+    sets.push(...added);
     return Array.from({ length: replicas - own.length }, () => replacementOf(pod, workload, context));
   }
 
@@ -137,12 +136,7 @@ export function populate(snapshot: Snapshot, policy: SchedulingPolicy, fresh: Re
   }
 
   pods.sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
-  const { claims, volumes } = placer.view.storage;
-  const foundation = [
-    ...objects.foundation.filter(({ kind }) => !kind.startsWith('PersistentVolume')),
-    ...volumes.values(),
-    ...claims.values(),
-  ];
+  const foundation = withStorageOf(placer, objects.foundation);
   const traits = Object.fromEntries(
     Object.entries(snapshot.traits).map(([id, own]) => [
       id,

@@ -21,7 +21,7 @@ import {
   volumeKey,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
-import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimTemplate } from '../../../cluster/objects/workloads.ts';
 import { zoneLabel } from '../../scenario/nodes.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
@@ -174,3 +174,9 @@ const builtIn = new Map([
   ['local', localProvisioner],
   [replicatedClassName, replicatedProvisioner],
 ]);
+
+/** The objects, with the volumes and claims as the placer has them now. */
+export function withStorageOf({ view: { storage } }: Placer, objects: readonly KubeObject[]): KubeObject[] {
+  const others = objects.filter(({ kind }) => !kind.startsWith('PersistentVolume'));
+  return [...others, ...storage.volumes.values(), ...storage.claims.values()];
+}

@@ -20,7 +20,7 @@ export interface Stall {
 
 /** The longest that one of the pod's volumes stalls. Null if none does. A drained node keeps serving its copies. */
 export function stallOf({ snapshot, placer }: Model, pod: Pod, failure: Failure): Stall | null {
-  if (failure.kind === 'drain' || snapshot.platform !== 'shoal') return null;
+  if (failure.kind === 'drain' || failure.kind === 'change' || snapshot.platform !== 'shoal') return null;
   const alive = snapshot.nodes.length - snapshot.down.length - failure.nodes.length;
   const stalls = volumesOf(pod, placer.view.storage)
     .filter(({ volume }) => isReplicatedVolume(volume))

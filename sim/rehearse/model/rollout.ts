@@ -1,122 +1,113 @@
-// Plays the rollouts that changed templates cause, with the old pods still in the way.
+// The controllers' part in a change: which pods they create and stop, given the pods that a run has now.
 
-import { boundsOf } from '../../../actors/leader/controllers/deployment/rolling.ts';
-import { isReady } from '../../../cluster/objects/conditions.ts';
-import { numberAt, textAt } from '../../../cluster/objects/fields.ts';
-import { withFastFailover } from '../../../cluster/objects/outages.ts';
-import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
-import type { Deployment, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
+import { newDaemonPod, slotsOf } from '../../../actors/leader/controllers/daemonset/placement.ts';
+import { boundsOf, resolve } from '../../../actors/leader/controllers/deployment/rolling.ts';
+import { firstOrdinal, isBelowPartition } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { newStatefulPod, ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
-import type { StatefulSet } from '../../../cluster/objects/workloads.ts';
-import { applicationId } from '../../scenario/runner/applications.ts';
+import { at, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { Deployment, Pod } from '../../../cluster/objects/types.ts';
+import type { DaemonSet, StatefulSet } from '../../../cluster/objects/workloads.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
-import { ownersAmong } from '../copy/owners.ts';
-import type { Snapshot } from '../copy/types.ts';
-import { createAdmission } from './admission.ts';
-import { boundTo, firstReplica, namingContext, replacementOf, running } from './new-pods.ts';
-import { Placer } from './placer.ts';
-import { Quotas } from './quotas.ts';
-import { attachmentCheck } from './volumes.ts';
+import type { App } from './model.ts';
+import { firstPod, replacementOf } from './new-pods.ts';
+import type { Replica, Run } from './run.ts';
 
-export interface RolledOut {
-  readonly snapshot: Snapshot;
-  /** Why an application's rollout does harm or doesn't finish, by its id. */
-  readonly troubles: ReadonlyMap<string, string>;
-}
+/** Called whenever something has happened. It takes every step that is possible at that moment. */
+export type Rollout = () => void;
 
-/** The snapshot has the new templates of the applications `ids`, and their old pods. */
-export function rollOut(snapshot: Snapshot, policy: SchedulingPolicy, ids: ReadonlySet<string>): RolledOut {
-  const { objects, platform, timings } = snapshot;
-  const ownerOf = ownersAmong(objects.workloads);
-  const placer = new Placer(snapshot, policy);
-  const quotas = new Quotas(objects.limits, objects.pods);
-  const admit = createAdmission(snapshot);
-  const attachedElsewhere = attachmentCheck(objects.foundation, placer.view);
-  const context = namingContext('u');
-  const pods = new Set(objects.pods);
-  const workloads = objects.workloads.filter((each) => ownerOf(each).workload === each || !ids.has(ownerOf(each).id));
+/** With `isRolled`, the workload's template is new, and all its pods are outdated. New ReplicaSets are added to `sets`. */
+export function rolloutOf(run: Run, app: App, isRolled: boolean, sets: Workload[]): Rollout {
+  const workload = app.workload as Workload;
+  const all = (): readonly Replica[] => run.replicas.get(app) ?? [];
+  const live = (): Replica[] => all().filter(({ phase }) => phase !== 'stopping' && phase !== 'gone');
+  const isOutdated = (replica: Replica): boolean => isRolled && !replica.isUpdated;
+  const isAvailable = (replica: Replica): boolean => replica.isReady && replica.availableAt <= run.now;
+  const isByHand = textAt(workload, 'spec.updateStrategy.type') === 'OnDelete';
+  const bound = (name: string, otherwise: number, of: number): number =>
+    resolve((at(workload, `spec.updateStrategy.rollingUpdate.${name}`) as number | string) ?? otherwise, of, Math.ceil);
 
-  /** Returns why the pod doesn't start, or null. */
-  function start(wanted: Pod): string | null {
-    const pod = admit(wanted);
-    if (typeof pod === 'string') return pod;
-    const decision = placer.decide(pod);
-    if (decision.node === null) return decision.message;
-    const started = running(boundTo(pod, decision.node), true);
-    const claim = attachedElsewhere(started);
-    const refusal = claim === undefined ? quotas.refusal(pod) : `its claim ${claim} is attached to another node`;
-    if (refusal !== null) return refusal;
-    placer.put(started);
-    quotas.count(started, 1);
-    pods.add(started);
-    return null;
+  function replicas(): Rollout {
+    const isRolling = isRolled && rollsByItself(workload);
+    const isRecreated = isRolling && textAt(workload, 'spec.strategy.type') === 'Recreate';
+    const scaled = { ...workload, spec: { ...workload.spec, replicas: app.replicas } } as Deployment;
+    const { maxSurge, maxUnavailable } = isRolling ? boundsOf(scaled) : { maxSurge: 0, maxUnavailable: 0 };
+    const [running] = isRolling ? [] : all();
+    const first =
+      running === undefined ? firstPod(run.model.snapshot, workload, run.context) : { ...running, sets: [] };
+    const earlier = [...all()];
+    sets.push(...first.sets);
+    return function step(): void {
+      const pods = live().sort((a, b) => Number(a.isReady) - Number(b.isReady));
+      const old = isRolling ? pods.filter(isOutdated) : pods,
+        updated = pods.length - old.length;
+      const starting = isRolling ? pods.filter((each) => !isOutdated(each) && !isAvailable(each)).length : 0;
+      const spare = isRecreated ? old.length : pods.length - starting - (app.replicas - maxUnavailable);
+      const stopping = old.slice(0, Math.max(0, spare));
+      const mustWait = isRecreated && all().some((each) => isOutdated(each) && each.phase !== 'gone');
+      const missing = mustWait ? 0 : Math.min(app.replicas - updated, app.replicas + maxSurge - pods.length);
+      for (const replica of stopping) run.retire(replica);
+      for (let i = 0; i < missing; i += 1)
+        run.add(app, replacementOf(first.pod, workload, run.context), isRolling ? earlier.shift() : undefined);
+      if (stopping.length > 0 || missing > 0) step();
+    };
   }
 
-  function stop(pod: Pod): void {
-    placer.remove(pod);
-    quotas.count(pod, -1);
-    pods.delete(pod);
-  }
-
-  function rollDeployment(workload: Workload, old: Pod[], least: number): string | null {
-    if (textAt(workload, 'spec.strategy.type') === 'Recreate') return 'would stop all its pods at once';
-    const replicas = workload.spec.replicas ?? 1;
-    const { maxSurge, maxUnavailable } = boundsOf(workload as Deployment);
-    const { pod, sets } = firstReplica(workload, context);
-    const template = workload.spec.template as PodTemplateSpec;
-    const first = platform === 'shoal' ? withFastFailover(pod, template, timings.tolerationSeconds) : pod;
-    workloads.push(...sets);
-    for (let started = 0; started < replicas || old.length > 0;) {
-      const before = started - old.length;
-      // The controller stops what it may at once, but the scheduler sees the first new pods while those still run.
-      const ready = started + old.filter(isReady).length;
-      const stopping = old.splice(0, Math.max(0, old.length + started - (replicas - maxUnavailable)));
-      if (ready - stopping.filter(isReady).length < Math.min(ready, least)) return 'would stop pods that it needs';
-      let obstacle: string | null = null;
-      const startMore = (): void => {
-        while (started < replicas && started + old.length < replicas + maxSurge) {
-          obstacle = start(replacementOf(first, workload, context));
-          if (obstacle !== null) return;
-          started += 1;
-        }
-      };
-      startMore();
-      stopping.forEach(stop);
-      startMore();
-      if (started - old.length === before) return `would never finish: ${obstacle}`;
-    }
-    return null;
-  }
-
-  function rollStatefulSet(set: StatefulSet, old: Pod[], least: number): string | null {
-    if (old.filter(isReady).length <= least) return 'would stop pods that it needs';
+  function ordinals(set: StatefulSet): Rollout {
     const version = { name: textAt(set, 'status.updateRevision'), template: set.spec.template };
-    for (const pod of old.toSorted((a, b) => (ordinalOf(set, b) ?? 0) - (ordinalOf(set, a) ?? 0))) {
-      stop(pod);
-      const obstacle = start(newStatefulPod(set, ordinalOf(set, pod) ?? 0, version, context));
-      if (obstacle !== null) return `would never finish: ${obstacle}`;
-    }
-    return null;
+    const numberOf = ({ pod }: Replica): number => ordinalOf(set, pod) ?? 0;
+    const end = firstOrdinal(set) + app.replicas;
+    return () => {
+      const present = all().filter(({ phase }) => phase !== 'gone');
+      const taken = new Set(present.map(numberOf));
+      for (let ordinal = firstOrdinal(set); ordinal < end; ordinal += 1) {
+        if (taken.has(ordinal)) continue;
+        const predecessor = all().find((each) => numberOf(each) === ordinal);
+        run.add(app, newStatefulPod(set, ordinal, version, run.context), predecessor);
+      }
+      for (const replica of live()) if (numberOf(replica) >= end) run.retire(replica);
+      const unavailable = app.replicas - live().filter(isAvailable).length;
+      const old = live().filter((each) => isOutdated(each) && !isByHand && !isBelowPartition(set, numberOf(each)));
+      old.sort((a, b) => numberOf(b) - numberOf(a));
+      for (const replica of old.slice(0, Math.max(0, bound('maxUnavailable', 1, app.replicas) - unavailable)))
+        run.retire(replica);
+    };
   }
 
-  const troubles = new Map<string, string>();
-  for (const workload of objects.workloads.filter((each) => ids.has(applicationId(each)))) {
-    const id = applicationId(workload);
-    const old = objects.pods
-      .filter((pod) => ownerOf(pod).id === id)
-      .sort((a, b) => Number(isReady(a)) - Number(isReady(b)));
-    const least = snapshot.applications.find((each) => each.id === id)?.needs?.replicas ?? 1;
-    const trouble = !rollsByItself(workload)
-      ? "wouldn't reach the pods that run"
-      : workload.kind === 'StatefulSet'
-        ? rollStatefulSet(workload as StatefulSet, old, least)
-        : rollDeployment(workload, old, least);
-    if (trouble !== null) troubles.set(id, trouble);
+  function daemons(set: DaemonSet): Rollout {
+    const nodes = run.model.placer.view.ordered.map(({ node }) => node);
+    return () => {
+      const present = new Map(
+        all().flatMap((each): [Pod, Replica][] => (each.phase === 'gone' ? [] : [[each.pod, each]])),
+      );
+      const slots = slotsOf(set, nodes, [...present.keys()]).map((slot) => ({
+        ...slot,
+        here: slot.pods.map((pod) => present.get(pod) as Replica),
+      }));
+      const wanted = slots.filter((slot) => slot.wanted),
+        surge = bound('maxSurge', 0, wanted.length);
+      const busy = wanted.filter(({ here }) => here.length !== 1 || !here.every(isAvailable));
+      let turns = (surge || bound('maxUnavailable', 1, wanted.length)) - busy.length;
+      for (const { node, allowed, wanted: isWanted, here } of slots) {
+        const old = here.find((each) => each.phase !== 'stopping' && (!allowed || (isOutdated(each) && !isByHand)));
+        const add = (): void => run.add(app, newDaemonPod(set, node, '', run.context), old);
+        if (here.length === 0 && isWanted) add();
+        if (old === undefined) continue;
+        if (!allowed || !old.isReady || here.some((each) => each !== old && isAvailable(each))) run.retire(old);
+        else if (here.length === 1 && isWanted && turns > 0) {
+          turns -= 1;
+          if (surge > 0) add();
+          else run.retire(old);
+        }
+      }
+    };
   }
-  return { snapshot: { ...snapshot, objects: { ...objects, pods: [...pods], workloads } }, troubles };
+
+  if (workload.kind === 'StatefulSet') return ordinals(workload as StatefulSet);
+  return workload.kind === 'DaemonSet' ? daemons(workload as DaemonSet) : replicas();
 }
 
-const rollsByItself = (workload: Workload): boolean =>
+/** Whether a new template reaches all the pods that run. */
+export const rollsByItself = (workload: Workload): boolean =>
   workload.kind === 'Deployment'
     ? (workload as Deployment).spec.paused !== true
     : workload.kind === 'StatefulSet' &&

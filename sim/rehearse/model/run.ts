@@ -1,6 +1,7 @@
-// Plays one failure as discrete events: pods are lost or evicted, controllers replace them, the scheduler places the
+// Plays one failure or change as discrete events: pods are lost or evicted, controllers replace them, the scheduler places the
 // replacements, and they start. It ends when no event is left, so whatever is missing then stays missing.
 
+import type { ReconcileContext } from '../../../actors/leader/controllers/controller.ts';
 import { ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
@@ -36,6 +37,23 @@ export interface Replica extends Member {
   /** When it counts as available to its StatefulSet. */
   availableAt: number;
   hold: Hold | null;
+  /** Whether it has the template that a change brought. */
+  readonly isUpdated: boolean;
+  /** The application whose new pod began the chain of preemptions that led to this one. Otherwise its own. */
+  readonly cause: App;
+  preemptor?: Replica;
+  /** Its controller stopped it on purpose. */
+  isRetired?: true;
+}
+
+/** What a run does besides healing, if it plays a change. */
+export interface Changing {
+  /** Begins the names and uids of new pods. */
+  readonly prefix: string;
+  /** Lets the controllers of the changed workloads add and retire pods. */
+  reconcile(): void;
+  creating(replica: Replica): void;
+  binding(replica: Replica, node: string): void;
 }
 
 /** What a replica is waiting for. */
@@ -54,20 +72,23 @@ export class Run {
   readonly failure: Failure;
   readonly outage: Outage;
   readonly health: Health;
-  readonly replicas: ReadonlyMap<App, Replica[]>;
+  readonly replicas: Map<App, Replica[]>;
   /** The pods that the drain has yet to evict. */
   toEvict: Replica[] = [];
   /** Whether pods of different applications ever waited for the scheduler together. */
   hadChoice = false;
+  readonly context: ReconcileContext;
+  readonly #changing: Changing | undefined;
   readonly #order: Order;
   readonly #heap = createHeap();
-  readonly #context = namingContext('r');
   readonly #quotas: Quotas;
   #waiting: Replica[] = [];
   #isReactionDue = false;
   #isRetryDue = false;
 
-  constructor(model: Model, failure: Failure, order: Order) {
+  constructor(model: Model, failure: Failure, order: Order, changing?: Changing) {
+    this.#changing = changing;
+    this.context = namingContext(changing?.prefix ?? 'r');
     this.model = model;
     this.failure = failure;
     this.#order = order;
@@ -77,7 +98,8 @@ export class Run {
     this.replicas = Map.groupBy(
       model.members.map((origin): Replica => {
         const ready = isReady(origin.pod);
-        return { ...origin, origin, phase: 'running', isReady: ready, becomesReady: ready, availableAt: 0, hold: null };
+        const state = { isReady: ready, becomesReady: ready, availableAt: 0, hold: null, isUpdated: false };
+        return { ...origin, ...state, origin, phase: 'running', cause: origin.app };
       }),
       ({ app }) => app,
     );
@@ -99,13 +121,26 @@ export class Run {
     if (kind === 'drain') {
       this.toEvict = hit.filter(({ app }) => app.controller !== 'daemon');
       this.#at(0, () => this.#evictAllowed());
-    } else {
+    } else if (kind !== 'change') {
       for (const replica of hit) this.#lose(replica);
       for (const replica of all) if (replica.isReady) this.#stall(replica);
       if (!this.outage.hasQuorum) for (const replica of all) this.#stopAtLeaseEnd(replica);
     }
     this.#at(0, () => {});
     while (this.#heap.step());
+  }
+
+  /** A controller wants a new pod, perhaps in place of an outdated one. */
+  add(app: App, pod: Pod, predecessor?: Replica): void {
+    const origin = predecessor?.origin ?? { ...this.model.select(pod), pod, app };
+    this.#want({ app, pod, origin, becomesReady: true, isUpdated: true, cause: app });
+  }
+
+  /** A controller deletes a pod that it no longer wants. */
+  retire(replica: Replica): void {
+    replica.isRetired = true;
+    if (replica.phase === 'wanted') replica.phase = 'gone';
+    else this.#stop(replica);
   }
 
   /** Controllers react once, after everything that happens at that time. */
@@ -193,21 +228,23 @@ export class Run {
   }
 
   /** An operator's replacement takes up room, but nothing says if or when it serves. */
-  #replace({ app, pod: old, origin, becomesReady }: Replica): void {
-    if (app.controller === 'none' || app.controller === 'daemon') return;
-    const pod = this.model.replace(old, this.#context);
-    const replica: Replica = {
-      ...this.model.select(pod),
-      pod,
+  #replace({ app, pod: old, origin, becomesReady, isUpdated, isRetired, preemptor, cause }: Replica): void {
+    if (app.controller === 'none' || app.controller === 'daemon' || isRetired) return;
+    this.#want({
       app,
       origin,
-      phase: 'wanted',
-      isReady: false,
-      availableAt: 0,
-      hold: null,
+      pod: this.model.replace(old, this.context),
       becomesReady: becomesReady && app.controller !== 'operator',
-    };
-    this.replicas.get(app)?.push(replica);
+      isUpdated: isUpdated || app.controller === 'ordinals',
+      cause: preemptor?.cause ?? cause,
+    });
+  }
+
+  #want(given: Pick<Replica, 'app' | 'pod' | 'origin' | 'becomesReady' | 'isUpdated' | 'cause'>): void {
+    const state = { phase: 'wanted', isReady: false, availableAt: 0, hold: null } as const;
+    const replica: Replica = { ...this.model.select(given.pod), ...given, ...state };
+    if (!this.replicas.has(given.app)) this.replicas.set(given.app, []);
+    this.replicas.get(given.app)?.push(replica);
     this.#waiting.push(replica);
   }
 
@@ -248,6 +285,7 @@ export class Run {
   }
 
   #react(): void {
+    this.#changing?.reconcile();
     for (const replica of this.#waiting) if (replica.phase === 'wanted') this.#create(replica);
     // A pod that is placed may satisfy another's affinity.
     while (this.#schedule());
@@ -273,6 +311,7 @@ export class Run {
     }
     this.#quotas.count(pod, 1);
     Object.assign(replica, { phase: 'pending', pod });
+    this.#changing?.creating(replica);
   }
 
   /** By default, a StatefulSet creates a pod only while all before it are available. */
@@ -320,13 +359,17 @@ export class Run {
       decision = this.model.placer.decide(pod, budgetsOf);
     // A pod that names its node bypasses the scheduler, and so a cordon.
     const node = pod.spec.nodeName !== undefined && this.failure.kind === 'drain' ? pod.spec.nodeName : decision.node;
+    if (node !== null) this.#changing?.binding(replica, node);
     if (node !== null) this.#update(replica, 'bound', boundTo(pod, node));
     if (node !== null || decision.node !== null) return true;
     if (decision.room !== null) {
       this.#update(replica, 'pending', { ...pod, status: { phase: 'Pending', nominatedNodeName: decision.room.node } });
       const victims = new Set(decision.room.victims.map(({ metadata }) => metadata.uid));
       const all = victims.size === 0 ? [] : [...this.replicas.values()].flat();
-      for (const victim of all) if (victims.has(victim.pod.metadata.uid)) this.#stop(victim);
+      for (const victim of all.filter((each) => victims.has(each.pod.metadata.uid))) {
+        victim.preemptor = replica;
+        this.#stop(victim);
+      }
     }
     replica.hold = { by: 'scheduler', detail: decision.message };
     return false;
@@ -353,8 +396,10 @@ export class Run {
       if (replica.phase !== 'starting') return;
       replica.phase = 'running';
       this.#setReady(replica, replica.becomesReady);
+      // The cluster after a change is made of these pods.
+      replica.pod = running(replica.pod, replica.isReady);
       replica.availableAt = this.now + (workload?.spec.minReadySeconds ?? 0);
-      if (workload?.kind === 'StatefulSet') this.#at(replica.availableAt, () => {});
+      if (workload?.kind === 'StatefulSet' || this.#changing !== undefined) this.#at(replica.availableAt, () => {});
     });
   }
 }
