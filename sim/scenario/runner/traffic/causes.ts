@@ -43,6 +43,27 @@ export function explainOutage(
     bad.reduce((sum, i) => sum + (list?.[i]?.[key] ?? 0), 0) / bad.length;
   const visited = new Set<LoadedApplication>();
 
+  const owners = new Map([...loads.keys()].flatMap((each) => each.calls.map(({ caller }) => [caller, each] as const)));
+  const demands = new Map<LoadedApplication, number>();
+
+  /** What it would get if every request succeeded at once. A full caller lets less through, so arrivals can't tell. */
+  function demandOn(application: LoadedApplication): number {
+    const known = demands.get(application);
+    if (known !== undefined) return known;
+    // Ends a cycle of calls.
+    demands.set(application, 0);
+    const arrivals = (each: LoadedApplication): number => mean(loads.get(each), 'arrivals');
+    let sum = 0;
+    for (const [caller, targets] of reached) {
+      if (!targets.has(application)) continue;
+      const owner = owners.get(caller);
+      const share = arrivals(application) / [...targets].reduce((total, each) => total + arrivals(each), 0) || 0;
+      sum += share * (owner === undefined ? mean(counts.get(caller), 'requests') : demandOn(owner));
+    }
+    demands.set(application, sum);
+    return sum;
+  }
+
   /** `factor` is the attempts for each request, multiplied over the callers so far. */
   function ofCaller(caller: Caller, factor: number): Outage[] {
     const own = mean(counts.get(caller), 'attempts') / mean(counts.get(caller), 'requests') || 1;
@@ -76,8 +97,8 @@ export function explainOutage(
     }
     const gets = `${name} gets ${rate(arrivals)} attempts a second and can serve ${rate(capacity)}`;
     if (capacity === 0) return [...found, { loop: null, message: `no pod of ${name} gets any request` }];
-    if (arrivals >= capacity * saturated && factor >= stormy && arrivals / factor < capacity) {
-      const message = `failures cause retries, and retries cause failures: ${gets}; without retries it would get ${rate(arrivals / factor)}`;
+    if (arrivals >= capacity * saturated && factor >= stormy && demandOn(application) < capacity) {
+      const message = `failures cause retries, and retries cause failures: ${gets}; without retries it would get ${rate(demandOn(application))}`;
       return found[0]?.loop === 'restarts'
         ? [...found, { loop: 'retries', message }]
         : [{ loop: 'retries', message }, ...found];
