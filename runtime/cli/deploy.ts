@@ -2,26 +2,41 @@
 
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { duration } from './arguments.ts';
+import { duration, WrongCall } from './arguments.ts';
 import type { DeployFlags } from './deploy/deploy.ts';
 
 const repeated = (text: string, before: readonly string[] = []): string[] => [...before, text];
+
+function scaled(text: string, before: Readonly<Record<string, number>> = {}): Record<string, number> {
+  const [, service, count] = /^(.+)=(\d{1,4})$/.exec(text) ?? [];
+  if (service === undefined) throw new WrongCall('Expected a service and a number, such as web=3.');
+  return { ...before, [service]: Number(count) };
+}
 
 export const addDeploy = (program: Command): Command =>
   program
     .command('deploy')
     .description('build, push and run the services of a compose file')
+    .argument('[services...]', 'only these, and what they depend on (default: all)')
     .option('-f, --file <file>', 'a compose file; repeatable (default: the ones that Docker Compose finds)', repeated)
     .option(
       '-p, --project-name <name>',
       "the project, which is also its namespace (default: as in Compose, the folder's name)",
     )
+    .option('--project-directory <folder>', "the folder that relative paths start from (default: the first file's)")
     .option('--profile <name>', 'also deploy the services of this profile; repeatable', repeated)
     .option('--env-file <file>', 'read variables from this file instead of .env; repeatable', repeated)
     .option('--pull', 'take the newest image of every tag from its registry')
     .option('--prune', 'remove the services that have left the file; their volumes stay')
-    .option('--dry-run', 'only check the file against the cluster')
-    .addOption(new Option('--rollback', 'go back to the deployment before the last one').conflicts(['pull', 'print']))
+    .option('--no-deps', 'leave out what the named services depend on')
+    .option('--no-build', 'use the images that were last built')
+    .option('--scale <service=n>', 'run this many replicas, whatever the file says; repeatable', scaled)
+    .option('--force-recreate', 'restart the services even if they have not changed')
+    .option('-y, --yes', 'agree to steps that leave data behind, start on an empty volume or add a second writer')
+    .option('--dry-run', 'print the plan, and change nothing')
+    .addOption(
+      new Option('--rollback', 'go back to the deployment before the last one').conflicts(['pull', 'print', 'scale']),
+    )
     .addOption(
       new Option('--print', 'print the manifests instead of deploying them').conflicts(['pull', 'prune', 'dryRun']),
     )
@@ -30,4 +45,6 @@ export const addDeploy = (program: Command): Command =>
         .argParser(duration)
         .default(duration('10m'), '10m'),
     )
-    .action(async (flags: DeployFlags) => (await import('./deploy/deploy.ts')).deploy(flags));
+    .action(async (services: string[], flags: DeployFlags) =>
+      (await import('./deploy/deploy.ts')).deploy({ ...flags, services }),
+    );

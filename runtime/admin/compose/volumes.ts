@@ -4,7 +4,7 @@ import { relative, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { openCompose } from '../deploy/compose.ts';
 import { settleClass } from '../deploy/storage-class.ts';
-import { askCluster, surroundingsOf } from '../deploy/surroundings.ts';
+import { lookAround } from '../deploy/prepare.ts';
 import { objectName } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { namespaceOf, translate } from '../deploy/translate/translate.ts';
@@ -26,6 +26,8 @@ export type Home =
   | { readonly type: 'folder'; readonly path: string }
   | { readonly type: 'anonymous'; readonly service: string; readonly target: string; readonly replica: number };
 
+const pullMsMax = 10 * 60_000;
+
 /** The folder that `asked` names counts as a volume even if `shoal deploy` would copy its files. */
 export async function projectVolumes(
   live: LiveProject,
@@ -36,17 +38,16 @@ export async function projectVolumes(
   const { client, namespace } = live,
     compose = await openCompose(flags),
     project = live.file ?? (await compose.read());
-  const facts = await askCluster(client, namespace),
-    found = await surroundingsOf(compose, project, facts);
-  const isAsked = (path: string): boolean =>
+  const asVolume = (path: string): boolean =>
     asked !== undefined && [resolve(asked), resolve(compose.directory, asked)].includes(path);
-  const surroundings = { ...found, read: (path: string) => (isAsked(path) ? [] : found.read(path)) };
-  const draft = translate(project, surroundings);
+  const request = { compose, project, namespace, asVolume, services: Object.keys(project.services) };
+  const { facts, surroundings } = await lookAround(client, { ...request, timeoutMs: pullMsMax, step: console.error });
+  const draft = translate({ ...project, name: namespace }, surroundings);
   const refusal = draft.refusals.find((text) => text.startsWith('volumes.'));
   if (refusal !== undefined) throw new Error(refusal);
   if (mayCreate && (await client.get(namespaceOf(draft.plan))) === null) await client.create(namespaceOf(draft.plan));
   const { className } = mayCreate && facts.choice.isTentative ? await settleClass(client, namespace) : facts.choice;
-  const { plan } = translate(project, { ...surroundings, className });
+  const { plan } = translate({ ...project, name: namespace }, { ...surroundings, className });
 
   const volumes = new Map<string, ProjectVolume>();
   for (const [service, { volumes: mounts = [] }] of Object.entries(project.services)) {

@@ -2,7 +2,8 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { dirname, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { runProgram } from '../../host/run-program.ts';
 import type { ProgramOptions, ProgramResult } from '../../host/run-program.ts';
@@ -12,13 +13,17 @@ import type { Project } from './translate/project.ts';
 export interface ComposeFlags {
   readonly file?: readonly string[];
   readonly projectName?: string;
+  readonly projectDirectory?: string;
   readonly profile?: readonly string[];
   readonly envFile?: readonly string[];
 }
 
 export interface Compose {
   readonly directory: string;
-  read(): Promise<Project>;
+  /** `profiles`: also read the services of the profiles that are not active. */
+  read(profiles?: 'all'): Promise<Project>;
+  /** The sources of the bind mounts that the file spells as absolute paths. */
+  absolutePaths(): Promise<Set<string>>;
   /** With the services of the profiles that are not active. */
   allServices(): Promise<string[]>;
   /** The variables of the environment and of `.env`. */
@@ -39,34 +44,46 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     ...(flags.envFile ?? []).map((file) => `--env-file=${file}`),
     ...(flags.profile ?? []).map((profile) => `--profile=${profile}`),
     ...(flags.projectName === undefined ? [] : [`--project-name=${flags.projectName}`]),
+    ...(flags.projectDirectory === undefined ? [] : [`--project-directory=${flags.projectDirectory}`]),
   ];
-  const config = (...args: string[]): Promise<ProgramResult> => succeed([...program, ...options, 'config', ...args]);
+  // Compose would resolve paths against $PWD, which may lead through a link, and Node against the real folder.
+  const env = { ...process.env, PWD: process.cwd() };
+  const run = (...args: string[]): Promise<ProgramResult> =>
+    succeed([...program, ...options, ...args], { env }).catch((error: Error) => {
+      throw new Error(`Compose can't read the project: ${error.message}`);
+    });
+  async function variable(name: string): Promise<string | undefined> {
+    if (name in process.env) return process.env[name];
+    // A value may have several lines, and the variables are sorted by name.
+    const entries = (await run('config', '--environment')).output
+      .replace(/\n$/, '')
+      .split(/\n(?=[A-Za-z_][\w.-]*=(?![=\n]*$))/);
+    return entries.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
+  }
   return {
-    directory: resolve(dirname(flags.file?.[0] ?? '.')),
-    async read() {
+    directory: await directoryOf(flags, variable),
+    async read(profiles) {
       // Its JSON leaves out the services' extension keys.
-      const { output, errors } = await config().catch((error: Error) => {
-        throw new Error(`Compose can't read the project: ${error.message}`);
-      });
-      process.stderr.write(errors);
+      const { output, errors } = await run(...(profiles === 'all' ? ['--profile=*'] : []), 'config');
+      if (profiles === undefined) process.stderr.write(errors);
       return parse(unescaped(output)) as Project;
     },
-    allServices: async () =>
-      (await succeed([...program, ...options, '--profile=*', 'config', '--services'])).output
-        .split(/\s+/)
-        .filter(Boolean),
-    async variable(name) {
-      if (name in process.env) return process.env[name];
-      // A value may have several lines, and the variables are sorted by name.
-      const entries = (await config('--environment')).output
-        .replace(/\n$/, '')
-        .split(/\n(?=[A-Za-z_][\w.-]*=(?![=\n]*$))/);
-      return entries.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
+    async absolutePaths() {
+      const { services } = parse(
+        unescaped((await run('--profile=*', 'config', '--no-path-resolution')).output),
+      ) as Project;
+      const sources = Object.values(services).flatMap(({ volumes = [] }) => volumes.map(({ source = '' }) => source));
+      return new Set(sources.filter((source) => isAbsolute(source)));
     },
+    allServices: async () => (await run('--profile=*', 'config', '--services')).output.split(/\s+/).filter(Boolean),
+    variable,
     async build(services, { platform, pull }) {
       const [command = '', ...args] = [...program, ...options, 'build', ...(pull ? ['--pull'] : []), '--', ...services];
-      const env = { DOCKER_DEFAULT_PLATFORM: platform, ...process.env };
-      const [code] = await once(spawn(command, args, { env, stdio: ['ignore', 2, 2] }), 'close');
+      const child = spawn(command, args, {
+        env: { DOCKER_DEFAULT_PLATFORM: platform, ...env },
+        stdio: ['ignore', 2, 2],
+      });
+      const [code] = await once(child, 'close');
       if (code !== 0) throw new Error('the build failed, and nothing was changed');
     },
     async digestOf(image) {
@@ -83,6 +100,19 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
 }
 
 const registryTimeoutMs = 30_000;
+const defaultFiles = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
+
+/** The folder against which Compose resolves relative paths: that of the first file, however it was named or found. */
+export async function directoryOf(flags: ComposeFlags, variable: Compose['variable']): Promise<string> {
+  if (flags.projectDirectory !== undefined) return resolve(flags.projectDirectory);
+  // Early versions of Compose 2 can't list their variables.
+  const setting = (name: string): Promise<string | undefined> => variable(name).catch(() => undefined);
+  const listed = flags.file === undefined ? await setting('COMPOSE_FILE') : undefined;
+  const first = (listed ? listed.split((await setting('COMPOSE_PATH_SEPARATOR')) || delimiter) : flags.file)?.[0];
+  if (first !== undefined) return resolve(dirname(first));
+  for (let folder = process.cwd(); ; folder = dirname(folder))
+    if (defaultFiles.some((name) => existsSync(join(folder, name))) || folder === dirname(folder)) return folder;
+}
 
 async function findCompose(): Promise<readonly string[]> {
   for (const program of [['docker', 'compose'], ['docker-compose']]) {

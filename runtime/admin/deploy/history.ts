@@ -13,6 +13,8 @@ import type { Unit } from './translate/workload.ts';
 export interface History {
   readonly current?: readonly Unit[] | undefined;
   readonly previous?: readonly Unit[] | undefined;
+  /** What ran before `shoal compose down`. Its Secrets are gone, so no rollback leads there. */
+  readonly takenDown?: readonly Unit[] | undefined;
   /** A later deployment has failed or was interrupted. */
   readonly isUnfinished?: boolean;
 }
@@ -37,7 +39,7 @@ export async function namespaceFor(client: Client, project: string): Promise<str
       },
     );
   const plain = objectName(project),
-    suffixed = `${plain}-${hashOf(project)}`;
+    suffixed = objectName(`${plain}-${hashOf(project)}`);
   const [owner, other] = await Promise.all([ownerOf(plain), ownerOf(suffixed)]);
   return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
 }
@@ -46,20 +48,33 @@ export async function readHistory(client: Client, namespace: string): Promise<Hi
   return JSON.parse(textAt(await client.get(recordIn(namespace)), 'data.history') || '{}') as History;
 }
 
-export async function writeHistory(client: Client, namespace: string, history: History): Promise<void> {
-  await client.apply({ ...recordIn(namespace), data: { history: JSON.stringify(history) } });
+export async function writeHistory(
+  client: Client,
+  namespace: string,
+  project: string,
+  history: History,
+): Promise<void> {
+  await client.apply({ ...recordIn(namespace), data: { project, history: JSON.stringify(history) } });
 }
 
 /** Secrets stay out of it. They are kept for as long as it names them. */
 const recorded = ({ units }: Plan): Unit[] => units.map(({ seed: _seed, ...unit }) => ({ ...unit, secrets: [] }));
 
+function isSame(a: readonly Unit[] = [], b: readonly Unit[]): boolean {
+  const objectsIn = (units: readonly Unit[]): unknown =>
+    Object.fromEntries(units.map(({ workload, network }) => [workload.metadata.name, [workload['spec'], network]]));
+  return sameContent(objectsIn(a), objectsIn(b));
+}
+
 export const begun = (history: History, plan: Plan): History =>
-  sameContent(history.current ?? [], recorded(plan)) ? history : { ...history, isUnfinished: true };
+  isSame(history.current, recorded(plan)) ? history : { ...history, isUnfinished: true };
 
 export function finished({ current, previous }: History, plan: Plan): History {
   const units = recorded(plan);
-  return { current: units, previous: sameContent(current ?? [], units) ? previous : current };
+  return { current: units, previous: isSame(current, units) ? previous : current };
 }
+
+export const lastDeployed = ({ current, takenDown }: History): readonly Unit[] => current ?? takenDown ?? [];
 
 export const rollbackTarget = ({ current, previous, isUnfinished }: History): readonly Unit[] | undefined =>
   isUnfinished === true ? current : previous;

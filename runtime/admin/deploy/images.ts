@@ -3,6 +3,9 @@
 // Pushes set no tag. A tag would replace the registry's image of that name in every namespace, and without one the
 // store deletes an image once no revision names it.
 
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { imageConfigOf } from '../../../cluster/objects/image-config.ts';
+import type { ImageConfig } from '../../../cluster/objects/image-config.ts';
 import { fullName, parseImageName } from '../../../cluster/objects/image-name.ts';
 import { imageApi } from '../../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../../cluster/protocol/image-store.ts';
@@ -14,18 +17,29 @@ import { listIfAllowed, nodeKind } from './preflight.ts';
 import type { ComposeService, Project } from './translate/project.ts';
 
 export interface ImageSources {
-  /** The images that the project runs now. */
+  /** The images that the project runs now, and then those of its last deployment. */
   readonly running: readonly string[];
   /** The cluster's store. */
   readonly stored: ImageList['items'];
   /** Ask the registries again, even about tags that are running. */
   readonly pull: boolean;
+  /** A node can report the digest of an image that only the nodes can pull. */
+  readonly nodesCanPin?: boolean;
   /** Null if the user's Docker lacks the image. */
-  local(image: string): Promise<{ readonly isFromRegistry: boolean; readonly taggedAtMs: number } | null>;
+  local(image: string): Promise<Pick<LocalImage, 'isFromRegistry' | 'taggedAtMs'> | null>;
   registryDigest(image: string): Promise<string>;
   /** Copies the image from the user's Docker to the store, and returns its digest there. */
   push(image: string): Promise<string>;
   warn(text: string): void;
+}
+
+export interface LocalImage {
+  readonly id: string;
+  readonly config: ImageConfig;
+  /** As `NAME@DIGEST`. */
+  readonly digests: readonly string[];
+  readonly isFromRegistry: boolean;
+  readonly taggedAtMs: number;
 }
 
 export const imageNameOf = ({ name, services }: Project, service: string): string =>
@@ -35,11 +49,12 @@ export async function pinImages(
   client: Client,
   compose: Compose,
   project: Project,
-  given: Pick<ImageSources, 'running' | 'pull' | 'push' | 'warn'>,
+  given: Omit<ImageSources, 'stored' | 'local' | 'registryDigest'> & { readonly build: boolean },
 ): Promise<ReadonlyMap<string, string>> {
   const services = Object.entries(project.services);
   const built = services.filter(([, { build }]) => build !== undefined).map(([name]) => name);
-  if (built.length > 0) await compose.build(built, { platform: await foreignPlatform(client), pull: given.pull });
+  if (built.length > 0 && given.build)
+    await compose.build(built, { platform: await foreignPlatform(client), pull: given.pull });
   const { items: stored } = await client.request<ImageList>('GET', `${imageApi}images`).catch(() => ({ items: [] }));
   const sources = { ...given, stored, local: inspectLocal, registryDigest: compose.digestOf };
   const pinned = new Map<string, string>();
@@ -59,41 +74,48 @@ export async function pin(
   sources: ImageSources,
 ): Promise<string> {
   const name = parseImageName(image),
-    at = (digest: string): string => `${image}@${digest}`;
+    withDigest = (digest: string): string => `${image}@${digest}`;
   if (name === null || name.digest !== null || name.repository.startsWith('shoal.dev/')) return image;
-  if (build !== undefined) return at(await sources.push(image));
+  if (build !== undefined) return withDigest(await sources.push(image));
   const local = await sources.local(image);
   for (const { digest, tags } of sources.stored) {
     const tag = tags.find((each) => each.name === fullName(name));
     // The store's times are in whole seconds.
     if (tag !== undefined)
-      return at((local?.taggedAtMs ?? 0) > Date.parse(tag.pushedAt) + 1_000 ? await sources.push(image) : digest);
+      return withDigest(
+        (local?.taggedAtMs ?? 0) > Date.parse(tag.pushedAt) + 1_000 ? await sources.push(image) : digest,
+      );
   }
   const pull = sources.pull || policy === 'always';
-  if (local?.isFromRegistry === false && !pull) return at(await sources.push(image));
+  if (local?.isFromRegistry === false && !pull) return withDigest(await sources.push(image));
   // As in Compose, a tag that has moved in its registry restarts nothing until the user asks for it.
-  const running = sources.running.find((each) => each.startsWith(at('')));
-  const wasPushed = sources.stored.some(({ digest }) => at(digest) === running);
-  if (running !== undefined && !wasPushed && !pull && name.tag !== 'latest') return running;
+  const running = sources.running.find((each) => each.startsWith(withDigest('')));
+  if (running === undefined && !pull && sources.running.includes(image)) return image;
+  const wasPushed = sources.stored.some(({ digest }) => withDigest(digest) === running);
+  if (running !== undefined && !wasPushed && !pull) return running;
   try {
-    return at(await sources.registryDigest(image));
+    return withDigest(await sources.registryDigest(image));
   } catch (error) {
-    if (local !== null && (running === undefined || wasPushed)) return at(await sources.push(image));
-    const outcome =
-      running === undefined ? "it isn't pinned, and a rollback may not bring it back" : 'it stays as it is';
-    sources.warn(`can't get the digest of ${image}, so ${outcome}: ${(error as Error).message}`);
-    return running ?? image;
+    if (local !== null && (running === undefined || wasPushed)) return withDigest(await sources.push(image));
+    // Without a digest, a node is asked for it.
+    if (running === undefined || sources.nodesCanPin) return image;
+    sources.warn(`can't get the digest of ${image}, so it stays as it is: ${(error as Error).message}`);
+    return running;
   }
 }
 
-async function inspectLocal(image: string): ReturnType<ImageSources['local']> {
+export async function inspectLocal(image: string): Promise<LocalImage | null> {
   const found = await succeed(['docker', 'image', 'inspect', '--', image]).catch(() => null);
   if (found === null) return null;
-  const [facts] = JSON.parse(found.output) as { RepoDigests?: string[]; Metadata?: { LastTagTime?: string } }[];
-  const repository = parseImageName(image)?.repository;
+  const [facts] = JSON.parse(found.output) as unknown[];
+  const repository = parseImageName(image)?.repository,
+    digests = listAt(facts, 'RepoDigests').map(String);
   return {
-    isFromRegistry: facts?.RepoDigests?.some((each) => parseImageName(each)?.repository === repository) === true,
-    taggedAtMs: Date.parse(facts?.Metadata?.LastTagTime ?? '') || 0,
+    id: textAt(facts, 'Id'),
+    config: imageConfigOf(at(facts, 'Config')),
+    digests,
+    isFromRegistry: digests.some((each) => parseImageName(each)?.repository === repository),
+    taggedAtMs: Date.parse(textAt(facts, 'Metadata.LastTagTime')) || 0,
   };
 }
 

@@ -1,11 +1,13 @@
 // What a project has in the cluster, and the writes that change it. Objects that others made are never touched.
 
-import { at, textAt, withAt } from '../../../cluster/objects/fields.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
+import { at, fieldsOf, textAt, withAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client, Kind } from '../../../sdk/client.ts';
 import { managedByLabel, manager, serviceLabel } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
+import { notesAnnotation } from './translate/deployed.ts';
 
 export const kinds = {
   deployment: { apiVersion: 'apps/v1', kind: 'Deployment' },
@@ -28,6 +30,15 @@ export async function listInstalled(client: Client, namespace: string): Promise<
 
 export const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[managedByLabel] === manager;
 export const serviceOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[serviceLabel];
+
+/** The Deployments and Jobs of services, without the Jobs that fill new volumes. */
+export const workloadsIn = (installed: readonly KubeObject[]): KubeObject[] =>
+  installed.filter(
+    (object) =>
+      isOurs(object) &&
+      (object.kind === 'Deployment' ||
+        (object.kind === 'Job' && serviceLabel in fieldsOf(at(object, 'spec.template.metadata.labels')))),
+  );
 
 export const findIn = <T extends Manifest | KubeObject>(
   objects: readonly T[],
@@ -67,7 +78,21 @@ export async function tryWrite(
     );
 }
 
+/** Whether writing this Deployment would replace its pods. The cluster fills in the defaults. */
+export async function wouldRestart(client: Client, object: Manifest, existing: KubeObject): Promise<boolean> {
+  const written = await replaceSpec(client, object, existing, '&dryRun=All');
+  return !sameContent(at(written, 'spec.template'), at(existing, 'spec.template'));
+}
+
 const restartedAt = 'kubectl.kubernetes.io/restartedAt';
+const podAnnotationsPath = 'spec.template.metadata.annotations';
+
+/** Marks a Deployment as `kubectl rollout restart` does. */
+export const withRestart = (object: Manifest): Manifest =>
+  withAt(object, podAnnotationsPath, {
+    ...fieldsOf(at(object, podAnnotationsPath)),
+    [restartedAt]: new Date().toISOString(),
+  });
 
 /**
  * Server-side apply would keep the fields that `kubectl rollout undo` has brought back, since kubectl then owns them.
@@ -75,13 +100,21 @@ const restartedAt = 'kubectl.kubernetes.io/restartedAt';
  * restart the pods again.
  */
 async function replaceSpec(client: Client, object: Manifest, existing: KubeObject, query: string): Promise<KubeObject> {
-  const path = 'spec.template.metadata.annotations';
-  const mark = (at(existing, path) as Record<string, string> | undefined)?.[restartedAt];
+  const mark = fieldsOf(at(existing, podAnnotationsPath))[restartedAt];
   const marked =
-    mark === undefined ? object : withAt(object, path, { ...(at(object, path) as object), [restartedAt]: mark });
+    mark === undefined
+      ? object
+      : withAt(object, podAnnotationsPath, { [restartedAt]: mark, ...fieldsOf(at(object, podAnnotationsPath)) });
+  const annotations = {
+    ...existing.metadata.annotations,
+    [notesAnnotation]: object.metadata.annotations?.[notesAnnotation],
+  };
   const value = { replicas: at(existing, 'spec.replicas'), ...(marked['spec'] as object) };
   const url = `${await client.pathOf(object, textAt(object, 'metadata.namespace'))}/${object.metadata.name}`;
-  const patch = [{ op: 'replace', path: '/spec', value }];
+  const patch = [
+    { op: 'replace', path: '/spec', value },
+    { op: 'add', path: '/metadata/annotations', value: annotations },
+  ];
   return client.request(
     'PATCH',
     `${url}?fieldManager=${manager}&fieldValidation=Strict${query}`,

@@ -1,8 +1,6 @@
 // Sorts out what a project has in the cluster and its plan doesn't name.
 
-import { at } from '../../../cluster/objects/fields.ts';
-import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import { writtenClaimsOf } from '../../../cluster/state/exclusive-claims.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { findIn, isOurs, serviceOf } from './installed.ts';
 import { objectsOf } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
@@ -29,24 +27,6 @@ export function leftoversOf(plan: Plan, installed: readonly KubeObject[], users:
     else departed.set(service, [...(departed.get(service) ?? []), object]);
   }
   return { outdated, departed };
-}
-
-/** The workloads of departed services that write to a claim which a service of the plan is about to begin writing to. */
-export function displacedBy(
-  plan: Plan,
-  departed: readonly KubeObject[],
-  installed: readonly KubeObject[],
-): KubeObject[] {
-  const writtenBy = (workload: unknown): readonly string[] => {
-    const template = at(workload, 'spec.template') as Pod | undefined;
-    return template === undefined ? [] : writtenClaimsOf(template);
-  };
-  const taken = plan.units.flatMap(({ workload }) => {
-    const live = findIn(installed, workload);
-    const before = at(live, 'spec.replicas') === 0 ? [] : writtenBy(live);
-    return writtenBy(workload).filter((claim) => !before.includes(claim));
-  });
-  return departed.filter((object) => writtenBy(object).some((claim) => taken.includes(claim)));
 }
 
 /** The project's claims that no Deployment or Job names. */

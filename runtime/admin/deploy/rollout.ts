@@ -1,21 +1,29 @@
 // Applies a plan in the order of `depends_on`, and follows each service until it is ready or has failed.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { at, textAt } from '../../../cluster/objects/fields.ts';
+import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { findIn, kinds, replicaSetKind, write } from './installed.ts';
+import { isStillRunning } from './changes.ts';
+import type { Changes } from './changes.ts';
+import { findIn, kinds, podKind, replicaSetKind, withRestart, write } from './installed.ts';
+import type { Manifest } from './translate/context.ts';
+import { LockLost } from './lock.ts';
+import { claimsNamedBy } from './translate/deployed.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
-import { jobVerdict, rolloutVerdict } from './verdict.ts';
-import type { Verdict } from './verdict.ts';
+import { jobVerdict, patienceMs, rolloutVerdict } from './verdict.ts';
+import type { Expectation, Verdict } from './verdict.ts';
 import { startWorkload, stopWorkload } from './stop.ts';
 
-export interface RolloutOptions {
+export interface RolloutOptions extends Pick<Changes, 'stopFirst' | 'growing'> {
   /** The namespace's objects before the first write. */
   readonly installed: readonly KubeObject[];
+  /** The names of the Deployments whose pods are replaced even if nothing has changed. */
+  readonly forced: readonly string[];
   /** For each service. */
   readonly timeoutMs: number;
   step(text: string): void;
@@ -28,11 +36,14 @@ export interface Failure {
   readonly verdict: Verdict;
   /** The services that were left as they were. */
   readonly skipped: readonly string[];
+  /** The workloads that were stopped for it, and haven't started again. */
+  readonly stopped: readonly string[];
 }
 
 interface Task {
   readonly unit: Unit;
   phase: 'pending' | 'seeding' | 'rolling' | 'done';
+  needsSeed: boolean;
   verdict: Verdict;
   phaseSinceMs: number;
   /** Since when the verdict has had this state, for this pod. */
@@ -40,8 +51,6 @@ interface Task {
 }
 
 const pollMs = 500;
-/** A pull is retried after 10 s and 30 s. No health check gets less time either. */
-const patienceMs = 40_000;
 /** Outlasts an election, or the loss of the peer that was asked. */
 const outageMsMax = 60_000;
 
@@ -52,46 +61,93 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
   const tasks = plan.units.map((unit): Task => ({
     unit,
     phase: 'pending',
+    needsSeed: needsSeed(unit, options.installed),
     verdict: starting,
     phaseSinceMs: 0,
     stateSinceMs: 0,
   }));
   const inPhase = (...phases: Task['phase'][]): Task[] => tasks.filter(({ phase }) => phases.includes(phase));
 
-  async function enter(task: Task, phase: 'seeding' | 'rolling'): Promise<void> {
+  const taskOf = (workload: KubeObject): Task | undefined =>
+    tasks.find(({ unit }) => findIn([unit.workload], workload));
+  const obstaclesOf = ({ unit }: Task): readonly KubeObject[] =>
+    options.stopFirst.get(unit.workload.metadata.name) ?? [];
+  const stopped = new Set<string>();
+
+  async function enter(task: Task): Promise<void> {
     const { secrets, network, workload, seed } = task.unit;
-    if (workload.kind === 'Job') await stopWorkload(client, workload, options.timeoutMs);
-    for (const object of phase === 'seeding' && seed ? [seed.job] : [...secrets, ...network, workload]) {
-      const written = await write(client, object);
-      // It may have been stopped for a service that took over its volume.
-      if (object.kind === 'Deployment' && at(object, 'spec.replicas') !== 0)
-        await startWorkload(client, written as Deployment);
+    if (task.needsSeed && seed) await runJob(seed.job);
+    else {
+      for (const other of obstaclesOf(task).filter((each) => taskOf(each)?.phase !== 'done')) {
+        options.step(`${other.metadata.name}: stopping`);
+        await stopWorkload(client, other, options.timeoutMs);
+        stopped.add(other.metadata.name);
+      }
+      for (const object of [...secrets, ...network]) await write(client, object);
+      await (workload.kind === 'Job' ? runJob(workload) : runDeployment(workload));
+      stopped.delete(workload.metadata.name);
     }
+    const phase = task.needsSeed ? 'seeding' : 'rolling';
     Object.assign(task, { phase, verdict: starting, phaseSinceMs: performance.now(), stateSinceMs: performance.now() });
   }
 
+  async function runJob(job: Manifest): Promise<void> {
+    if (isStillRunning(job, await client.get<KubeObject>(job))) return;
+    await stopWorkload(client, job, options.timeoutMs);
+    await write(client, job);
+  }
+
+  /** As `docker compose up` does, this also starts a service that was stopped or has finished. */
+  async function runDeployment(deployment: Manifest): Promise<void> {
+    const written = await write(
+      client,
+      options.forced.includes(deployment.metadata.name) ? withRestart(deployment) : deployment,
+    );
+    await startWorkload(client, written as Deployment, at(deployment, 'spec.replicas') === 0);
+  }
+
   /** A new service may need its dependents before it can become healthy, which `service_started` allows. */
-  const mayStart = ({ unit }: Task): boolean =>
-    unit.after.every(({ name, needsHealth }) => {
-      const other = tasks.find((each) => each.unit.name === name);
-      if (other === undefined || other.phase === 'done') return true;
-      const isNew = findIn(options.installed, other.unit.workload) === undefined;
-      return (
-        !needsHealth &&
-        isNew &&
-        other.verdict.state === 'unready' &&
-        performance.now() - other.stateSinceMs > patienceMs / 4
-      );
-    });
+  function hasStarted(other: Task): boolean {
+    const { state } = other.verdict;
+    if (findIn(options.installed, other.unit.workload) !== undefined && state !== 'retrying') return false;
+    return state === 'retrying' || (state === 'unready' && performance.now() - other.stateSinceMs > patienceMs / 4);
+  }
+
+  function mayStart(task: Task): boolean {
+    const { name, after } = task.unit;
+    // Replicas that are workloads of their own are updated one at a time.
+    const isSiblingBusy = inPhase('rolling').some(
+      ({ unit }) =>
+        unit.name === name && unit.workload.kind === 'Deployment' && findIn(options.installed, unit.workload),
+    );
+    if (isSiblingBusy || obstaclesOf(task).some((each) => taskOf(each)?.phase === 'rolling')) return false;
+    return after.every(({ name: needed, needsHealth }) =>
+      tasks.every(
+        (other) => other.unit.name !== needed || other.phase === 'done' || (!needsHealth && hasStarted(other)),
+      ),
+    );
+  }
+
+  /** A service isn't done until the volumes that it has mounted have their new size. */
+  async function withGrowth(verdict: Verdict, { workload }: Unit): Promise<Verdict> {
+    if (verdict.state !== 'done') return verdict;
+    for (const claim of options.growing.filter(({ metadata }) => claimsNamedBy(workload).includes(metadata.name))) {
+      const size = textAt(claim, 'spec.resources.requests.storage');
+      if ((compareQuantities(textAt(await client.get(claim), 'status.capacity.storage'), size) ?? -1) < 0)
+        return { state: 'stuck', text: `the volume ${claim.metadata.name} has not grown to ${size}` };
+    }
+    return verdict;
+  }
 
   async function advance(): Promise<Task | undefined> {
-    for (const task of inPhase('pending').filter(mayStart))
-      await enter(task, needsSeed(task.unit, options.installed) ? 'seeding' : 'rolling');
+    for (const task of inPhase('pending')) if (mayStart(task)) await enter(task);
     const judge = await observe(client, namespace);
     for (const task of inPhase('seeding', 'rolling')) {
       const { name, seed, workload } = task.unit;
       const seeding = task.phase === 'seeding' ? seed?.job : undefined;
-      const verdict = judge(seeding ?? workload);
+      const verdict = seeding
+        ? judge(seeding, {})
+        : await withGrowth(judge(workload, expectationOf(task.unit)), task.unit);
       if (verdict.state !== task.verdict.state || verdict.pod?.metadata.uid !== task.verdict.pod?.metadata.uid)
         task.stateSinceMs = performance.now();
       task.verdict = verdict;
@@ -101,10 +157,11 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
             `services.${name}.volumes: the image's files were not copied into new volumes, which takes sh and cp: ${verdict.text}`,
           );
         await client.delete(seeding);
-        await enter(task, 'rolling');
+        Object.assign(task, { phase: 'pending', needsSeed: false });
+        if (mayStart(task)) await enter(task);
       } else if (verdict.state === 'done') {
         task.phase = 'done';
-        options.done(`${name}: ${verdict.text}`);
+        options.done(`${workload.metadata.name}: ${verdict.text}`);
       }
     }
     return inPhase('seeding', 'rolling').find((task) => hasFailed(task, options.timeoutMs));
@@ -116,19 +173,25 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
       const failed = await advance();
       if (failed !== undefined)
         return {
-          service: failed.unit.name,
+          service: failed.unit.workload.metadata.name,
           verdict: failed.verdict,
-          skipped: inPhase('pending').map(({ unit }) => unit.name),
+          skipped: inPhase('pending').map(({ unit }) => unit.workload.metadata.name),
+          stopped: [...stopped],
         };
       if (inPhase('done').length === tasks.length) return null;
       answeredMs = performance.now();
       const lines = inPhase('seeding', 'rolling').map(
         ({ unit, phase, verdict }) =>
-          `${unit.name}: ${phase === 'seeding' ? 'preparing volumes, ' : ''}${verdict.text}`,
+          `${unit.workload.metadata.name}: ${phase === 'seeding' ? 'preparing volumes, ' : ''}${verdict.text}`,
       );
       if (lines.length > 0) options.step(lines.join('; '));
     } catch (error) {
-      if ((error instanceof ApiError && error.code < 500) || performance.now() - answeredMs > outageMsMax) throw error;
+      if (
+        error instanceof LockLost ||
+        (error instanceof ApiError && error.code < 500) ||
+        performance.now() - answeredMs > outageMsMax
+      )
+        throw error;
       options.step(`waiting for the cluster: ${(error as Error).message}`);
     }
   }
@@ -141,16 +204,23 @@ function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Tas
   return state === 'stuck' && lastedMs > patienceMs;
 }
 
+const expectationOf = ({ expectsRestarts, network }: Unit): Expectation => ({
+  restarts: expectsRestarts,
+  serves: network.some((object) => object.kind === 'Ingress' || textAt(object, 'spec.type') === 'LoadBalancer'),
+});
+
 /** Only before a service mounts a claim for the first time. */
 function needsSeed({ seed, workload }: Unit, installed: readonly KubeObject[]): boolean {
-  const volumes = listAt(findIn(installed, workload), 'spec.template.spec.volumes');
+  const mounted = claimsNamedBy(findIn(installed, workload));
   const isKnown = (name: string): boolean =>
-    volumes.some((volume) => textAt(volume, 'persistentVolumeClaim.claimName') === name) &&
-    findIn(installed, { ...kinds.claim, metadata: { name } }) !== undefined;
+    mounted.includes(name) && findIn(installed, { ...kinds.claim, metadata: { name } }) !== undefined;
   return seed !== undefined && !seed.claims.every(isKnown);
 }
 
-async function observe(client: Client, namespace: string): Promise<(workload: Unit['workload']) => Verdict> {
+async function observe(
+  client: Client,
+  namespace: string,
+): Promise<(workload: Manifest, expected: Expectation) => Verdict> {
   // Owners first, so that what they own is at least as new.
   const [deployments, jobs] = await Promise.all([
     client.list<Deployment>(kinds.deployment, { namespace }),
@@ -158,12 +228,12 @@ async function observe(client: Client, namespace: string): Promise<(workload: Un
   ]);
   const [sets, pods] = await Promise.all([
     client.list<ReplicaSet>(replicaSetKind, { namespace }),
-    client.list<Pod>({ apiVersion: 'v1', kind: 'Pod' }, { namespace }),
+    client.list<Pod>(podKind, { namespace }),
   ]);
-  return (workload) => {
+  return (workload, expected) => {
     const deployment = findIn(deployments.items, workload),
       job = findIn(jobs.items, workload);
-    if (deployment !== undefined) return rolloutVerdict(deployment, sets.items, pods.items);
+    if (deployment !== undefined) return rolloutVerdict(deployment, sets.items, pods.items, expected);
     return job === undefined
       ? { state: 'failed', text: `its ${workload.kind} was deleted meanwhile` }
       : jobVerdict(job, pods.items);

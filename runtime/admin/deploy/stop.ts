@@ -41,12 +41,12 @@ export async function stopWorkload(
   }
 }
 
-/** Runs a Deployment again that was stopped or has finished. */
-export async function startWorkload(client: Client, deployment: Deployment): Promise<void> {
+/** Runs a Deployment again that was stopped or has finished. `hasNoReplicas`: it is meant to stay at 0. */
+export async function startWorkload(client: Client, deployment: Deployment, hasNoReplicas = false): Promise<void> {
   await deleteFinishedPods(client, deployment);
   const replicas = deployment.metadata.annotations?.[stoppedReplicasAnnotation];
   if (replicas === undefined) return;
-  const spec = deployment.spec.replicas === 0 ? { replicas: Number(replicas) } : {};
+  const spec = deployment.spec.replicas === 0 && !hasNoReplicas ? { replicas: Number(replicas) } : {};
   await client.patch(deployment, { metadata: { annotations: { [stoppedReplicasAnnotation]: null } }, spec });
 }
 

@@ -1,15 +1,20 @@
 // Judges from its objects how far a Deployment's rollout or a Job has got.
 
+import { isFinished, stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/pod-state.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import { serviceOf } from './installed.ts';
 
 export interface Verdict {
-  /** `unready`: a new container runs, but hasn't passed its check. `stuck`: it can't start, which may pass. */
-  readonly state: 'done' | 'waiting' | 'unready' | 'stuck' | 'failed';
+  /**
+   * `unready`: a new container runs, but hasn't passed its check. `stuck`: it can't start, which may pass.
+   * `retrying`: it keeps exiting, perhaps until another service is up.
+   */
+  readonly state: 'done' | 'waiting' | 'unready' | 'retrying' | 'stuck' | 'failed';
   readonly text: string;
   /** The new pod that the text is about. */
   readonly pod?: Pod;
@@ -17,7 +22,11 @@ export interface Verdict {
 
 /** The first restart is immediate and the second takes 10 s, which lets a program outlast a dependency's start. */
 const restartsMax = 3;
-const stuckReasons = /^(ErrImage|ImagePullBackOff|InvalidImageName|CreateContainer|RunContainerError)/;
+/** How long after another service's start a program that counts on being restarted may still be waiting for it. */
+const neighbourStartMs = 120_000;
+/** A pull is retried after 10 s and 30 s. No health check gets less time either. */
+export const patienceMs = 40_000;
+export const stuckReasons = /^(ErrImage|ImagePullBackOff|InvalidImageName|CreateContainer|RunContainerError)/;
 
 export function jobVerdict(job: Job, pods: readonly Pod[]): Verdict {
   const end = endOf(job),
@@ -36,18 +45,39 @@ export function jobVerdict(job: Job, pods: readonly Pod[]): Verdict {
     : (startOf(pod) ?? { state: 'waiting', text: 'running', pod });
 }
 
-export function rolloutVerdict(deployment: Deployment, sets: readonly ReplicaSet[], pods: readonly Pod[]): Verdict {
+export interface Expectation {
+  /** The file asks for restarts. */
+  readonly restarts?: boolean | undefined;
+  /** It has published ports or domains, so finishing is a failure. */
+  readonly serves?: boolean;
+}
+
+export function rolloutVerdict(
+  deployment: Deployment,
+  sets: readonly ReplicaSet[],
+  pods: readonly Pod[],
+  expected: Expectation = {},
+): Verdict {
   const { metadata, spec, status = {} } = deployment;
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0, observedGeneration = 0 } = status;
   const wanted = spec.replicas ?? 1;
   if (observedGeneration < (metadata.generation ?? 0)) return { state: 'waiting', text: 'starting' };
-  if (updatedReplicas === wanted && replicas === wanted && availableReplicas === wanted)
-    return { state: 'done', text: `${wanted} of ${wanted} ready` };
+  const newest = ownedBy(deployment, sets).find((set) => revisionOf(set) === revisionOf(deployment));
+  const own = newest === undefined ? [] : ownedBy(newest, pods),
+    finished = own.filter(isFinished);
+  const hasEnded = wanted === 0 && metadata.annotations?.[stoppedReplicasAnnotation] !== undefined;
+  if ((hasEnded || finished.length > 0) && (expected.serves === true || replicas > updatedReplicas) && own[0])
+    return { state: 'failed', text: 'it exited with code 0 instead of serving', pod: finished[0] ?? own[0] };
+  if (hasEnded) return { state: 'done', text: 'finished' };
+  const running = wanted - finished.length;
+  if (running >= 0 && [updatedReplicas, replicas, availableReplicas].every((count) => count === running))
+    return { state: 'done', text: running === 0 && wanted > 0 ? 'finished' : `${running} of ${wanted} ready` };
   const refusal = conditionOf(status.conditions, 'ReplicaFailure');
   if (refusal?.status === 'True') return { state: 'stuck', text: refusal.message ?? "its pods can't be created" };
-  const newest = ownedBy(deployment, sets).find((set) => revisionOf(set) === revisionOf(deployment));
-  const fresh = newest === undefined ? [] : ownedBy(newest, pods).filter(isActive);
-  const verdicts = fresh.filter((pod) => !isReady(pod)).map(podVerdict);
+  const fresh = own.filter(isActive),
+    neighbours =
+      expected.restarts === true ? pods.filter((pod) => isActive(pod) && serviceOf(pod) !== serviceOf(deployment)) : [];
+  const verdicts = fresh.filter((pod) => !isReady(pod)).map((pod) => podVerdict(pod, neighbours));
   const worst = verdicts.find(({ state }) => state === 'failed') ?? verdicts[0];
   return worst ?? { state: 'waiting', text: `${fresh.length} of ${wanted} updated` };
 }
@@ -58,11 +88,19 @@ const revisionOf = ({ metadata }: KubeObject): string | undefined =>
 const ownedBy = <T extends KubeObject>(owner: KubeObject, objects: readonly T[]): T[] =>
   objects.filter((each) => controllerOf(each)?.uid === owner.metadata.uid);
 
-function podVerdict(pod: Pod): Verdict {
-  const { restartCount = 0, state } = pod.status?.containerStatuses?.[0] ?? {};
+function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
+  const { restartCount = 0, state, lastState } = pod.status?.containerStatuses?.[0] ?? {};
   const exit = exitOf(pod);
   if (exit !== undefined && state?.running === undefined) {
     if (restartCount + 1 < restartsMax) return { state: 'waiting', text: `${exit}, restarting`, pod };
+    const exitedMs = Date.parse((state?.terminated ?? lastState?.terminated)?.finishedAt ?? '');
+    const young = neighbours.find(({ status }) => !(exitedMs - Date.parse(status?.startTime ?? '') > neighbourStartMs));
+    if (young !== undefined)
+      return {
+        state: 'retrying',
+        text: `${exit}, ${restartCount + 1} times; it may be waiting for ${serviceOf(young) ?? young.metadata.name}`,
+        pod,
+      };
     const hint = exit.endsWith(' code 0') ? '; if it is meant to end, set restart: "no"' : '';
     return { state: 'failed', text: `${exit}, ${restartCount + 1} times${hint}`, pod };
   }

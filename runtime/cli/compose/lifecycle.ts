@@ -8,7 +8,7 @@ import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { claimsOf, openProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
-import { writeHistory } from '../../admin/deploy/history.ts';
+import { lastDeployed, readHistory, writeHistory } from '../../admin/deploy/history.ts';
 import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
@@ -96,7 +96,10 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
     if (!isOurs(object) || label === undefined || !isRemoved(label) || object.kind === kinds.claim.kind) continue;
     if (object.kind !== kinds.secret.kind || !keepsSecrets) await client.delete(object);
   }
-  if (!keepsSecrets) await writeHistory(client, namespace, {});
+  if (!keepsSecrets)
+    await writeHistory(client, namespace, project.name, {
+      takenDown: lastDeployed(await readHistory(client, namespace)),
+    });
   for (const { name } of services) done(`${name}: removed`);
   if (names.length === 0 && staying.length > 0)
     console.error(

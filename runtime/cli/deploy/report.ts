@@ -11,19 +11,22 @@ import { listIfAllowed } from '../../admin/deploy/preflight.ts';
 import type { Failure } from '../../admin/deploy/rollout.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
+import { awaitDomains, describeDomain } from '../../client/domains.ts';
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 
 const logLines = 20;
 /** The leader assigns an address within a second or two. */
 const addressWaitMs = 20_000;
+/** Enough for a certificate and the next visit. */
+const domainWaitMs = 45_000;
 
 export const warn = (text: string): void => console.error(pc.yellow(`warning: ${text}`));
 
 export async function failureText(
   flags: ClientFlags,
   namespace: string,
-  { service, verdict, skipped }: Failure,
+  { service, verdict, skipped, stopped }: Failure,
   canRollBack: boolean,
 ): Promise<string> {
   const client = openClient(flags),
@@ -47,6 +50,7 @@ export async function failureText(
     ...details,
     ...(readyReplicas > 0 && replicas > updatedReplicas ? [`The previous version of ${service} keeps serving.`] : []),
     ...(skipped.length > 0 ? [`Not deployed: ${skipped.join(', ')}.`] : []),
+    ...(stopped.length > 0 ? [`Stopped, and not started again: ${stopped.join(', ')}.`] : []),
     `Fix it and deploy again${canRollBack ? ', or go back with `shoal deploy --rollback`' : ''}.`,
   ].join('\n');
 }
@@ -97,6 +101,15 @@ export async function addressLines(client: Client, { units }: Plan): Promise<str
   if (classes?.length === 0 && units.some(({ network }) => network.some(({ kind }) => kind === 'Ingress')))
     warn('nothing serves domains yet; run `shoal ingress enable --acme YOUR_EMAIL`');
   return lines;
+}
+
+/** Says what the cluster finds when it visits each domain. A wrong DNS record is no reason to fail a deployment. */
+export async function reportDomains(client: Client, { namespace, units }: Plan): Promise<void> {
+  const rules = units.flatMap(({ network }) => network.flatMap((object) => listAt(object, 'spec.rules')));
+  const hosts = rules.map((rule) => textAt(rule, 'host')).filter(Boolean);
+  if (hosts.length === 0) return;
+  for (const status of await awaitDomains(client, namespace, hosts, domainWaitMs))
+    (status.state === 'Serving' ? console.log : warn)(describeDomain(status));
 }
 
 async function publishedAt(client: Client, name: string, balancer: Manifest): Promise<string[]> {

@@ -1,7 +1,7 @@
 // Named volumes as claims, and which of them must be on one node.
 
 import { compareQuantities, quantityValue } from '../../../../cluster/objects/quantity.ts';
-import { managedByLabel, manager, objectName } from './context.ts';
+import { managedByLabel, manager, objectName, pathAnnotation, sourceAnnotation, unlessEmpty } from './context.ts';
 import type { Findings, Manifest, Surroundings } from './context.ts';
 import { extensionOf } from './keys.ts';
 import type { ComposeService, Project } from './project.ts';
@@ -9,10 +9,8 @@ import type { ComposeService, Project } from './project.ts';
 /** Modest, because each copy of a replicated volume reserves its whole size. */
 const sizeDefault = '2Gi';
 
-export function claimName({ volumes }: Project, volume: string): string {
-  const { external, name = volume } = volumes?.[volume] ?? {};
-  return external === true ? name : objectName(volume);
-}
+export const claimName = ({ volumes }: Project, volume: string): string =>
+  volumes?.[volume]?.claim ?? objectName(volume);
 
 export const volumesOf = ({ volumes = [] }: ComposeService): string[] =>
   volumes.flatMap(({ type, source }) => (type === 'volume' && source ? source : []));
@@ -36,13 +34,14 @@ export function claimOf(
       );
     return null;
   }
-  const extension = extensionOf(declared?.['x-shoal'], ['size', 'class'], findings);
+  const extension = extensionOf(declared?.['x-shoal'], ['size', 'class', 'backup'], findings);
   const size = String(extension['size'] ?? existing?.size ?? sizeDefault),
     asked = extension['class'] === undefined ? undefined : String(extension['class']);
   if (!((quantityValue(size) ?? 0) >= 2 ** 20))
     findings.refuse('x-shoal.size', `expected a size such as 10Gi, not "${size}"`);
   else if (existing !== undefined && (compareQuantities(size, existing.size) ?? 0) < 0)
     findings.refuse('x-shoal.size', `a volume can't shrink; set it to ${existing.size} or more`);
+  if (typeof (extension['backup'] ?? true) !== 'boolean') findings.refuse('x-shoal.backup', 'expected true or false');
   if (existing !== undefined && asked !== undefined && asked !== existing.className)
     findings.refuse(
       'x-shoal.class',
@@ -51,7 +50,16 @@ export function claimOf(
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
-    metadata: { name, namespace, labels: { [managedByLabel]: manager } },
+    metadata: {
+      name,
+      namespace,
+      labels: { [managedByLabel]: manager },
+      annotations: unlessEmpty({
+        ...(declared?.source && { [sourceAnnotation]: declared.source }),
+        ...(declared?.pathHash && { [pathAnnotation]: declared.pathHash }),
+        ...(extension['backup'] === false && { 'shoal.dev/backup': 'false' }),
+      }),
+    },
     spec: {
       storageClassName: existing === undefined ? (asked ?? surroundings.className) : existing.className,
       accessModes: ['ReadWriteOnce'],

@@ -6,6 +6,7 @@ import { secretOf } from './files.ts';
 import { secondsOf } from './project.ts';
 import type { Healthcheck, Resources } from './project.ts';
 import { securityContextOf } from './security.ts';
+import { signalNumbers } from '../../../../cluster/objects/signals.ts';
 
 /** A stopping pod keeps serving until every node and proxy has dropped it. */
 export const drainSeconds = 5;
@@ -68,12 +69,13 @@ export interface Readiness {
   readonly unhealthyAfterSeconds?: number;
 }
 
-/** As in Compose, failing the check restarts nothing. Without one, a pod is ready once it listens on `port`. */
+/** As in Compose, failing the check restarts nothing. The file's settings override the image's. Without a check, a pod is ready once it listens on `port`. */
 export function readinessOf(context: ServiceContext, port: number | undefined): Readiness {
-  const check: Healthcheck = context.service.healthcheck ?? { disable: true };
+  const check: Healthcheck = {
+    ...context.surroundings.configOf?.(context.name)?.healthcheck,
+    ...context.service.healthcheck,
+  };
   const [form, ...words] = check.disable === true ? ['NONE'] : (check.test ?? []);
-  if (form === undefined)
-    context.warn('healthcheck', "ignored: pods don't run the image's own check; repeat it as `test`");
   if (form === undefined || form === 'NONE')
     return port === undefined ? {} : { probe: { tcpSocket: { port }, periodSeconds: 2 } };
   const intervalSeconds = secondsOf(check.interval, 0) || 30,
@@ -106,5 +108,19 @@ export function lifecycleOf(
   return unlessEmpty({
     postStart: hook('post_start', pauses.warmUp ? warmUpSeconds : 0),
     preStop: hook('pre_stop', pauses.drain ? drainSeconds : 0),
+    stopSignal: stopSignalOf(context),
   });
+}
+
+export function stopSignalOf(context: ServiceContext): string | undefined {
+  const { stop_signal: given } = context.service,
+    { hasComposeFeatures, isPortable } = context.surroundings;
+  if (given === undefined) return undefined;
+  const name = `SIG${given.toUpperCase().replace(/^SIG/, '')}`;
+  const signal = [...signalNumbers].find(([each, number]) => each === name || `${number}` === given)?.[0];
+  if (signal !== undefined && hasComposeFeatures === true && !isPortable) return signal;
+  const reason =
+    signal === undefined ? `there is no signal "${given}"` : 'this needs a Shoal cluster at feature level 5';
+  if (signal !== 'SIGTERM') context.warn('stop_signal', `ignored: ${reason}`);
+  return undefined;
 }

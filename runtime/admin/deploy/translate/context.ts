@@ -4,6 +4,8 @@ import { createHash } from 'node:crypto';
 import { canonicalText } from '../../../../cluster/canonical.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
 import type { ComposeService, Project } from './project.ts';
+import type { ImageConfig } from '../../../../cluster/objects/image-config.ts';
+import type { KubeObject } from '../../../../cluster/objects/types.ts';
 
 export type Manifest = ObjectInput & { readonly metadata: { readonly name: string } } & Readonly<
     Record<string, unknown>
@@ -19,7 +21,7 @@ export interface Surroundings {
   read(path: string): readonly LocalFile[] | string;
   variable(name: string): string | undefined;
   /** The project's claims that exist, by name. */
-  readonly claims: ReadonlyMap<string, { readonly className: string | undefined; readonly size: string }>;
+  readonly claims: ReadonlyMap<string, ExistingClaim>;
   /** The project's Services that exist, by name: whether each is headless, which can't change. */
   readonly headless: ReadonlyMap<string, boolean>;
   /** The objects must work on any Kubernetes, which ignores Shoal's annotations on Services. */
@@ -28,7 +30,38 @@ export interface Surroundings {
   readonly ingressHasPort80: boolean;
   /** The class of new claims. Undefined for the cluster's default. */
   readonly className: string | undefined;
+  /** Undefined if the image hasn't been read. */
+  configOf?(service: string): ImageConfig | undefined;
+  /** The images are yet to be read, so nothing is refused that their configuration may settle. */
+  readonly isDraft?: boolean;
+  /** The cluster is at feature level 5, so pods can finish, have a stop signal, use devices and find Docker's resolver. */
+  readonly hasComposeFeatures?: boolean;
+  /** Leaves unnamed volumes inside their containers, as release 0.4.0 did. */
+  readonly dropsUnnamedVolumes?: boolean;
+  /** The project's Deployments and Jobs. */
+  readonly workloads?: readonly (KubeObject | Manifest)[];
+  /** The names of the load balancers that hide their clients' addresses. */
+  readonly masquerading?: ReadonlySet<string>;
+  readonly hasOneNode?: boolean;
+  isFolder?(path: string): boolean;
+  /** Whether this folder is to be a volume, whatever it holds. */
+  asVolume?(path: string): boolean;
+  /** The sources of bind mounts that the file spells as absolute paths. */
+  readonly absolutePaths?: ReadonlySet<string>;
 }
+
+export interface ExistingClaim {
+  readonly className: string | undefined;
+  readonly size: string;
+  /** The values of the two annotations below. Claims of release 0.4.0 have neither. */
+  readonly source?: string | undefined;
+  readonly pathHash?: string | undefined;
+}
+
+/** Which data a claim holds: `volume:DOCKER_NAME`, `folder:RELATIVE_PATH` or `anonymous:WORKLOAD:PATH`. */
+export const sourceAnnotation = 'shoal.dev/compose-source';
+/** A hash of a folder's absolute path, by which it is found again when the compose file has moved. */
+export const pathAnnotation = 'shoal.dev/compose-path';
 
 export interface LocalFile {
   /** Below the folder that was read, with forward slashes. Empty if a file was read. */

@@ -144,7 +144,10 @@ function bindOf(context: ServiceContext, { source = '', target, read_only: isRea
     return { key: 'volumes', target, files: [] };
   }
   if (isReadOnly !== true)
-    context.warn('volumes', `${target} is a read-only copy of ${source}; add :ro, or use a named volume for data`);
+    context.warn(
+      'volumes',
+      `${target} is a read-only copy of ${source}; add :ro, or make a folder of data a volume with \`shoal compose data import ${source}\``,
+    );
   return { key: 'volumes', target, files: read(context, 'volumes', source) };
 }
 

@@ -20,7 +20,7 @@ const handled: ReadonlySet<string> = new Set([
     group_add labels label_file annotations restart scale depends_on healthcheck stop_grace_period post_start.command
     pre_stop.command expose network_mode links container_name hostname extra_hosts dns_search dns_opt tmpfs shm_size
     secrets configs cpus mem_limit mem_reservation privileged read_only cap_add cap_drop security_opt sysctls init pid
-    ipc stdin_open tty networks.*.aliases`),
+    ipc stdin_open tty networks.*.aliases stop_signal devices deploy.placement.constraints`),
   ...under('services.*.ports', 'target published host_ip protocol mode name app_protocol'),
   ...under('services.*.volumes', 'type source target read_only consistency tmpfs.size volume.nocopy volume.subpath'),
   ...under('services.*.volumes.bind', 'create_host_path selinux'),
@@ -33,7 +33,6 @@ const handled: ReadonlySet<string> = new Set([
 const defaults: Readonly<Record<string, string>> = {
   'volumes.*.driver': 'local',
   'networks.*.driver': 'bridge',
-  'services.*.stop_signal': 'SIGTERM',
   'services.*.runtime': 'runc',
 };
 
@@ -44,7 +43,7 @@ const explained = (...rows: readonly (readonly [readonly string[], string])[]): 
 const ignored = explained(
   [inService('logging'), 'the nodes keep and rotate logs; read them with `kubectl logs`'],
   [inService('ulimits'), "containers get their node's limits, normally 524,288 open files"],
-  [inService('stop_signal'), "containers get their image's STOPSIGNAL, or SIGTERM"],
+  [under('services.*.deploy.placement', 'preferences max_replicas_per_node'), 'replicas are spread over the nodes'],
   [inService('dns'), "outside names go to the nodes' resolvers"],
   [
     inService(`
@@ -70,10 +69,10 @@ const byHand = 'remove it, or add it to the manifests of `shoal deploy --print` 
 
 const refused = explained(
   [
-    inService('devices device_cgroup_rules gpus deploy.resources.reservations.devices'),
-    `devices belong to one node; ${byHand}`,
+    inService('device_cgroup_rules gpus deploy.resources.reservations.devices'),
+    `name the device under \`devices\` instead, or ${byHand}`,
   ],
-  [inService('deploy.placement runtime'), `this needs a node selector or a RuntimeClass; ${byHand}`],
+  [inService('runtime'), `this needs a RuntimeClass; ${byHand}`],
   [inService('volumes_from'), 'list the named volumes under `volumes` in both services instead'],
   [inService('external_links'), 'remove it, and reach a service of another project as SERVICE.PROJECT'],
   [inService('use_api_socket'), "pods can't control Docker; remove it"],
@@ -101,8 +100,8 @@ export function checkKeys(project: object, findings: Findings): void {
       const isKnownBelow = (step: string): boolean =>
         known.some((path) => `${path}.`.startsWith(`${joined(pattern, step)}.`));
       const step = !isKnownBelow(name) && isKnownBelow('*') ? '*' : name;
-      if (name === 'x-shoal' && !['services.*', 'volumes.*'].includes(pattern))
-        findings.refuse(joined(key, name), 'move it into a service or a volume');
+      if (name === 'x-shoal' && !['services.*', 'volumes.*', 'services.*.volumes'].includes(pattern))
+        findings.refuse(joined(key, name), 'move it into a service, a mount or a volume');
       else if (step === '*' || !name.startsWith('x-')) visit(inner, joined(pattern, step), joined(key, name));
     }
   }

@@ -6,21 +6,22 @@ import type { ServiceContext } from './context.ts';
 import { filesOf } from './files.ts';
 import type { Mounted } from './files.ts';
 import type { Mount } from './project.ts';
+import { cleanPath, isUnnamed } from './volumes.ts';
 
 export function mountsOf(context: ServiceContext): Mounted {
   const { volumes = [], read_only: isReadOnly } = context.service;
   const files = filesOf(context);
-  for (const { type, source, target } of volumes) {
-    if (!['bind', 'volume', 'tmpfs'].includes(type))
+  const ofNode = volumes.filter(({ type }) => type === 'node');
+  const isKept = (path: string): boolean => volumes.some((mount) => isNamed(mount) && mount.target === cleanPath(path));
+  for (const { type, target } of volumes) {
+    if (!['bind', 'volume', 'tmpfs', 'node'].includes(type))
       context.refuse('volumes', `${target} has the type ${type}; use a named volume, or copy the files into the image`);
-    if (type === 'volume' && !source)
-      context.warn('volumes', `${target} is lost when the container restarts; give the volume a name to keep it`);
   }
   const scratch = [
     ...inMemory(context).map(({ target, size }) => ({ target, emptyDir: { medium: 'Memory', sizeLimit: size } })),
     // An empty directory would hide the image's files, so it stands in only where the container can't write otherwise.
     ...volumes
-      .filter(({ type, source }) => isReadOnly === true && type === 'volume' && !source)
+      .filter((mount) => isReadOnly === true && isUnnamed(mount) && !isKept(mount.target))
       .map(({ target }) => ({ target, emptyDir: {} })),
   ];
   return {
@@ -28,11 +29,17 @@ export function mountsOf(context: ServiceContext): Mounted {
     volumes: [
       ...claimVolumesOf(context),
       ...scratch.map(({ emptyDir }, index) => ({ name: `scratch-${index}`, emptyDir })),
+      ...ofNode.map(({ source }, index) => ({ name: `node-${index}`, hostPath: { path: source } })),
       ...files.volumes,
     ],
     mounts: [
       ...volumes.filter(isNamed).map((mount) => ({ ...volumeMountOf(mount), readOnly: mount.read_only })),
       ...scratch.map(({ target }, index) => ({ name: `scratch-${index}`, mountPath: target })),
+      ...ofNode.map(({ target, read_only: readOnly }, index) => ({
+        name: `node-${index}`,
+        mountPath: target,
+        readOnly,
+      })),
       ...files.mounts,
     ],
   };

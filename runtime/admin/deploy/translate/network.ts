@@ -2,11 +2,25 @@
 
 import { tlsAcmeAnnotation } from '../../../../cluster/objects/acme.ts';
 import { nameError } from '../../../../cluster/objects/names.ts';
-import { allPortsAnnotation, dnsAliasAnnotation } from '../../../../cluster/objects/service-annotations.ts';
-import { managedByLabel, manager, metadataOf, objectName, selectorOf, serviceLabel, unlessEmpty } from './context.ts';
+import {
+  allPortsAnnotation,
+  dnsAliasAnnotation,
+  localFallbackAnnotation,
+} from '../../../../cluster/objects/service-annotations.ts';
+import {
+  hashOf,
+  managedByLabel,
+  manager,
+  metadataOf,
+  objectName,
+  selectorOf,
+  serviceLabel,
+  unlessEmpty,
+} from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { extensionOf } from './keys.ts';
 import type { ComposeService } from './project.ts';
+import { at } from '../../../../cluster/objects/fields.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -35,14 +49,15 @@ const webPortName = 'web';
 
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
-  const { domain = [], port } = extensionOf(extension, ['domain', 'port'], context);
+  const { domain = [], port } = extensionOf(
+    extension,
+    ['domain', 'port', 'scratch', 'client_address', 'backup'],
+    context,
+  );
   const domains = [...new Set([domain].flat().map((each) => String(each).toLowerCase()))];
   for (const name of domains.filter((each) => nameError(each, 'subdomain') !== null || !/\.[a-z][^.]*$/.test(each)))
     context.refuse('x-shoal.domain', `expected a name such as app.example.com, not "${name}"`);
-  const named = [...ports.map(({ target, protocol = 'tcp' }) => `${target}/${protocol}`), ...expose].map((text) => ({
-    port: Number.parseInt(text, 10),
-    protocol: text.split('/')[1]?.toUpperCase() ?? 'TCP',
-  }));
+  const named = [...ports.map(({ target, protocol = 'tcp' }) => `${target}/${protocol}`), ...expose].map(portOf);
   const distinct = [...new Map(named.map((each) => [portName(each), each])).values()];
   if (domains.length === 0 && port !== undefined)
     context.refuse('x-shoal.port', 'add the domain that leads to this port');
@@ -66,10 +81,17 @@ export function reachOf(context: ServiceContext): Reach {
   return { domains, webPort, published, containerPorts, ports: distinct };
 }
 
+const portOf = (text: string): PortNumber => ({
+  port: Number.parseInt(text, 10),
+  protocol: text.split('/')[1]?.toUpperCase() ?? 'TCP',
+});
+
 const portName = ({ port, protocol }: PortNumber): string => `${protocol.toLowerCase()}-${port}`;
 
 function webPortOf(context: ServiceContext, given: unknown, ports: readonly PortNumber[]): number | undefined {
-  const [only, other] = ports.filter(({ protocol }) => protocol === 'TCP');
+  const { configOf, isDraft } = context.surroundings;
+  const ofImage = (configOf?.(context.name)?.ports ?? (isDraft ? ['80'] : [])).map(portOf);
+  const [only, other] = (ports.length > 0 ? ports : ofImage).filter(({ protocol }) => protocol === 'TCP');
   const port = given === undefined && other === undefined ? only?.port : Number(given);
   if (port !== undefined && Number.isInteger(port) && port >= 1 && port <= 65_535) return port;
   context.refuse('x-shoal.port', 'set it to the port on which the container serves HTTP');
@@ -108,16 +130,53 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
   });
   if (published.length > 0) {
     const ports = published.map((each) => ({ name: portName(each), ...each }));
-    objects.push(service(metadataOf(context, '-published'), { type: 'LoadBalancer', ports }));
+    const metadata = metadataOf(context, '-published'),
+      { annotations, externalTrafficPolicy } = clientAddressOf(context, metadata.name);
+    objects.push(service({ ...metadata, annotations }, { type: 'LoadBalancer', ports, externalTrafficPolicy }));
   }
   if (webPort !== undefined) {
     const backend = metadataOf(context, '-ingress');
+    // Traefik joins namespace, Service and port with dashes, so only the port can tell `a-b`/`c` from `a`/`b-c`.
+    const port = `web-${hashOf([backend.namespace, backend.name])}x`;
+    context.warn(
+      domains.length > 0 ? 'x-shoal.domain' : 'ports',
+      "every request comes from the proxy's private address, an outsider's too; the client's is in X-Forwarded-For",
+    );
     objects.push(
-      service(backend, { ports: [{ port: 80, targetPort: webPortName }] }),
-      ingressOf(context, domains, backend.name),
+      service(backend, { ports: [{ name: port, port: 80, targetPort: webPortName }] }),
+      ingressOf(context, domains, { name: backend.name, port: { name: port } }),
     );
   }
   return [...objects, ...policyOf(context, reach)];
+}
+
+/**
+ * A pod sees its client's address only if the connection arrives at the pod's own node. By default the other nodes
+ * still pass connections on, so that every node's address works. `client_address: true` makes them drop those.
+ */
+function clientAddressOf(
+  context: ServiceContext,
+  name: string,
+): { annotations?: Record<string, string>; externalTrafficPolicy: string } {
+  const { hasComposeFeatures, isPortable, hasOneNode, masquerading } = context.surroundings;
+  const asked = at(context.service['x-shoal'], 'client_address');
+  if (typeof (asked ?? true) !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
+  if (asked !== undefined) {
+    if (asked === false) context.warn('ports', 'clients appear to have a private address, outsiders too');
+    return { externalTrafficPolicy: asked === true ? 'Local' : 'Cluster' };
+  }
+  // A load balancer of release 0.4.0 lists every node, and keeps those addresses.
+  const isLocal =
+    hasComposeFeatures === true && !isPortable && (hasOneNode === true || masquerading?.has(name) !== true);
+  if (!isLocal || hasOneNode !== true)
+    context.warn(
+      'ports',
+      `clients${isLocal ? ' that connect to a node without one of its pods' : ''} appear to have a private address, outsiders too; ` +
+        "x-shoal.client_address: true serves the ports only on its pods' nodes, with the real address",
+    );
+  return isLocal
+    ? { annotations: { [localFallbackAnnotation]: 'true' }, externalTrafficPolicy: 'Local' }
+    : { externalTrafficPolicy: 'Cluster' };
 }
 
 /**
@@ -166,8 +225,8 @@ function namesOf(context: ServiceContext): string[] {
 }
 
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
-function ingressOf(context: ServiceContext, domains: readonly string[], service: string): Manifest {
-  const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { number: 80 } } } }];
+function ingressOf(context: ServiceContext, domains: readonly string[], service: object): Manifest {
+  const paths = [{ path: '/', pathType: 'Prefix', backend: { service } }];
   const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' };
   if (domains.length === 0) return { ...kind, metadata: metadataOf(context), spec: { rules: [{ http: { paths } }] } };
   return {

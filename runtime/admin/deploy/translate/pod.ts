@@ -2,9 +2,9 @@
 
 import { isIP } from 'node:net';
 import { nameError } from '../../../../cluster/objects/names.ts';
-import { volumesOf } from './claims.ts';
-import { managedByLabel, manager, objectName, serviceLabel, unlessEmpty } from './context.ts';
+import { objectName, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
+import { placementOf } from './placement.ts';
 import { idOf } from './security.ts';
 
 /** `isAlone`: the service has a single replica. */
@@ -39,34 +39,6 @@ export function podSettingsOf(context: ServiceContext, isAlone: boolean): object
     automountServiceAccountToken: false,
   };
 }
-
-/** Shoal keeps the pods of a claim on one node by itself. The affinity is for manifests that are taken elsewhere. */
-export function placementOf(context: ServiceContext): object {
-  const { service, project } = context;
-  const [os, architecture] = service.platform?.split('/') ?? ['linux'];
-  if (os !== 'linux')
-    context.refuse('platform', `nodes run only Linux images, not ${service.platform}; remove the service`);
-  const sharers = Object.entries(project.services)
-    .filter(([, other]) => volumesOf(other).some((volume) => volumesOf(service).includes(volume)))
-    .map(([name]) => objectName(name));
-  const labelSelector = {
-    matchLabels: { [managedByLabel]: manager },
-    matchExpressions: [{ key: serviceLabel, operator: 'In', values: sharers }],
-  };
-  const preference = { weight: 100, podAffinityTerm: { topologyKey: 'kubernetes.io/hostname', labelSelector } };
-  return {
-    nodeSelector: architecture && { 'kubernetes.io/arch': architectures.get(architecture) ?? architecture },
-    affinity:
-      sharers.length > 1
-        ? { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [preference] } }
-        : undefined,
-  };
-}
-
-const architectures = new Map([
-  ['x86_64', 'amd64'],
-  ['aarch64', 'arm64'],
-]);
 
 function isHosts(
   context: ServiceContext,

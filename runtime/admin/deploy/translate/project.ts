@@ -8,10 +8,21 @@ type Numeric = number | string;
 export interface Project {
   readonly name: string;
   readonly services: Named<ComposeService>;
-  readonly volumes?: Named<{ readonly name?: string; readonly external?: boolean; readonly 'x-shoal'?: unknown }>;
+  readonly volumes?: Named<Volume>;
   readonly networks?: Named<{ readonly internal?: boolean; readonly external?: boolean }>;
   readonly secrets?: Named<FileSource>;
   readonly configs?: Named<FileSource>;
+}
+
+export interface Volume {
+  /** Docker's name for it, which is its identity. */
+  readonly name?: string;
+  readonly external?: boolean;
+  readonly 'x-shoal'?: unknown;
+  /** These three are added by volumes.ts. */
+  readonly claim?: string;
+  readonly source?: string | undefined;
+  readonly pathHash?: string | undefined;
 }
 
 export interface FileSource {
@@ -39,6 +50,7 @@ export interface ComposeService {
   readonly scale?: number;
   readonly depends_on?: Named<{ readonly condition: string; readonly required?: boolean }>;
   readonly healthcheck?: Healthcheck;
+  readonly stop_signal?: string;
   readonly stop_grace_period?: string;
   readonly post_start?: readonly { readonly command: readonly string[] }[];
   readonly pre_stop?: readonly { readonly command: readonly string[] }[];
@@ -53,6 +65,12 @@ export interface ComposeService {
   readonly dns_search?: readonly string[];
   readonly dns_opt?: readonly string[];
   readonly volumes?: readonly Mount[];
+  /** Added by volumes.ts: for each replica, the mounts of the volumes that it has to itself. */
+  readonly ownVolumes?: readonly (readonly Mount[])[];
+  readonly devices?: readonly (
+    | string
+    | { readonly source: string; readonly target?: string; readonly permissions?: string }
+  )[];
   readonly tmpfs?: readonly string[];
   readonly shm_size?: Numeric;
   readonly secrets?: readonly FileUse[];
@@ -75,6 +93,7 @@ export interface ComposeService {
     readonly mode?: string;
     readonly endpoint_mode?: string;
     readonly replicas?: number;
+    readonly placement?: { readonly constraints?: readonly string[] };
     readonly resources?: { readonly limits?: Resources; readonly reservations?: Resources };
     readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number };
     readonly update_config?: { readonly order?: string; readonly parallelism?: number };
@@ -112,6 +131,7 @@ export interface Mount {
   readonly read_only?: boolean;
   readonly volume?: { readonly nocopy?: boolean; readonly subpath?: string };
   readonly tmpfs?: { readonly size?: Numeric };
+  readonly 'x-shoal'?: unknown;
 }
 
 export interface FileUse {

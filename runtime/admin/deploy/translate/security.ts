@@ -19,7 +19,11 @@ export function idOf(context: ServiceContext, key: string, name: string): number
 
 export function securityContextOf(context: ServiceContext): object | undefined {
   const { user = '', privileged, read_only, cap_add, cap_drop, security_opt = [] } = context.service;
-  const [runAsUser, runAsGroup] = user
+  const { configOf, isDraft } = context.surroundings;
+  // A name needs no number if it is the image's own user anyway.
+  const isDefault =
+    /^[a-z_][^:]*$/i.test(user) && !wellKnownIds.has(user) && (isDraft || configOf?.(context.name)?.user === user);
+  const [runAsUser, runAsGroup] = (isDefault ? '' : user)
     .split(':')
     .map((name) => (name === '' ? undefined : idOf(context, 'user', name)));
   const names = (list?: readonly string[]): string[] | undefined =>

@@ -2,10 +2,11 @@
 // An init container would keep an image that has no shell from ever starting.
 
 import { claimName } from './claims.ts';
-import { metadataOf } from './context.ts';
+import { hashOf, metadataOf } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
+import { notesAnnotation } from './deployed.ts';
 import { claimVolumesOf, isNamed, volumeMountOf } from './mounts.ts';
-import { placementOf } from './pod.ts';
+import { placementOf } from './placement.ts';
 
 export interface Seed {
   readonly job: Manifest;
@@ -19,7 +20,7 @@ for path; do
   i=$((i + 1))
 done`;
 
-export function seedOf(context: ServiceContext): Seed | undefined {
+export function seedOf(context: ServiceContext, workload: string): Seed | undefined {
   const { name, project, service, surroundings } = context;
   const mounts = (service.volumes ?? []).filter((mount) => isNamed(mount) && mount.volume?.nocopy !== true);
   if (mounts.length === 0) return undefined;
@@ -43,7 +44,11 @@ export function seedOf(context: ServiceContext): Seed | undefined {
     job: {
       apiVersion: 'batch/v1',
       kind: 'Job',
-      metadata: metadataOf(context, '-seed'),
+      metadata: {
+        ...metadataOf(context),
+        name: `${workload}-seed`,
+        annotations: { [notesAnnotation]: JSON.stringify({ hash: hashOf(spec) }) },
+      },
       spec: { backoffLimit: 0, template: { spec } },
     },
     claims: mounts.map(({ source = '' }) => claimName(project, source)),

@@ -1,13 +1,14 @@
 // Translates a Compose project into Kubernetes objects. It touches neither the cluster nor the disk.
 
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { claimOf, volumesOf } from './claims.ts';
-import { managedByLabel, manager, objectName, serviceLabel } from './context.ts';
+import { claimOf } from './claims.ts';
+import { managedByLabel, manager, objectName, serviceLabel, sourceAnnotation } from './context.ts';
 import type { Findings, Manifest, Surroundings } from './context.ts';
-import { withDataVolumes } from './data-folders.ts';
+import { dataMountsOf } from './deployed.ts';
 import { checkKeys } from './keys.ts';
 import type { Project } from './project.ts';
-import { unitOf } from './workload.ts';
+import { withClaims } from './volumes.ts';
+import { unitsOf } from './workload.ts';
 import type { Unit } from './workload.ts';
 
 export interface Plan {
@@ -34,16 +35,15 @@ export function translate(given: Project, surroundings: Surroundings): Translati
     };
   }
   checkKeys(given, findingsAt(''));
-  const project = withDataVolumes(given, surroundings, findingsAt(''));
+  const project = withClaims(given, surroundings, findingsAt(''));
   const services = Object.entries(project.services);
-  const volumes = [...new Set(services.flatMap(([, service]) => volumesOf(service)))];
+  const volumes = Object.keys(project.volumes ?? {});
   checkSpelling(Object.keys(project.services), findingsAt('services'));
-  checkSpelling(volumes, findingsAt('volumes'));
   const claims = volumes.flatMap(
     (volume) => claimOf(project, volume, surroundings, findingsAt(`volumes.${volume}`)) ?? [],
   );
-  const units = services.map(([name, service]) =>
-    unitOf({ project, surroundings, name, service, ...findingsAt(`services.${name}`) }, claims),
+  const units = services.flatMap(([name, service]) =>
+    unitsOf({ project, surroundings, name, service, ...findingsAt(`services.${name}`) }, claims),
   );
   // As JSON, the objects lose their undefined fields.
   const plan = JSON.parse(JSON.stringify({ namespace: objectName(project.name), claims, units })) as Plan;
@@ -51,7 +51,7 @@ export function translate(given: Project, surroundings: Surroundings): Translati
   return { plan, refusals: [...refusals], warnings: [...warnings] };
 }
 
-export const namespaceOf = ({ namespace }: Plan): Manifest => ({
+export const namespaceOf = ({ namespace }: Pick<Plan, 'namespace'>): Manifest => ({
   apiVersion: 'v1',
   kind: 'Namespace',
   metadata: { name: namespace, labels: { [managedByLabel]: manager } },
@@ -61,6 +61,19 @@ export const objectsOf = ({ claims, units }: Plan): Manifest[] => [
   ...claims,
   ...units.flatMap(({ secrets, network, workload }) => [...secrets, ...network, workload]),
 ];
+
+/** Which data each service sees. `source` is the claim's annotation, and empty for an external volume. */
+export const dataOf = ({ claims, units }: Plan): { service: string; target: string; claim: string; source: string }[] =>
+  units.flatMap(({ name: service, workload }) =>
+    dataMountsOf(workload)
+      .filter(({ claim }) => claim !== '')
+      .map(({ target, claim }) => ({
+        service,
+        target,
+        claim,
+        source: claims.find(({ metadata }) => metadata.name === claim)?.metadata.annotations?.[sourceAnnotation] ?? '',
+      })),
+  );
 
 /** The part of the file that an object comes from. */
 export function originOf({ metadata }: Manifest): string {

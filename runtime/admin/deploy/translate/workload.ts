@@ -1,10 +1,10 @@
 // A service as a Deployment, or as a Job if it is meant to end.
 
-import { textAt } from '../../../../cluster/objects/fields.ts';
+import { at, textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/replicated-class.ts';
 import { claimName } from './claims.ts';
-import { containerOf, drainSeconds, lifecycleOf, readinessOf } from './container.ts';
-import { metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
+import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
+import { hashOf, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { isNamed, mountsOf } from './mounts.ts';
 import { networkObjectsOf, reachOf } from './network.ts';
@@ -12,8 +12,17 @@ import { podSettingsOf } from './pod.ts';
 import { secondsOf } from './project.ts';
 import { seedOf } from './seed.ts';
 import type { Seed } from './seed.ts';
+import {
+  dockerResolverAnnotation,
+  finishOnSuccessAnnotation,
+} from '../../../../cluster/objects/compose-annotations.ts';
+import { notesAnnotation, notesOf } from './deployed.ts';
+import type { Notes } from './deployed.ts';
+import { extensionOf } from './keys.ts';
+import { devicesOf, nodeOf } from './placement.ts';
+import { workloadName } from './volumes.ts';
 
-/** One service of the file. */
+/** One service of the file, or one replica of a service whose replicas each have volumes of their own. */
 export interface Unit {
   /** The value of its objects' service label. */
   readonly name: string;
@@ -23,6 +32,10 @@ export interface Unit {
   readonly after: readonly { readonly name: string; readonly needsHealth: boolean }[];
   readonly unhealthyAfterSeconds?: number | undefined;
   readonly seed?: Seed | undefined;
+  /** The file asks for restarts, so the program may count on them while it waits for another. */
+  readonly expectsRestarts?: boolean | undefined;
+  /** The node that it is tied to. */
+  readonly node?: string | undefined;
 }
 
 /** A pod that exits right after it has become ready must not replace one that works. */
@@ -30,12 +43,40 @@ const minReadySeconds = 3;
 /** Docker's `on-failure` has no limit, but a deployment has to end. */
 const retriesDefault = 3;
 
-export function unitOf(context: ServiceContext, claims: readonly Manifest[]): Unit {
-  const { service, project } = context;
+export function unitsOf(context: ServiceContext, claims: readonly Manifest[]): Unit[] {
+  const { ownVolumes = [], volumes = [], deploy, scale } = context.service;
+  const before = context.surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(context.name));
+  // Without a number in the file, one that was set by hand stays.
+  const replicas = deploy?.replicas ?? scale ?? (notesOf(before)?.replicasAreFromFile && 1);
+  if (ownVolumes.length === 0) return [unitOf(context, claims, { index: 0, replicas, isAlone: (replicas ?? 1) <= 1 })];
+  const isAlone = ownVolumes.length === 1;
+  return ownVolumes.map((own, index) => {
+    const service = { ...context.service, volumes: [...volumes, ...own] };
+    const unit = unitOf({ ...context, service }, claims, { index, replicas: replicas === 0 ? 0 : 1, isAlone });
+    return index === 0 ? unit : { ...unit, network: [], secrets: [] };
+  });
+}
+
+interface Share {
+  readonly index: number;
+  readonly replicas: number | undefined;
+  /** The whole service has a single replica. */
+  readonly isAlone: boolean;
+}
+
+function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, replicas, isAlone }: Share): Unit {
+  const { service, project, surroundings } = context;
   const { deploy = {} } = service;
   if (deploy.mode?.startsWith('global'))
     context.refuse('deploy.mode', 'set deploy.replicas instead; they are spread over the nodes');
-  const replicas = deploy.replicas ?? service.scale;
+  const hasFeatures = surroundings.hasComposeFeatures === true && !surroundings.isPortable;
+  const before = surroundings.workloads?.find(
+    ({ kind, metadata }) => kind === 'Deployment' && metadata.name === objectName(context.name),
+  );
+  const alwaysRestarts = before !== undefined && (notesOf(before) ?? { alwaysRestarts: true }).alwaysRestarts === true;
+  const policy =
+    deploy.restart_policy === undefined ? (service.restart ?? 'no') : (deploy.restart_policy.condition ?? 'any');
+  const finishes = hasFeatures && !alwaysRestarts && /^(no|none|on-failure)/.test(policy);
   const reach = reachOf(context),
     isOneOff = endsByItself(context, reach.domains.length + reach.ports.length > 0);
   const port = reach.webPort ?? reach.ports.find(({ protocol }) => protocol === 'TCP')?.port;
@@ -43,9 +84,17 @@ export function unitOf(context: ServiceContext, claims: readonly Manifest[]): Un
   const strategy = strategyOf(context, claims, replicas ?? 1),
     overlaps = !isOneOff && strategy.overlaps;
   const { container, objects } = containerOf(context),
-    mounted = mountsOf(context);
+    mounted = mountsOf(context),
+    devices = devicesOf(context);
+  const annotations = unlessEmpty({
+    ...annotationsOf(context),
+    ...backupHooksOf(context),
+    ...devices.annotations,
+    ...(hasFeatures && { [dockerResolverAnnotation]: 'true' }),
+    ...(finishes && !isOneOff && { [finishOnSuccessAnnotation]: 'true' }),
+  });
   const template = {
-    metadata: { labels: selectorOf(context.name), annotations: annotationsOf(context) },
+    metadata: { labels: selectorOf(context.name), annotations },
     spec: {
       containers: [
         {
@@ -57,23 +106,27 @@ export function unitOf(context: ServiceContext, claims: readonly Manifest[]): Un
           volumeMounts: unlessEmpty(mounted.mounts),
         },
       ],
-      volumes: unlessEmpty(mounted.volumes),
+      volumes: unlessEmpty([...mounted.volumes, ...devices.volumes]),
+      os: stopSignalOf(context) && { name: 'linux' },
       restartPolicy: isOneOff ? 'Never' : undefined,
       terminationGracePeriodSeconds: secondsOf(service.stop_grace_period, 10) + (overlaps ? drainSeconds : 0),
-      ...podSettingsOf(context, (replicas ?? 1) <= 1),
+      ...podSettingsOf(context, isAlone),
     },
   };
-  const metadata = metadataOf(context),
+  const job = { completions: replicas, parallelism: replicas, backoffLimit: retriesOf(context), template };
+  const notes: Notes = {
+    config: surroundings.configOf?.(context.name),
+    alwaysRestarts: alwaysRestarts || undefined,
+    replicasAreFromFile: (deploy.replicas ?? service.scale) !== undefined || undefined,
+    hash: isOneOff ? hashOf(job) : undefined,
+  };
+  const name = workloadName(context.name, index);
+  const metadata = { ...metadataOf(context), name, annotations: { [notesAnnotation]: JSON.stringify(notes) } },
     selector = { matchLabels: selectorOf(context.name) };
   return {
-    name: metadata.name,
+    name: objectName(context.name),
     workload: isOneOff
-      ? {
-          apiVersion: 'batch/v1',
-          kind: 'Job',
-          metadata,
-          spec: { completions: replicas, parallelism: replicas, backoffLimit: retriesOf(context), template },
-        }
+      ? { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: job }
       : {
           apiVersion: 'apps/v1',
           kind: 'Deployment',
@@ -86,7 +139,9 @@ export function unitOf(context: ServiceContext, claims: readonly Manifest[]): Un
       .filter(([name]) => name in project.services)
       .map(([name, { condition }]) => ({ name: objectName(name), needsHealth: condition !== 'service_started' })),
     unhealthyAfterSeconds,
-    seed: seedOf(context),
+    seed: seedOf(context, name),
+    expectsRestarts: !/^(no|none)$/.test(policy) || undefined,
+    node: nodeOf(service),
   };
 }
 
@@ -97,7 +152,7 @@ function endsByItself(context: ServiceContext, hasPorts: boolean): boolean {
   if (conditions.includes('service_completed_successfully') || service.deploy?.mode === 'replicated-job') return true;
   if (service.restart !== 'no' && service.deploy?.restart_policy?.condition !== 'none') return false;
   if (!hasPorts && !conditions.includes('service_healthy')) return true;
-  context.warn('restart', 'ignored: a service that has ports or must be healthy is restarted whenever it exits');
+  context.warn('restart', 'a service that has ports or must be healthy is restarted if it crashes');
   return false;
 }
 
@@ -121,10 +176,13 @@ function strategyOf(
     const oneByOne = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: step } };
     return replicas > 1 ? { value: oneByOne, overlaps: true } : { value: { type: 'Recreate' }, overlaps: false };
   }
-  const written = (service.volumes ?? []).filter((mount) => isNamed(mount) && mount.read_only !== true);
-  if (written.length === 0 || replicas > 1) return { value: surging, overlaps: true };
+  const written = (service.volumes ?? []).filter(
+    (mount) => (isNamed(mount) || mount.type === 'node') && mount.read_only !== true,
+  );
+  if ((written.length === 0 && service.devices === undefined) || replicas > 1)
+    return { value: surging, overlaps: true };
   // On a replicated claim, the cluster stops the old pod once the new one has its image, and never runs both.
-  const isHandedOver = written.some(({ source = '' }) => {
+  const isHandedOver = written.filter(isNamed).some(({ source = '' }) => {
     const claim = claims.find(({ metadata }) => metadata.name === claimName(project, source));
     return textAt(claim, 'spec.storageClassName') === replicatedClassName;
   });
@@ -134,6 +192,32 @@ function strategyOf(
   return order === 'start-first'
     ? { value: surging, overlaps: true }
     : { value: { type: 'Recreate' }, overlaps: false };
+}
+
+/** Commands that run in the container around the snapshot of each of its volumes. */
+function backupHooksOf(context: ServiceContext): object {
+  const findings = {
+    ...context,
+    refuse: (key: string, text: string) => context.refuse(key.replace('x-shoal', 'x-shoal.backup'), text),
+  };
+  const { before, after, timeout } = extensionOf(
+    at(context.service['x-shoal'], 'backup'),
+    ['before', 'after', 'timeout'],
+    findings,
+  );
+  if (timeout !== undefined && !/^(\d+[hms])+$/.test(String(timeout)))
+    context.refuse('x-shoal.backup.timeout', `expected a duration such as 5m, not "${timeout}"`);
+  const hooks = Object.entries({ pre: before, post: after }).flatMap(([phase, command]) => {
+    if (command === undefined) return [];
+    const words = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
+    if (!Array.isArray(words) || words.length === 0)
+      context.refuse('x-shoal.backup', 'expected a command, as text or as a list');
+    return [
+      [`${phase}.hook.backup.shoal.dev/command`, JSON.stringify([words].flat().map(String))],
+      [`${phase}.hook.backup.shoal.dev/timeout`, timeout],
+    ];
+  });
+  return Object.fromEntries(hooks);
 }
 
 /** Docker's labels take any text, as annotations do. */

@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { begun, finished, rollbackTarget } from '../../../../../runtime/admin/deploy/history.ts';
 import { pin } from '../../../../../runtime/admin/deploy/images.ts';
-import { displacedBy, leftoversOf, unusedClaims } from '../../../../../runtime/admin/deploy/leftovers.ts';
+import { leftoversOf, unusedClaims } from '../../../../../runtime/admin/deploy/leftovers.ts';
 import { readLocal } from '../../../../../runtime/admin/deploy/local-files.ts';
 import { selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
 import { rolloutVerdict } from '../../../../../runtime/admin/deploy/verdict.ts';
@@ -44,8 +44,9 @@ test('an image is pinned to what the user means by its name', async () => {
   ];
   for (const [what, service, changes, digest] of cases)
     assert.is(await pin('app:1', service, { ...sources, ...changes }), `app:1${digest}`, what);
-  assert.is(warnings.length, 2, 'the last two cases warn');
-  assert.is(await pin('app', {}, { ...sources, running: ['app@running'] }), 'app@registry', 'latest');
+  assert.is(warnings.length, 1, 'only the registry that is down');
+  assert.is(await pin('app', {}, { ...sources, running: ['app@running'] }), 'app@running', 'latest');
+  assert.is(await pin('app', {}, { ...sources, running: ['app'] }), 'app', 'one that runs without a digest');
 });
 
 test('a rollout is judged by its new pods alone', () => {
@@ -165,29 +166,6 @@ test('local files are read within bounds, and those of the machine are not', () 
   } finally {
     rmSync(dir, { recursive: true });
   }
-});
-
-test('a departed service is stopped only for one that begins to write to its volume', () => {
-  const service = (name, { claimName = 'data', readOnly = false, replicas = 1 } = {}) => ({
-    kind: 'Deployment',
-    metadata: { name },
-    spec: {
-      replicas,
-      template: {
-        spec: {
-          volumes: [{ name: 'v', persistentVolumeClaim: { claimName } }],
-          containers: [{ volumeMounts: [{ name: 'v', readOnly }] }],
-        },
-      },
-    },
-  });
-  const old = service('old');
-  const displaced = (workload, ...installed) => displacedBy({ units: [{ workload }] }, [old], [old, ...installed]);
-  assert.equal(displaced(service('new')), [old], 'a rename');
-  assert.equal(displaced(service('new'), service('new', { replicas: 0 })), [old], 'a rename that is undone');
-  assert.equal(displaced(service('new'), service('new')), [], 'they shared it before');
-  assert.equal(displaced(service('new', { readOnly: true })), [], 'a reader');
-  assert.equal(displaced(service('new', { claimName: 'other' })), [], 'another volume');
 });
 
 test.run();

@@ -53,7 +53,7 @@ test('a stateless service updates without a gap, behind its domains and ports', 
         { name: 'web', containerPort: 8080, protocol: 'TCP' },
         { name: 'udp-9090', containerPort: 9090, protocol: 'UDP' },
       ],
-      [{ port: 80, targetPort: 'web' }],
+      [{ name: 'web-0e9ecaf82ex', port: 80, targetPort: 'web' }],
     ],
   );
   const { metadata, spec } = find('Ingress', 'web');
@@ -85,6 +85,8 @@ test('whatever differs from Compose is said', () => {
       'services.shop_db.logging: ignored: the nodes keep and rotate logs',
       'services.web.ports: 80 is not published',
       'services.web.ports: 127.0.0.1:9229 is not published',
+      'services.web.ports: clients appear to have a private address',
+      "services.web.x-shoal.domain: every request comes from the proxy's private address",
     ],
   );
 });
@@ -228,7 +230,7 @@ test("what can't work is refused by its service and key", () => {
   const cases = [
     ['devices', { devices: [{ source: '/dev/kvm' }] }],
     ['a_future_key', { a_future_key: 1 }],
-    ['deploy.placement', { deploy: { placement: { constraints: ['node.role==manager'] } } }],
+    ['deploy.placement', { deploy: { placement: { constraints: ['engine.labels.os==debian'] } } }],
     ['deploy.mode', { deploy: { mode: 'global' } }],
     ['networks.x-net.ipv4_address', { networks: { 'x-net': { ipv4_address: '10.0.0.2' } } }],
     ['network_mode', { network_mode: 'service:vpn' }],

@@ -1,0 +1,69 @@
+// Finds the configuration of an image: in the notes of a workload that runs it, in the user's Docker, or on a node.
+
+import { parseImageName } from '../../../cluster/objects/image-name.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { inspectLocal } from './images.ts';
+import { inspectOnNode } from './inspect-image.ts';
+import { serviceOf, workloadsIn } from './installed.ts';
+import { mayRun } from './stop.ts';
+import type { ClusterFacts } from './surroundings.ts';
+import type { Manifest } from './translate/context.ts';
+import { imageIn, notesOf } from './translate/deployed.ts';
+import type { KnownConfig } from './translate/deployed.ts';
+
+export interface ReadImage {
+  /** Pinned, if a node has reported its digest. */
+  readonly image: string;
+  readonly config?: KnownConfig | undefined;
+  /** Why there is no configuration. */
+  readonly problem?: string;
+}
+
+export interface ReaderOptions {
+  /** The names of the images that come from the user's Docker. */
+  readonly pushed: ReadonlySet<string>;
+  readonly pull: boolean;
+  readonly retry: boolean;
+  readonly timeoutMs: number;
+  step(text: string): void;
+}
+
+/** `workload` is one that runs the image, or is about to. */
+export type ImageReader = (image: string, workload: Manifest | KubeObject) => Promise<ReadImage>;
+
+export function createImageReader(client: Client, facts: ClusterFacts, options: ReaderOptions): ImageReader {
+  const live = workloadsIn(facts.installed),
+    answers = new Map<string, Promise<ReadImage>>();
+
+  async function read(image: string, workload: Manifest | KubeObject): Promise<ReadImage> {
+    const [name = image, digest] = image.split('@');
+    if (parseImageName(image)?.repository.startsWith('shoal.dev/') !== false) return { image };
+    const pull = options.pull && digest === undefined;
+    const noted = live.map((each) => imageIn(each) === image && notesOf(each)?.config).find(Boolean);
+    if (noted && !pull) return { image, config: noted };
+    const isPushed = options.pushed.has(image),
+      local = await inspectLocal(name);
+    if (local !== null && isPushed) return { image, config: { ...local.config, id: local.id } };
+    if (local?.digests.some((each) => each.endsWith(`@${digest}`))) return { image, config: local.config };
+    if (isPushed) return { image, problem: 'it has not been built yet' };
+    if (!facts.hasComposeFeatures)
+      return { image, problem: 'pull it on this computer, or upgrade the cluster to feature level 5' };
+    const isRunning = live.some((each) => imageIn(each) === image),
+      holder = facts.pods.find((pod) => mayRun(pod) && serviceOf(pod) === serviceOf(workload as KubeObject));
+    options.step(`reading ${name} on a node`);
+    const { retry, timeoutMs } = options;
+    const where = { namespace: facts.trialNamespace, workload, node: holder?.spec.nodeName };
+    const answer = await inspectOnNode(client, { image, ...where, pull, retry, timeoutMs });
+    if (typeof answer === 'string') return { image, problem: answer };
+    // Pinning a tag that runs would restart its pods.
+    const found = digest === undefined && (pull || !isRunning) ? answer.ref?.split('@')[1] : undefined;
+    return { image: found === undefined ? image : `${image}@${found}`, config: answer.config };
+  }
+
+  return (image, workload) => {
+    const answer = answers.get(image) ?? read(image, workload);
+    answers.set(image, answer);
+    return answer;
+  };
+}

@@ -1,0 +1,83 @@
+// Has a node pull an image and report its configuration and digest. The image's program never starts.
+
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { imageInspectedReason, inspectImageAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { at, fieldsOf } from '../../../cluster/objects/fields.ts';
+import type { InspectedImage } from '../../../cluster/objects/image-config.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { kinds, podKind } from './installed.ts';
+import { podsOf } from './stop.ts';
+import { manager } from './translate/context.ts';
+import type { Manifest } from './translate/context.ts';
+import { hostnameLabel } from './translate/placement.ts';
+import { patienceMs, stuckReasons } from './verdict.ts';
+
+export interface Inspection {
+  readonly image: string;
+  readonly namespace: string;
+  /** A workload that runs the image. The pod goes where that one may. */
+  readonly workload: unknown;
+  /** The node that is most likely to have the image. */
+  readonly node: string | undefined;
+  readonly pull: boolean;
+  /** Whether to wait for another attempt when a pull has failed. */
+  readonly retry: boolean;
+  readonly timeoutMs: number;
+}
+
+/** A string says why there is no answer. */
+export async function inspectOnNode(client: Client, inspection: Inspection): Promise<InspectedImage | string> {
+  const { namespace, retry, timeoutMs } = inspection;
+  const job = await client.create(jobOf(inspection));
+  try {
+    let stuckSinceMs: number | undefined;
+    for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(250)) {
+      const [pod] = podsOf(job, (await client.list<Pod>(podKind, { namespace })).items);
+      const { reason = '', message = '' } = pod?.status?.containerStatuses?.[0]?.state?.waiting ?? {};
+      if (reason === imageInspectedReason) return JSON.parse(message) as InspectedImage;
+      const scheduled = conditionOf(pod?.status?.conditions, 'PodScheduled');
+      const obstacle = stuckReasons.test(reason)
+        ? message
+        : pod === undefined
+          ? 'the cluster creates no pod to read it'
+          : scheduled?.status === 'False'
+            ? (scheduled.message ?? 'no node can run it')
+            : undefined;
+      stuckSinceMs = obstacle === undefined ? undefined : (stuckSinceMs ?? performance.now());
+      const waitMs = retry || pod === undefined ? patienceMs : 0;
+      if (obstacle !== undefined && performance.now() - (stuckSinceMs ?? 0) >= waitMs) return obstacle;
+      if (performance.now() > deadlineMs) return 'no node has pulled it in time';
+    }
+  } finally {
+    await client.delete(job).catch(() => undefined);
+  }
+}
+
+/** It deletes itself if the command is killed. */
+function jobOf({ image, namespace, workload, node, pull, timeoutMs }: Inspection): Manifest {
+  const preference = { matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [node] }] };
+  const nodeAffinity = {
+    ...fieldsOf(at(workload, 'spec.template.spec.affinity.nodeAffinity')),
+    ...(node !== undefined && { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] }),
+  };
+  const spec = {
+    restartPolicy: 'Never',
+    automountServiceAccountToken: false,
+    terminationGracePeriodSeconds: 0,
+    nodeSelector: at(workload, 'spec.template.spec.nodeSelector'),
+    affinity: { nodeAffinity },
+    containers: [{ name: 'image', image, imagePullPolicy: pull ? 'Always' : 'IfNotPresent' }],
+  };
+  return {
+    ...kinds.job,
+    metadata: { name: `${manager}-inspect-${randomUUID().slice(0, 8)}`, namespace },
+    spec: {
+      activeDeadlineSeconds: Math.ceil(timeoutMs / 1000) + 1,
+      ttlSecondsAfterFinished: 0,
+      template: { metadata: { annotations: { [inspectImageAnnotation]: 'true' } }, spec },
+    },
+  };
+}

@@ -1,0 +1,99 @@
+// Where a service may run, and the devices of its node.
+
+import { devicesAnnotation } from '../../../../cluster/objects/compose-annotations.ts';
+import { volumeGroupOf, volumesOf } from './claims.ts';
+import { managedByLabel, manager, objectName, serviceLabel, unlessEmpty } from './context.ts';
+import type { ServiceContext } from './context.ts';
+import type { ComposeService } from './project.ts';
+
+export const hostnameLabel = 'kubernetes.io/hostname';
+
+/** Shoal keeps the pods of a claim on one node by itself. The pod affinity is for manifests that are taken elsewhere. */
+export function placementOf(context: ServiceContext): object {
+  const { service, project } = context;
+  const [os, architecture] = service.platform?.split('/') ?? ['linux'];
+  if (os !== 'linux')
+    context.refuse('platform', `nodes run only Linux images, not ${service.platform}; remove the service`);
+  for (const text of constraintsOf(service).filter((each) => requirementOf(each) === null))
+    context.refuse(
+      'deploy.placement',
+      `expected node.hostname, node.labels.NAME, node.role or node.platform.arch with == or !=, not "${text}"`,
+    );
+  const sharers = Object.entries(project.services)
+    .filter(([, other]) => volumesOf(other).some((volume) => volumesOf(service).includes(volume)))
+    .map(([name]) => objectName(name));
+  const labelSelector = {
+    matchLabels: { [managedByLabel]: manager },
+    matchExpressions: [{ key: serviceLabel, operator: 'In', values: sharers }],
+  };
+  const preference = { weight: 100, podAffinityTerm: { topologyKey: hostnameLabel, labelSelector } };
+  // Whichever service starts first decides where a shared volume is, so each obeys the constraints of all.
+  const group = volumeGroupOf(project, service);
+  const bound = Object.values(project.services).filter((other) =>
+    volumesOf(other).some((each) => group.includes(each)),
+  );
+  const matchExpressions = [...new Set([service, ...bound].flatMap(constraintsOf))].flatMap(
+    (text) => requirementOf(text) ?? [],
+  );
+  return {
+    nodeSelector: architecture && { [archLabel]: architectures.get(architecture) ?? architecture },
+    affinity: unlessEmpty({
+      nodeAffinity: unlessEmpty(matchExpressions) && {
+        requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions }] },
+      },
+      podAffinity: sharers.length > 1 ? { preferredDuringSchedulingIgnoredDuringExecution: [preference] } : undefined,
+    }),
+  };
+}
+
+/** The one node that the service is tied to. */
+export const nodeOf = (service: ComposeService): string | undefined =>
+  constraintsOf(service)
+    .flatMap((text) => requirementOf(text) ?? [])
+    .find(({ key, operator }) => key === hostnameLabel && operator === 'In')?.values[0];
+
+export const tieAdvice = 'tie the service to a node with deploy.placement.constraints: [node.hostname == NAME]';
+
+/** The pod's annotation for its devices, and the volume that allows them. */
+export function devicesOf(context: ServiceContext): { annotations: object; volumes: object[] } {
+  const devices = (context.service.devices ?? []).map((device) => {
+    const [source = '', target = source, permissions = 'rwm'] =
+      typeof device === 'string' ? device.split(':') : [device.source, device.target, device.permissions];
+    if (!/^\/dev\/[^:,]+$/.test(source) || !/^\/[^:,]+$/.test(target))
+      context.refuse('devices', `expected a path below /dev, not "${source}"`);
+    return `${source}:${target}:${permissions || 'rwm'}`;
+  });
+  if (devices.length === 0) return { annotations: {}, volumes: [] };
+  if (nodeOf(context.service) === undefined) context.refuse('devices', `devices belong to one node; ${tieAdvice}`);
+  else if (context.surroundings.hasComposeFeatures !== true || context.surroundings.isPortable)
+    context.refuse('devices', 'this needs a Shoal cluster at feature level 5');
+  return {
+    annotations: { [devicesAnnotation]: devices.join(',') },
+    volumes: [{ name: 'devices', hostPath: { path: '/dev', type: 'Directory' } }],
+  };
+}
+
+const archLabel = 'kubernetes.io/arch';
+const architectures = new Map([
+  ['x86_64', 'amd64'],
+  ['aarch64', 'arm64'],
+]);
+const labelsOfAttributes = new Map([
+  ['node.hostname', hostnameLabel],
+  ['node.platform.arch', archLabel],
+  ['node.platform.os', 'kubernetes.io/os'],
+]);
+
+const constraintsOf = ({ deploy }: ComposeService): readonly string[] => deploy?.placement?.constraints ?? [];
+
+/** Null if it isn't understood. Swarm's roles mean nothing where every node does the same work. */
+function requirementOf(text: string): { key: string; operator: string; values: string[] }[] | null {
+  const [, attribute = '', sign, value = ''] = /^\s*([^\s=!]+)\s*(==|!=)\s*(\S+)\s*$/.exec(text) ?? [];
+  if (attribute === 'node.role') return [];
+  const key = labelsOfAttributes.get(attribute) ?? /^node\.labels\.(.+)/.exec(attribute)?.[1];
+  if (key === undefined) return null;
+  const values = [
+    key === archLabel ? (architectures.get(value) ?? value) : key === hostnameLabel ? value.toLowerCase() : value,
+  ];
+  return [{ key, operator: sign === '==' ? 'In' : 'NotIn', values }];
+}

@@ -1,0 +1,38 @@
+// What `shoal deploy` says before it acts: the new volumes, the plan, and the steps that need consent.
+
+import pc from 'picocolors';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import type { Step } from '../../admin/deploy/changes.ts';
+import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
+import { sourceAnnotation } from '../../admin/deploy/translate/context.ts';
+import type { Manifest } from '../../admin/deploy/translate/context.ts';
+import { confirmed } from '../ask.ts';
+import { warn } from './report.ts';
+
+export function announceVolumes(newClaims: readonly Manifest[], choice: ClassChoice): void {
+  for (const claim of newClaims) {
+    const className = textAt(claim, 'spec.storageClassName'),
+      size = textAt(claim, 'spec.resources.requests.storage');
+    const key = `volumes.${claim.metadata.name}`,
+      condition = choice.isTentative === true && className === choice.className ? ' if the nodes can hold copies' : '';
+    const where = claim.metadata.annotations?.[sourceAnnotation]?.startsWith('volume:') ? '' : ' on its mount';
+    if (className === '') warn(`${key}: not replicated, so its data depends on one node: ${choice.whyNot}`);
+    else console.error(`${key}: new, ${className}${condition}, ${size} (x-shoal.size${where} sets that)`);
+  }
+}
+
+export function printPlan(namespace: string, steps: readonly Step[], risks: readonly string[]): void {
+  console.log(`Plan for ${namespace}:`);
+  for (const { workload, action, details } of steps)
+    console.log([`  ${pc.bold(workload)} ${action}`, ...details].join('\n      '));
+  if (risks.length > 0) console.log(pc.yellow(['This needs your consent:', ...risks].join('\n  ')));
+}
+
+export async function askConsent(): Promise<void> {
+  if (await confirmed('Go on?')) return;
+  throw new Error(
+    process.stdin.isTTY
+      ? 'nothing was changed'
+      : 'the plan puts data at risk, so nothing was changed; if you mean it, pass --yes',
+  );
+}

@@ -1,0 +1,152 @@
+// Takes a project from what is running to a plan: shows the changes, asks if it must, rolls them out and clears up.
+
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { unfinishedImportOf, unmark } from '../../admin/compose/import-marks.ts';
+import { changesOf } from '../../admin/deploy/changes.ts';
+import type { Changes } from '../../admin/deploy/changes.ts';
+import { pathsInContainers } from '../../admin/deploy/container-data.ts';
+import { begun, finished, lastDeployed, readHistory, writeHistory } from '../../admin/deploy/history.ts';
+import type { History } from '../../admin/deploy/history.ts';
+import {
+  findIn,
+  listInstalled,
+  replicaSetKind,
+  serviceOf,
+  workloadsIn,
+  wouldRestart,
+} from '../../admin/deploy/installed.ts';
+import { leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
+import { refuse } from '../../admin/deploy/prepare.ts';
+import type { Prepared } from '../../admin/deploy/prepare.ts';
+import { rollOut } from '../../admin/deploy/rollout.ts';
+import { stopWorkload } from '../../admin/deploy/stop.ts';
+import { objectName } from '../../admin/deploy/translate/context.ts';
+import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
+import type { Project } from '../../admin/deploy/translate/project.ts';
+import { endpointOf } from '../../client/kubeconfig.ts';
+import { createProgress } from '../progress.ts';
+import type { DeployFlags } from './deploy.ts';
+import { askConsent, printPlan } from './plan.ts';
+import { failureText } from './report.ts';
+
+export interface Release extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage'> {
+  readonly project: Project;
+  /** The services that are in the file, whatever their profile. */
+  readonly inFile: readonly string[];
+  /** Those that were found outside the project's namespace. */
+  readonly risks: readonly string[];
+}
+
+export async function release(client: Client, next: Release, flags: DeployFlags): Promise<void> {
+  const { plan, whole, facts, project, inFile } = next,
+    { namespace } = plan;
+  const before = await readHistory(client, namespace);
+  // As in Compose, dependencies are not recreated for the services that were named.
+  const forced = plan.units
+    .filter(
+      ({ name }) => flags.forceRecreate && (!flags.services?.length || flags.services.map(objectName).includes(name)),
+    )
+    .map(({ workload }) => workload.metadata.name);
+  const changes = await compare(client, next, before, forced, flags),
+    mounted = plan.units.flatMap(({ workload }) => claimsNamedBy(workload));
+  const halfFilled = facts.installed.filter((each) => mounted.includes(each.metadata.name) && unfinishedImportOf(each));
+  const risks = [...next.risks, ...changes.risks, ...halfFilled.flatMap((claim) => unfinishedImportOf(claim) ?? [])];
+  printPlan(namespace, changes.steps, risks);
+  refuse(changes.refusals);
+  if (flags.dryRun === true) return;
+  if (risks.length > 0 && flags.yes !== true) await askConsent();
+  for (const claim of halfFilled) await unmark(client, claim);
+
+  const others = (flags.rollback === true ? whole.units : (before.current ?? [])).filter(
+    ({ name }) => inFile.includes(name) && !plan.units.some((unit) => unit.name === name),
+  );
+  const recorded = { ...plan, units: [...plan.units, ...others] },
+    during = begun(before, recorded);
+  await writeHistory(client, namespace, project.name, during);
+  const progress = createProgress();
+  const failure = await rollOut(client, plan, {
+    ...changes,
+    installed: facts.installed,
+    forced,
+    timeoutMs: flags.timeout,
+    done: progress.done,
+    // A line that wraps can't be rewritten.
+    step: (text) => progress.step(process.stdout.isTTY ? text.slice(0, (process.stdout.columns || 80) - 3) : text),
+    warn: (text) => progress.note(`warning: ${text}`),
+  });
+  if (failure !== null) {
+    if (process.stdout.isTTY) console.log();
+    throw new Error(
+      await failureText(flags, namespace, failure, during.isUnfinished === true && before.current !== undefined),
+    );
+  }
+  const history = finished(before, recorded);
+  // The history is written last, so that an interrupted rollback goes to the same deployment when it is run again.
+  await clearUp(client, next, [before, history], flags);
+  await writeHistory(client, namespace, project.name, history);
+}
+
+async function compare(
+  client: Client,
+  next: Release,
+  before: History,
+  forced: readonly string[],
+  flags: DeployFlags,
+): Promise<Changes> {
+  const { plan, facts, project, readImage, inFile } = next,
+    live = workloadsIn(facts.installed);
+  const restarting = new Set(forced);
+  for (const { workload } of plan.units) {
+    const existing = workload.kind === 'Deployment' ? findIn(live, workload) : undefined;
+    if (existing !== undefined && (await wouldRestart(client, workload, existing)))
+      restarting.add(workload.metadata.name);
+  }
+  const isTouched = (workload: KubeObject): boolean =>
+    !inFile.includes(serviceOf(workload) ?? '') || plan.units.some(({ name }) => name === serviceOf(workload));
+  const looker = { endpoint: endpointOf(flags), pods: facts.pods, readImage };
+  const inContainers = await Promise.all(
+    live.filter(isTouched).map((workload) => {
+      const [, service] =
+        Object.entries(project.services).find(([name]) => objectName(name) === serviceOf(workload)) ?? [];
+      return pathsInContainers(looker, workload, service);
+    }),
+  );
+  const prune = flags.prune === true;
+  return changesOf({
+    ...next,
+    ...facts,
+    before: lastDeployed(before),
+    restarting,
+    inContainers: inContainers.flat(),
+    prune,
+  });
+}
+
+/** `histories` may still name Secrets. */
+async function clearUp(
+  client: Client,
+  { plan, inFile }: Release,
+  histories: readonly History[],
+  flags: DeployFlags,
+): Promise<void> {
+  const { namespace } = plan;
+  async function remove(objects: readonly KubeObject[]): Promise<void> {
+    // Its object goes last, so that a command that is run again still sees the pods that are stopping.
+    await Promise.all(workloadsIn(objects).map((workload) => stopWorkload(client, workload, flags.timeout)));
+    for (const object of objects) await client.delete(object);
+  }
+  const revisions = await client.list(replicaSetKind, { namespace });
+  const { outdated, departed } = leftoversOf(plan, await listInstalled(client, namespace), [revisions, histories]);
+  await remove(outdated);
+  for (const [service, objects] of [...departed].filter(([name]) => !inFile.includes(name))) {
+    if (flags.prune === true) await remove(objects);
+    console.log(
+      flags.prune === true
+        ? `${service}: removed`
+        : `${service} is no longer part of the project, but still there; --prune removes it`,
+    );
+  }
+  for (const name of unusedClaims(await listInstalled(client, namespace)))
+    console.log(`No service mounts the volume ${name}. It keeps its data.`);
+}
