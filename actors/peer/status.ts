@@ -77,6 +77,7 @@ export interface Problem {
   readonly reason:
     | 'VolumeDegraded'
     | 'VolumeBlocked'
+    | 'VolumeDamaged'
     | 'VolumeUnavailable'
     | 'VolumeRestoring'
     | 'BackupFailed'

@@ -70,6 +70,18 @@ export const replicatedLimits = {
   stallMs: 2_000,
   /** A writer that stalls for this long is replaced, even if its stores answer the probes. */
   writerStallMsMax: 30_000,
+  /** Writes that have waited for this long are reported. Dropping a dead copy usually takes less. */
+  stallReportMs: 5_000,
+  /** How often a mounted volume proves that it takes writes, with a tick, even if its pods write nothing. */
+  writeCheckMs: 20_000,
+  /** How often nodes try each other's copy ports while writes wait. */
+  greetIntervalMs: 2_000,
+  /** How long a node must be cut off from the copies, while another is not, before its pods move. */
+  cutOffPatienceMs: 10_000,
+  /** Their grace period is short, because they can't save anything. Their volume is taken a second after its end. */
+  cutOffGraceSeconds: 2,
+  /** How long the volume's pods then avoid that node, unless it reports that it reaches the copies again. */
+  cutOffAvoidMs: 300_000,
   /** A resync that makes no progress for this long fails. */
   resyncStallMs: 10_000,
   /** For calls to the engine that move no data. Reserving a large file is the slowest. */

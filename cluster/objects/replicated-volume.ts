@@ -70,6 +70,16 @@ export interface VolumeRecord extends KubeObject {
   readonly scrubAtMs?: number;
   /** Tells of the last vote that the primary won without a majority, until the next scrub. */
   readonly overruled?: string | null;
+  /** What is wrong with the file system, until it is mounted again. */
+  readonly damage?: string | null;
+  /** The repair that the owner has asked for. The volume as it was before is kept as a leftover with this id. */
+  readonly repair?: string | null;
+  /** The nodes that the pods had to leave, because they could not reach the copies from there. */
+  readonly cutOff?: readonly string[];
+  /** How often the cluster had been recovered when the leader last reviewed this record. */
+  readonly recoveries?: number;
+  /** Set by `shoal recover`, until a salvage. The nodes `lost` may have had later writes than the ones `kept`. */
+  readonly unconfirmed?: { readonly lost: readonly string[]; readonly kept: readonly string[] };
 }
 
 /** A file system that has grown has more inodes and a smaller journal than a new one of its size, so more fits in it. */
@@ -168,7 +178,11 @@ export interface CopyReport {
   /** From the primary. */
   readonly finding?: Finding | null;
   readonly progress?: readonly Progress[];
+  readonly silent?: SilentStores;
 }
+
+/** The runs of the stores whose ports don't answer the reporting node. Only reported while `needsGreetings` holds. */
+export type SilentStores = readonly string[];
 
 /** The outcome of a vote or a comparison. A failure has no `node` if it was only interrupted. */
 export interface Finding {
@@ -200,6 +214,8 @@ export interface Attachment {
   /** The uids of the pods that may use it. Once it is empty, the node unmounts, and no pod is added again. */
   readonly pods: readonly string[];
   readonly report: AttachmentReport | null;
+  /** Its node can't reach the copies, so its pods were evicted, and it must not wait to write out its cache. */
+  readonly isAbandoned?: boolean;
 }
 
 export interface AttachmentReport {
@@ -216,6 +232,11 @@ export interface AttachmentReport {
   readonly flushed: number;
   /** The epoch whose writer put the last write on every member's disk, as the file system was unmounted. */
   readonly cleanEpoch?: number;
+  /** Writes have been waiting for `stallReportMs`. */
+  readonly isStalled?: boolean;
+  /** `message` is about damage to the file system. */
+  readonly isDamaged?: boolean;
+  readonly silent?: SilentStores;
 }
 
 /** A check that the in-sync copies equal the primary. Writes go on meanwhile, and what they touch is skipped. */

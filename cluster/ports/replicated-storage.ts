@@ -3,8 +3,9 @@
 //     file system → front → writer → one store per copy
 //
 // A store serves one copy over the network and tracks which ranges change. The writer acknowledges a write or a flush
-// only once all of its stores have, and waits for a store that doesn't answer. The front is the block device. While
-// there is no writer it holds I/O, and it sends whatever was unacknowledged to the next one.
+// only once all of its stores have, and waits for a store that doesn't answer. After a store's error it answers
+// nothing more. The front is the block device. While there is no writer it holds I/O, and it sends whatever was
+// unacknowledged to the next one.
 
 import type {
   ComparisonResult,
@@ -77,6 +78,8 @@ export type TransferCall =
   | ResyncCall
   | CompareCall
   | VoteCall
+  /** Succeeds if a store's port greets a new connection within `timeoutMs`, whatever it serves. */
+  | { readonly call: 'greet'; readonly node: string; readonly address: StoreAddress; readonly timeoutMs: number }
   /** Succeeds if the store answers a read within `timeoutMs`. Needs no local store. */
   | { readonly call: 'probe'; readonly target: StoreTarget; readonly key: string; readonly timeoutMs: number };
 
@@ -163,7 +166,7 @@ export type DeviceCall =
   /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
   | { readonly call: 'format'; readonly layout?: FilesystemLayout }
   /** Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. */
-  | { readonly call: 'mount'; readonly grow: boolean }
+  | { readonly call: 'mount'; readonly grow: boolean; readonly check?: FileSystemCheck }
   /** Writes out and flushes the file system, if one is mounted. */
   | { readonly call: 'sync' }
   /**
@@ -182,6 +185,14 @@ export type DeviceCall =
    * Replies with `cleanEpoch` if one writer has seen the file system through to its last flush.
    */
   | { readonly call: 'detach'; readonly force: boolean };
+
+/** A file system that has recorded an error gets the repairs that are safe. If those don't do, the mount fails as `damaged`. */
+export interface FileSystemCheck {
+  /** Check it even if it has recorded none. */
+  readonly isForced: boolean;
+  /** Make every repair, after saving the volume on this node as a leftover copy with this id. */
+  readonly repair: string | null;
+}
 
 export interface StoreTarget {
   readonly node: string;
@@ -216,8 +227,10 @@ export interface StoreStatus {
 
 export interface WriterStatus {
   readonly epoch: number;
-  /** For how long requests have been pending without any of them completing. */
+  /** For how long requests or a tick have been pending without any of them completing. */
   readonly stalledMs: number;
+  /** For how long a tick has been pending. Flushes may hang like this while cached writes complete. */
+  readonly tickMs: number;
   /** Changes whenever a write or a flush completes. */
   readonly writes: number;
   /** The nodes whose stores have answered with an error. */
@@ -230,6 +243,8 @@ export interface FrontStatus {
   readonly path: string | null;
   /** Set for good once the front has died, or the file system has seen an I/O error or lost its mount. */
   readonly failure: string | null;
+  /** The failure is that the file system has found itself damaged. */
+  readonly isDamaged?: boolean;
 }
 
 export interface StorageResult {
@@ -249,7 +264,7 @@ export interface StorageFailure {
   /** Shown to users, so it never holds a key. */
   readonly message: string;
   /** `source`: a transfer could not read the local copy. */
-  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted';
+  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged';
   /** The node whose store has failed a vote or a comparison. */
   readonly node?: string;
 }

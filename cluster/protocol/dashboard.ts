@@ -204,7 +204,16 @@ export interface RouteView {
 
 export interface ClaimView extends Listed {
   /** `Unused`: it gets a volume once a pod needs it. `Bound`: its volume's health is up to a driver. */
-  readonly status: 'Unused' | 'Pending' | 'Lost' | 'Bound' | 'Healthy' | 'Degraded' | 'Blocked' | 'Unavailable';
+  readonly status:
+    | 'Unused'
+    | 'Pending'
+    | 'Lost'
+    | 'Bound'
+    | 'Healthy'
+    | 'Degraded'
+    | 'Blocked'
+    | 'Damaged'
+    | 'Unavailable';
   readonly storageClass: string;
   readonly sizeBytes: number;
   /** Absent until its node has measured it. */

@@ -10,6 +10,7 @@ import type { Comparison, Copy, VolumeRecord } from '../objects/replicated-volum
 import { claimKey, claimNamesOf, classKey, classNameOf, volumeKey } from '../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../objects/storage.ts';
 import type { Node, Pod } from '../objects/types.ts';
+import { addressText, isSilentTo, silentPortsText } from '../objects/volume-reach.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 
@@ -34,8 +35,13 @@ export interface VolumeHealth {
   readonly name: string;
   /** `namespace/name`, or null if the volume has no claim. */
   readonly claim: string | null;
-  /** `Degraded`: it has fewer good copies than it should. `Blocked`: too few for writes. `Unavailable`: none. */
-  readonly health: 'Healthy' | 'Degraded' | 'Blocked' | 'Unavailable';
+  /**
+   * `Degraded`: it has fewer good copies than it should. `Blocked`: writes wait. `Damaged`: its file system needs a
+   * repair. `Unavailable`: it has no good copy, or can't be mounted.
+   */
+  readonly health: 'Healthy' | 'Degraded' | 'Blocked' | 'Damaged' | 'Unavailable';
+  /** What keeps it from working, where the states of its copies don't tell. */
+  readonly cause?: string;
   readonly sizeBytes: number;
   readonly wantedCopies: number;
   readonly requiredCopies: number;
@@ -59,6 +65,7 @@ export interface CopyHealth {
     | 'Creating'
     | 'Resyncing'
     | 'Stale'
+    | 'Unconfirmed'
     | 'Offline'
     | 'Missing'
     | 'Failed';
@@ -96,7 +103,7 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
   const goodCopies = copies.filter((copy) => copy.state === 'InSync').length;
   const countOf = (wanted: CopyHealth['state']): number => copies.filter((copy) => copy.state === wanted).length;
   const working = goodCopies + countOf('Suspect');
-  const health =
+  const ofCopies =
     working + countOf('Comparing') === 0
       ? 'Unavailable'
       : working < requiredCopies
@@ -104,10 +111,12 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
         : goodCopies < wantedCopies
           ? 'Degraded'
           : 'Healthy';
+  const trouble = troubleOf(state, record);
   return {
     name,
     claim: reference === undefined ? null : `${reference.namespace}/${reference.name}`,
-    health,
+    health: ofCopies === 'Unavailable' ? ofCopies : (trouble?.health ?? ofCopies),
+    ...(trouble !== null && { cause: trouble.cause }),
     sizeBytes,
     wantedCopies,
     requiredCopies,
@@ -121,6 +130,31 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
   };
 }
 
+export const unconfirmedText = ({ lost }: NonNullable<VolumeRecord['unconfirmed']>): string =>
+  `may lack writes that only ${lost.join(' and ')} had when the cluster was recovered`;
+
+/** What the node that mounts the volume has seen. Equal copies don't show that a volume works. */
+function troubleOf(state: State, record: VolumeRecord): Required<Pick<VolumeHealth, 'health' | 'cause'>> | null {
+  const { attachment, damage, unconfirmed } = record;
+  if (unconfirmed) return { health: 'Unavailable', cause: `it ${unconfirmedText(unconfirmed)}` };
+  if (damage) return { health: 'Damaged', cause: damage };
+  if (!attachment?.report) return null;
+  const { node, report } = attachment;
+  if (report.state === 'failed')
+    return { health: 'Unavailable', cause: `its mount on ${node} has failed: ${report.message}` };
+  if (report.isStalled === true) {
+    const ports = isUp(state, node) ? silentPortsText(record, node) : null;
+    return { health: 'Blocked', cause: `writes on ${node} are waiting${ports === null ? '' : `, and ${ports}`}` };
+  }
+  const isUnmountable = report.message !== '' && attachment.pods.length > 0;
+  return isUnmountable ? { health: 'Unavailable', cause: `it can't be mounted on ${node}: ${report.message}` } : null;
+}
+
+function isUp(state: State, name: string): boolean {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  return node !== null && isReadyNode(node);
+}
+
 function progressOf(record: VolumeRecord, copy: Copy): Pick<CopyHealth, 'progress'> {
   const sent = copyOn(record, record.primary)?.report?.progress?.find(({ target }) => target === copy.node);
   if (sent !== undefined && copy.session !== null) return { progress: { of: 'resync', percent: sent.percent } };
@@ -130,11 +164,8 @@ function progressOf(record: VolumeRecord, copy: Copy): Pick<CopyHealth, 'progres
   return percent === undefined ? {} : { progress: { of: 'comparison', percent } };
 }
 
-function copyHealth(
-  state: State,
-  record: VolumeRecord,
-  { node: name, inSync, role, report, fault, suspect }: Copy,
-): CopyHealth {
+function copyHealth(state: State, record: VolumeRecord, copy: Copy): CopyHealth {
+  const { node: name, inSync, role, report, fault, suspect } = copy;
   const is = (found: CopyHealth['state'], message = ''): CopyHealth => ({
     node: name,
     state: found,
@@ -146,7 +177,11 @@ function copyHealth(
   if (!isReadyNode(node) && !(isRestarting(node) && role === 'member')) return is('Offline', 'its node is not ready');
   if (report === null) return is('Creating');
   if (report.problem !== null) return is(report.problem.missing ? 'Missing' : 'Failed', report.problem.message);
+  if (record.unconfirmed) return is(record.unconfirmed.kept.includes(name) ? 'Unconfirmed' : 'Stale');
   if (fault?.waiting === true) return is('Failed', fault.message);
+  const user = record.attachment?.node;
+  if (user !== undefined && report.store && isSilentTo(record, user, copy) && isUp(state, user))
+    return is('Failed', `node ${user} gets no answer from it at TCP ${addressText(report.store.address)}`);
   if (inSync && role === 'member') {
     if (record.vote?.blocks === null) return is('Comparing');
     return suspect ? is('Suspect', suspicions[suspect]) : is('InSync');

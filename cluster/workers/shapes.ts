@@ -38,6 +38,7 @@ export const isCopyReport = orNull(
     ),
     finding: optional(orNull(finding)),
     progress: optional(listOf(having({ target: orNull(text), percent: count }))),
+    silent: optional(listOf(text)),
   }),
 );
 
@@ -50,6 +51,9 @@ export const isAttachmentReport = orNull(
     faults: listOf(having({ node: text, message: text })),
     flushed: count,
     cleanEpoch: optional(count),
+    isStalled: optional(flag),
+    isDamaged: optional(flag),
+    silent: optional(listOf(text)),
   }),
 );
 

@@ -10,6 +10,7 @@ import type { Node } from '../../cluster/objects/types.ts';
 import { agreed } from './ask.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
+import { volumeWarnings } from './recover-volumes.ts';
 import { table } from './status.ts';
 
 export interface RecoverFlags extends ClientFlags { readonly through?: string; readonly yes?: boolean }
@@ -32,8 +33,9 @@ export async function recover(flags: RecoverFlags): Promise<void> {
     : survivors.find(({ status }) => status.name === flags.through);
   if (chosen === undefined) throw new Error(`no peer named ${flags.through} answers`);
   console.log(page(survivors, chosen, best));
-  if (flags.yes !== true) await agreed(chosen.status.name);
   const members = survivors.map(({ status }) => status.name);
+  for (const line of await volumeWarnings(chosen.client, members)) console.log(line);
+  if (flags.yes !== true) await agreed(chosen.status.name);
   const { message } = await chosen.client.json<{ message: string }>('POST', '/shoal/v1/recover', { members });
   console.log(message);
   await untilItLeads(chosen);

@@ -3,6 +3,7 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { addSourceFlags } from './backup-flags.ts';
+import type { RepairFlags } from './volume-repair.ts';
 import type { VolumeRestoreFlags } from './volume-restore.ts';
 import type { PruneFlags, SalvageFlags } from './volume-salvage.ts';
 import type { CompareFlags, ListFlags, MoveFlags } from './volume.ts';
@@ -40,6 +41,10 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
     .option('--from <copy>', 'the node of the copy, or a leftover file as `shoal volume` lists it')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (claim: string, flags: SalvageFlags) => (await import('./volume-salvage.ts')).salvage(claim, flags));
+  withClaim(volume.command('repair'), '<claim>')
+    .description('repair the damaged file system of a replicated claim, and keep a copy of it as it was')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (claim: string, flags: RepairFlags) => (await import('./volume-repair.ts')).repair(claim, flags));
   clientFlags(volume.command('prune'))
     .description('delete leftover files of replicated volumes')
     .argument('<names...>', 'files as `shoal volume` lists them, or a volume for all of its leftovers')

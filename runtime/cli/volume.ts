@@ -35,7 +35,7 @@ const sizeText = (bytes: number): string =>
   bytes > 0 && bytes % 2 ** 30 === 0 ? `${bytes / 2 ** 30}Gi` : mebibytes(bytes);
 
 /** A volume that has no claim goes by its own name. */
-function volumeOf({ volumes }: VolumeList, given: string, flags: ClaimFlags): VolumeSummary {
+export function volumeOf({ volumes }: VolumeList, given: string, flags: ClaimFlags): VolumeSummary {
   const found = volumes.find(({ claim, name }) => claim === qualified(given, flags) || name === given);
   if (found !== undefined) return found;
   throw new Error(
@@ -90,6 +90,7 @@ function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
     rows.length === 0
       ? 'There are no local or replicated volumes.'
       : table(['CLAIM', 'CLASS', 'SIZE', 'USED', 'HEALTH', 'GOOD', 'MOUNTED ON', 'COPIES'], rows),
+    ...sorted.flatMap(({ claim, name, cause }) => (cause === undefined ? [] : `- ${claim ?? name}: ${cause}`)),
     ...sorted.flatMap(({ claim, name, copies }) =>
       copies
         .filter(({ message }) => message !== '')

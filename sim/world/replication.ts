@@ -10,6 +10,7 @@ import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Report } from './check/oracle.ts';
 import { createReplicationCheck } from './check/storage/replicated.ts';
+import { createVolumeHealthCheck } from './check/storage/volume-health.ts';
 import type { StorageFault } from './faults/storage.ts';
 import type { SimHost } from './ports/containers.ts';
 import type { SimScheduler } from './ports/heap.ts';
@@ -49,12 +50,16 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
     nodes.get(node)?.engine.files.get(`${volume}/${id}`);
   const check = createReplicationCheck(report, fileOf),
     random = createRandom(hash32(seed, 0x7265706c));
+  const checkHealth = createVolumeHealthCheck(report, (node, ...mount) =>
+    nodes.get(node)?.engine.oldestRequest(...mount),
+  );
   /** The faults that wait for a volume to reach a step. */
   const lurking = new Set<(record: VolumeRecord) => void>();
   let writeUntilMs = 0,
     damages = 0;
   const fabric: StorageFabric = {
     random,
+    damaged: new Map(),
     nowMs: scheduler.nowMs,
     later: (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work),
     host: (name) => nodes.get(name)?.engine,
@@ -78,6 +83,9 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
         break;
       case 'reset-all':
         for (const node of nodes.values()) node.engine.powerOff();
+        break;
+      case 'file-system':
+        engine.damage('slightly');
         break;
       case 'lost-copy':
         loseCopies(engine);
@@ -181,6 +189,7 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
     },
     committed(changes) {
       check.committed(changes);
+      checkHealth(state(), scheduler.nowMs());
       if (lurking.size === 0) return;
       for (const { key, object } of changes) {
         if (splitKey(key).resource === volumeRecords) for (const notice of lurking) notice(object as VolumeRecord);

@@ -13,7 +13,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { open, readFile, statfs, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -369,18 +369,65 @@ step('it grows offline too, while another mount namespace has a copy of the moun
   assert.is(await readFile(await pathOn(c, 'held'), 'utf8'), 'held');
 });
 
-step('a copy whose disk fails is named, and fails the attachment', async () => {
+step("a store's port greets anyone, unless the store hangs", async () => {
+  const [a, b] = nodes,
+    { address } = await b.target();
+  await a.must('greet', { node: 'b', address, timeoutMs: patienceMs });
+  b.signalStore('SIGSTOP');
+  const { ok } = await a.call('greet', { node: 'b', address, timeoutMs: 200 });
+  b.signalStore('SIGCONT');
+  assert.not.ok(ok);
+});
+
+step('a copy whose disk fails is named, and the write waits for a writer without it', async () => {
   const [, b, c] = nodes,
     path = await pathOn(c, 'failing');
   // Writes beyond this size then fail with EFBIG.
   execFileSync('prlimit', ['--fsize=1', '--pid', String(pidIn(join(volumePaths(b.dir, volume).run, 'store.json')))]);
-  const written = run('dd', ['if=/dev/zero', `of=${path}`, 'count=8', 'conv=fsync']).catch(() => undefined);
+  let isWritten = false;
+  const written = writeSynced(path, 'held').then(() => (isWritten = true));
   await until('the error', async () => (await c.status()).writer.failedNodes.includes('b'), patienceMs);
-  await written;
+  await until('a stall', async () => (await c.status()).writer.stalledMs > 200, patienceMs);
   assert.not.ok((await c.call('flush', { epoch })).ok);
+  assert.not.ok(isWritten);
   await fence([c]);
   await startWriter([c]);
-  assert.match((await c.status()).front.failure, 'I/O error');
+  await written;
+  assert.is((await c.status()).front.failure, null);
+});
+
+/** Changes the unmounted file system with debugfs, and starts a new front. */
+async function corrupt(node, attachment, ...requests) {
+  await node.must('detach', { force: false });
+  for (const request of requests) await run('debugfs', ['-w', '-R', request, node.file]);
+  await node.must('start-front', { attachment });
+}
+const checked = (repair = null) => ({ grow: false, check: { isForced: false, repair } });
+
+step('a file system that finds damage fails, and is mended before its next mount', async () => {
+  const [, , c] = nodes;
+  await corrupt(c, 'fifth', 'clri /data/failing');
+  await c.must('mount', checked());
+  await readFile(await pathOn(c, 'failing')).catch(() => undefined);
+  await until('the failure', async () => (await c.status()).front.isDamaged, patienceMs);
+  await c.must('detach', { force: true });
+  await c.must('start-front', { attachment: 'sixth' });
+  await c.must('mount', checked());
+  await writeSynced(await pathOn(c, 'failing'), 'mended');
+});
+
+step('worse damage waits for a repair, which first saves the volume', async () => {
+  const [, , c] = nodes,
+    saved = { file: join(c.dir, 'volumes', `${volume}.saved.img`) };
+  await corrupt(c, 'seventh', 'unlink /data/held', 'ssv state 2');
+  const { reason, message } = await c.call('mount', checked());
+  assert.is(reason, 'damaged');
+  assert.match(message, 'Unattached inode');
+  await c.must('mount', checked('saved'));
+  const found = await pathOn(c, 'lost+found-saved');
+  assert.is(await readFile(join(found, (await readdir(found))[0]), 'utf8'), 'held');
+  assert.match(spawnSync('e2fsck', ['-f', '-n', saved.file], { encoding: 'utf8' }).stdout, 'Unattached inode');
+  await c.must('delete-copy', { copy: 'saved' });
 });
 
 step('a copy that has shrunk is missing, and only its own id deletes it', async () => {

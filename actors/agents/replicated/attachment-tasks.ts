@@ -4,6 +4,7 @@
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { hasMark, isChecked, isOpen, writeSet } from '../../../cluster/objects/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import { addressText } from '../../../cluster/objects/volume-reach.ts';
 import type { DeviceCall, StoreTarget, WriterStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { attachmentHere, emptyMemory, targetOf } from './view.ts';
 import type { DeviceMemory, Memory, Task, View } from './view.ts';
@@ -39,13 +40,17 @@ export function withObservations(view: View): Memory {
   let device: DeviceMemory =
     memory.device.attachment === attachment.id ? memory.device : { ...emptyMemory.device, attachment: attachment.id };
   device = { ...device, pods: attachment.pods.length > 0 ? attachment.pods : device.pods };
+  if (attachment.isAbandoned === true && device.deadlineMs === undefined)
+    device = { ...device, deadlineMs: view.nowMs + (replicatedLimits.cutOffGraceSeconds + 1) * 1_000 };
   const own = front?.attachment === attachment.id ? front : null;
   if (device.state !== 'failed' && device.state !== 'released') {
-    if (own?.failure) device = { ...device, state: 'failed', message: own.failure };
+    if (own?.failure) device = { ...device, state: 'failed', message: own.failure, isDamaged: own.isDamaged === true };
+    else if (view.nowMs >= (device.deadlineMs ?? Infinity))
+      device = { ...device, state: 'failed', message: "its node can't reach the copies" };
     else if (front === null && attachment.pods.length === 0) device = { ...device, state: 'released', message: '' };
     else if (own === null && device.state === 'mounted')
       device = { ...device, state: 'failed', message: 'its device is gone' };
-    else if (own?.path) device = { ...device, state: 'mounted', message: '', isCleared: false };
+    else if (own?.path) device = { ...device, state: 'mounted', message: '', isCleared: false, isDamaged: false };
   }
   let known = memory.writer.epoch === record.epoch ? memory.writer : { ...emptyMemory.writer, epoch: record.epoch };
   for (const node of writer?.epoch === record.epoch ? writer.failedNodes : [])
@@ -76,7 +81,8 @@ function writerTasks(
     if (memory.writerEpoch >= epoch || stores.length < members.length) return [];
     return [
       {
-        key: 'writer',
+        // The start of an earlier epoch's writer may hang on a store that is cut off.
+        key: `writer ${epoch}`,
         command: { call: 'start-writer', epoch, key, stores, ticks: isChecked(record) },
         done: (now) => ({ ...now, writerEpoch: Math.max(now.writerEpoch, epoch) }),
       },
@@ -92,7 +98,11 @@ function writerTasks(
       reply.ok
         ? now
         : inEpoch(now, (known) =>
-            withWriterFault(known, target.node, `node ${node} gets no answer from it: ${reply.message}`),
+            withWriterFault(
+              known,
+              target.node,
+              `node ${node} gets no answer from it at TCP ${addressText(target.address)}: ${reply.message}`,
+            ),
           ),
   });
   const flush: Task = {
@@ -127,7 +137,7 @@ function tickTasks({ ticks }: Memory, { epoch, writes }: WriterStatus): readonly
 }
 
 function deviceTasks(
-  { memory: { device }, status: { front, writer } }: View,
+  { memory: { device }, status: { front, writer }, checksWrites }: View,
   record: VolumeRecord,
   attachment: Attachment,
 ): readonly Task[] {
@@ -142,6 +152,7 @@ function deviceTasks(
               ...now,
               device: {
                 ...now.device,
+                isDamaged: !reply.ok && reply.reason === 'damaged',
                 ...(reply.ok ? { message: '', cleanEpoch: reply.cleanEpoch, ...learned } : { message: reply.message }),
               },
             },
@@ -152,7 +163,9 @@ function deviceTasks(
   if (front === null && !device.isCleared) return vacate(device, true, 'isCleared');
   if (writer === null || front?.path) return [];
   if (front === null) return step({ call: 'start-front', attachment: attachment.id });
-  if (record.formattedBytes > 0) return step({ call: 'mount', grow: record.formattedBytes < record.sizeBytes });
+  const check = { isForced: Boolean(record.damage), repair: record.repair ?? null };
+  if (record.formattedBytes > 0)
+    return step({ call: 'mount', grow: record.formattedBytes < record.sizeBytes, ...(checksWrites && { check }) });
   // No pod gets the volume before the log knows that it is formatted, so until then it holds nobody's data.
   return device.state === 'formatted'
     ? []

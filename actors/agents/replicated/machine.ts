@@ -13,6 +13,7 @@ export interface VolumeEffects {
   readonly node: string;
   record(): VolumeRecord | null;
   nowMs(): number;
+  checksWrites(): boolean;
   /** Ends with `answered` or `unanswered`. */
   askEngine(): void;
   /** Ends with `ended`. */
@@ -50,7 +51,13 @@ export const nodeVolumeMachine = setup({
     act: enqueueActions(({ context: { effects, agenda }, event, enqueue }) => {
       assertEvent(event, 'answered');
       const record = effects.record();
-      const decided = review(agenda, { node: effects.node, record, status: event.status }, effects.nowMs());
+      const decided = review(agenda, {
+        node: effects.node,
+        record,
+        status: event.status,
+        nowMs: effects.nowMs(),
+        checksWrites: effects.checksWrites(),
+      });
       if (decided === null) return enqueue.raise({ type: 'gone' });
       enqueue.assign({ agenda: decided.agenda, restMs: decided.restMs });
       if (record !== null && decided.reported !== null) enqueue.raise({ type: 'news', record, next: decided.reported });

@@ -12,6 +12,7 @@ import {
   voters,
 } from '../../../cluster/objects/replicated-volume.ts';
 import type { Copy, Finding, Session, Transfer, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import { addressText } from '../../../cluster/objects/volume-reach.ts';
 import type { Electorate, ResyncRanges, StorageReply, StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
 import { isPrepared } from './store-tasks.ts';
 import { copyHere, haveHashed, targetOf } from './view.ts';
@@ -70,15 +71,12 @@ function rangesOf({ caughtUp }: Copy, { resync }: Session): ResyncRanges {
   return resync === 'caughtUp' ? { kind: 'ours', since: caughtUp ?? '' } : { kind: 'hashes' };
 }
 
-function transferOf({ node, export: name }: StoreTarget, reply: StorageReply): Transfer {
+function transferOf({ node, address, export: name }: StoreTarget, reply: StorageReply): Transfer {
   if (reply.ok) return { node, export: name, outcome: 'synced', bytes: reply.bytes ?? 0 };
-  return {
-    node,
-    export: name,
-    outcome: 'failed',
-    blame: reply.reason === 'source' ? 'source' : 'target',
-    message: reply.message,
-  };
+  const blame = reply.reason === 'source' ? 'source' : 'target';
+  const message =
+    blame === 'source' ? reply.message : `can't resync it at TCP ${addressText(address)}: ${reply.message}`;
+  return { node, export: name, outcome: 'failed', blame, message };
 }
 
 function compareTasks({ node, memory }: View, record: VolumeRecord, own: Copy): readonly Task[] {

@@ -13,6 +13,7 @@ import type { AttachmentReport, Copy, CopyReport, VolumeRecord } from '../../../
 import { isPrepared, neededMarks } from './store-tasks.ts';
 import { attachmentHere } from './view.ts';
 import type { Memory, View } from './view.ts';
+import { isStalled, silentField } from './write-checks.ts';
 
 export function withOwnReports(view: View, record: VolumeRecord): VolumeRecord {
   const { node, memory } = view,
@@ -81,13 +82,15 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     transfers: transfers.length > 0 ? transfers : (copy.report?.transfers ?? []),
     compared,
     ...(isChecked(record) && { finding, progress }),
+    ...silentField(view, record, copy.report?.silent),
   };
 }
 
-function attachmentReport(
-  { memory: { device, writer, writerEpoch }, status }: View,
-  record: VolumeRecord,
-): AttachmentReport {
+function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
+  const {
+    memory: { device, writer, writerEpoch },
+    status,
+  } = view;
   const { state, message } = device,
     { epoch, faults, flushed } = writer;
   const hasLostWriter =
@@ -105,7 +108,13 @@ function attachmentReport(
     hasNews = report.needsEpoch || faults.length > 0 || flushed > 0;
   const { cleanEpoch } = device;
   return {
-    ...(known && known.epoch !== epoch && !hasNews ? { ...known, state, message } : report),
+    ...report,
+    ...(known &&
+      known.epoch !== epoch &&
+      !hasNews && { epoch: known.epoch, faults: known.faults, flushed: known.flushed, needsEpoch: known.needsEpoch }),
+    ...(isStalled(view) && { isStalled: true }),
+    ...(view.checksWrites && device.isDamaged === true && { isDamaged: true }),
+    ...silentField(view, record, known?.silent),
     ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),
   };
 }

@@ -11,6 +11,7 @@ import { withoutOutdated, withOwnReports } from './reports.ts';
 import { storeTasks } from './store-tasks.ts';
 import { attachmentHere, involves } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
+import { withWriteObservations, writeCheckTasks } from './write-checks.ts';
 
 export interface Agenda {
   readonly memory: Memory;
@@ -29,11 +30,12 @@ export interface Decision {
 }
 
 /** Returns null once nothing of the volume is left on this node. */
-export function review(agenda: Agenda, seen: Omit<View, 'memory'>, nowMs: number): Decision | null {
-  const { node, record } = seen;
-  const memory = withObservations({ ...seen, memory: withoutOutdated(agenda.memory, record) });
+export function review(agenda: Agenda, seen: Omit<View, 'memory'>): Decision | null {
+  const { node, record, nowMs } = seen;
+  const observed = withObservations({ ...seen, memory: withoutOutdated(agenda.memory, record) });
+  const memory = withWriteObservations({ ...seen, memory: observed });
   const view = { ...seen, memory };
-  const tasks = [...storeTasks(view), ...primaryTasks(view), ...attachmentTasks(view)];
+  const tasks = [...storeTasks(view), ...primaryTasks(view), ...attachmentTasks(view), ...writeCheckTasks(view)];
   if (tasks.length === 0 && agenda.running.length === 0 && !involves(record, node)) return null;
 
   const pauses = Object.fromEntries(
@@ -56,7 +58,8 @@ export function withOutcome(agenda: Agenda, task: Task, reply: StorageReply, now
   const { [task.key]: earlier, ...others } = agenda.pauses;
   const failures = reply.ok ? 0 : (earlier?.failures ?? 0) + 1;
   const { retryMsMin, retryMsMax } = replicatedLimits;
-  const pauseMs = reply.ok ? (task.intervalMs ?? 0) : backoffMs(failures, retryMsMin, retryMsMax);
+  const pauseMs =
+    reply.ok || task.isSteady === true ? (task.intervalMs ?? 0) : backoffMs(failures, retryMsMin, retryMsMax);
   return {
     memory: task.done?.(agenda.memory, reply) ?? agenda.memory,
     running: agenda.running.filter((key) => key !== task.key),

@@ -22,6 +22,9 @@ export interface View {
   readonly record: VolumeRecord | null;
   readonly status: StorageStatus;
   readonly memory: Memory;
+  readonly nowMs: number;
+  /** The cluster's feature level allows reports of stalls, damage and silent stores. */
+  readonly checksWrites: boolean;
 }
 
 /** Lost when the peer restarts, and after a throw. Every entry names the session, epoch or attachment that it is about. */
@@ -40,10 +43,15 @@ export interface Memory {
   readonly writer: Pick<AttachmentReport, 'epoch' | 'faults' | 'flushed'> & { readonly failedFlushes: number };
   /** The count of writes at which the last tick was sent, and how many more must follow those writes. */
   readonly ticks: { readonly writes: number; readonly owed: number };
+  /** The latest epoch whose writer has got a tick through to every copy. */
+  readonly provenEpoch: number;
+  readonly waitingSinceMs: number | null;
+  /** By the run of a store: whether its port has answered. */
+  readonly greeted: Readonly<Record<string, boolean>>;
   readonly device: DeviceMemory;
 }
 
-export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message'> {
+export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message' | 'isDamaged'> {
   readonly attachment: string;
   /** The pods that had this attachment last, even if they are gone. */
   readonly pods: readonly string[];
@@ -51,6 +59,8 @@ export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message'
   readonly isCleared: boolean;
   /** Their containers have ended since the attachment lost its last pod. */
   readonly isVacated: boolean;
+  /** When an abandoned attachment is ended by force. */
+  readonly deadlineMs?: number;
   readonly cleanEpoch?: number | undefined;
 }
 
@@ -62,6 +72,8 @@ export interface Task {
   readonly done?: (memory: Memory, reply: StorageReply) => Memory;
   /** The pause after a success, for a task that stays due. */
   readonly intervalMs?: number;
+  /** A failure is followed by the same pause, without back-off. */
+  readonly isSteady?: boolean;
 }
 
 /** Waits until no container of these pods runs, and kills them if `kill` is set. */
@@ -98,6 +110,9 @@ export const emptyMemory: Memory = {
   finding: null,
   ticks: { writes: -1, owed: 0 },
   writerEpoch: 0,
+  provenEpoch: 0,
+  waitingSinceMs: null,
+  greeted: {},
   writer: { epoch: 0, faults: [], flushed: 0, failedFlushes: 0 },
   device: { attachment: '', state: 'attaching', message: '', pods: [], isCleared: false, isVacated: false },
 };
@@ -130,6 +145,7 @@ export function inheritedMemory(record: VolumeRecord, node: string): Memory {
     compared: own?.compared ?? [],
     finding: inheritedFinding(record, node),
     writerEpoch: attachment !== null && isOpen(record) ? record.epoch : 0,
+    waitingSinceMs: seen?.isStalled === true ? -Infinity : null,
     ...(attachment &&
       seen && {
         writer: { epoch: seen.epoch, faults: seen.faults, flushed: seen.flushed, failedFlushes: 0 },
@@ -138,6 +154,7 @@ export function inheritedMemory(record: VolumeRecord, node: string): Memory {
           attachment: attachment.id,
           state: seen.state,
           message: seen.message,
+          isDamaged: seen.isDamaged === true,
           pods: attachment.pods,
         },
       }),

@@ -4,6 +4,7 @@
 
 import { csiResources } from '../../../cluster/objects/csi.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -97,6 +98,6 @@ function applyChange(view: ClusterView, change: Change): ClusterEvent | 'nodeAdd
     if (type === 'DELETED') return { type: 'nodeDeleted' };
     return previous === null ? 'nodeAdded' : { type: 'nodeUpdated', node: object as Node, before: previous as Node };
   }
-  if (resource === volumeRecords) return null;
+  if (resource === volumeRecords && sameContent((object as VolumeRecord).cutOff ?? [], (previous as VolumeRecord | null)?.cutOff ?? [])) return null;
   return { type: resource === resources.namespaces ? 'namespaceChanged' : 'storageChanged' };
 }

@@ -3,6 +3,7 @@
 
 import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
 import { inSyncSet, recordKey, storageNodeKey } from '../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { classKey, classNameOf, volumeKey } from '../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -17,7 +18,9 @@ export const replicatedVolumeFilter: Filter = {
   prepare({ pod }, { storage: view }) {
     const keys = replicatedClaimKeys(pod, view);
     if (keys.length === 0) return null;
+    const cutOff = recordsOf(pod, view).flatMap((record) => record.cutOff ?? []);
     return ({ name }) => {
+      if (cutOff.includes(name)) return ["node(s) can't reach the copies of the replicated volume"];
       const report = view.nodes.get(storageNodeKey(name));
       if (report === undefined) return ['node(s) have not yet said whether they can mount replicated volumes'];
       if (report.problem !== null) return [`node(s) can't mount replicated volumes: ${report.problem}`];
@@ -51,9 +54,12 @@ function replicatedClaimKeys(pod: Pod, view: StorageView): readonly ObjectKey[] 
 }
 
 /** For each of the pod's replicated volumes, the nodes of its in-sync copies. */
-function copyNodes(pod: Pod, view: StorageView): readonly (readonly string[])[] {
+const copyNodes = (pod: Pod, view: StorageView): readonly (readonly string[])[] =>
+  recordsOf(pod, view).map((record) => inSyncSet(record).map(({ node }) => node));
+
+function recordsOf(pod: Pod, view: StorageView): readonly VolumeRecord[] {
   if (view.records.size === 0) return [];
-  return claimKeysOf(pod)
-    .flatMap((key) => view.records.get(recordKey(view.claims.get(key)?.spec.volumeName ?? '')) ?? [])
-    .map((record) => inSyncSet(record).map(({ node }) => node));
+  return claimKeysOf(pod).flatMap(
+    (key) => view.records.get(recordKey(view.claims.get(key)?.spec.volumeName ?? '')) ?? [],
+  );
 }

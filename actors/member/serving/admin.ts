@@ -23,6 +23,7 @@ import { setUpgradeMode } from './upgrade.ts';
 import { backupResponse } from './backup.ts';
 import { decideBackupRequest } from './backup-schedule.ts';
 import { serveDecision } from './decisions.ts';
+import { allVolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
 import { serveVolumes } from './volumes.ts';
@@ -140,6 +141,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       const name = nameIn(request.body);
       if (name === null || name === '') respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
       else promote(core, hooks, name, respond);
+    } else if (request.path === '/shoal/v1/recover' && request.method === 'GET') {
+      respond(json({ volumes: allVolumeHealth(core.state) }, 200));
     } else if (request.path === '/shoal/v1/recover' && request.method === 'POST') {
       const names = namesIn(request.body);
       if (names === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with "members"'));

@@ -17,7 +17,7 @@ import { allLeftovers, leftoverName, leftoversOf } from '../../../cluster/state/
 import type { Leftover } from '../../../cluster/state/leftovers.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { recordOf, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
+import { recordOf, unconfirmedText, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../cluster/state/volume-listing.ts';
 
@@ -80,7 +80,7 @@ function findSource(state: State, volume: string, node: string, id: string): Sou
   const known = record === null ? undefined : copyOn(record, node);
   const hasFile = known !== undefined && known.run !== null && known.report?.problem?.missing !== true;
   if (record !== null && hasFile && [known.id, ''].includes(id))
-    return { node, id: known.id, sizeBytes: record.sizeBytes, loss: lossOf(known) };
+    return { node, id: known.id, sizeBytes: record.sizeBytes, loss: lossOf(record, known) };
   const files = leftoversOf(state, volume).filter((file) => file.node === node && [file.id, ''].includes(id));
   const [file] = files;
   if (file === undefined)
@@ -95,9 +95,9 @@ function findSource(state: State, volume: string, node: string, id: string): Sou
   };
 }
 
-function lossOf({ inSync, role }: Copy): string {
-  if (inSync)
-    return 'It has every synced write that the cluster knows of. After `shoal recover`, it may lack the latest ones.';
+function lossOf({ unconfirmed }: VolumeRecord, { node, inSync, role }: Copy): string {
+  if (unconfirmed?.kept.includes(node)) return `It ${unconfirmedText(unconfirmed)}.`;
+  if (inSync) return 'It has every synced write that the cluster knows of.';
   return role === 'idle'
     ? 'It lacks every write since it fell out of sync, and may be damaged if a resync to it was interrupted.'
     : 'It was being resynced, so it may be a mix of old and new blocks.';

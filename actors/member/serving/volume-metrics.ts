@@ -15,6 +15,11 @@ export function volumeMetrics(state: State): readonly Family[] {
   });
   return [
     gauge(
+      'shoal_volume_usable',
+      '1 if a replicated volume is Healthy or Degraded, and 0 if it is Blocked, Damaged or Unavailable.',
+      ({ health }) => Number(health === 'Healthy' || health === 'Degraded'),
+    ),
+    gauge(
       'shoal_volume_good_copies',
       'Copies of a replicated volume that are in sync and within reach.',
       (each) => each.goodCopies,

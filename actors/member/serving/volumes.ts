@@ -1,5 +1,5 @@
 // `/shoal/v1/volumes`: lists volumes and their tasks, starts and cancels tasks, and asks for comparisons,
-// salvages and the deletion of leftovers.
+// repairs, salvages and the deletion of leftovers.
 
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
@@ -58,6 +58,7 @@ function decide(core: Core, { method, path }: ApiRequest, body: unknown): Decisi
   if (route === 'POST /salvage') return carryOut(core, planSalvage, body);
   if (route === 'POST /prune') return carryOut(core, planPrune, body);
   if (route === 'POST /compare') return compare(core, textAt(body, 'volume'));
+  if (route === 'POST /repair') return repair(core, textAt(body, 'volume'));
   const name = /^(?:GET|DELETE) \/tasks\/([\w-]+)$/.exec(route)?.[1];
   const task = name === undefined ? null : get<Task>(state, taskKey(name));
   if (task === null) return { response: failure(404, 'NotFound', `no such path: ${method} ${path}`) };
@@ -136,6 +137,14 @@ function compare(core: Core, name: string): Decision {
     return { response: json({ id: comparison.id }) };
   const id = uuid(core.random);
   return { ops: [updateOp(volumeRecords, record, withComparison(record, id))], response: json({ id }) };
+}
+
+function repair(core: Core, name: string): Decision {
+  const record = recordOf(core.state, name);
+  if (!record?.damage)
+    return { response: failure(409, 'Conflict', 'no damage to its file system is known; see `shoal volume`') };
+  const id = `before-repair-${uuid(core.random).slice(0, 8)}`;
+  return { ops: [updateOp(volumeRecords, record, { ...record, repair: id })], response: json({ id }) };
 }
 
 function summaryOf(task: VolumeTask): TaskSummary;

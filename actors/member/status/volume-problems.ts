@@ -1,5 +1,6 @@
-// The replicated volumes that lack copies and the claims that await their data, as `shoal status` lists them.
+// The replicated volumes that aren't healthy and the claims that await their data, as `shoal status` lists them.
 
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
 import type { VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
@@ -14,7 +15,7 @@ import { list } from '../../../cluster/state/query.ts';
 import type { Problem } from '../../peer/status.ts';
 
 /** The worst come first. */
-const severities = ['Unavailable', 'Blocked', 'Degraded'] as const;
+const severities = ['Unavailable', 'Damaged', 'Blocked', 'Degraded'] as const;
 
 export function volumeProblems(state: State): Problem[] {
   const volumes = volumeSummaries(state).filter(({ type }) => type === 'replicated');
@@ -48,35 +49,46 @@ function describeRestore(state: State, { claim, message }: VolumeTask): string {
 }
 
 function describe(state: State, volume: VolumeHealth): string {
-  const { health, copies, goodCopies, wantedCopies, requiredCopies } = volume,
+  const { health, copies, goodCopies, wantedCopies, requiredCopies, cause = '' } = volume,
+    target = volume.claim ?? volume.name,
     subject = `The ${volumeText(volume)}`;
   const leftovers = leftoversOf(state, volume.name).map(({ node }) => node);
-  const salvage = `\`shoal volume salvage ${volume.claim ?? volume.name}\``;
+  const salvage = `\`shoal volume salvage ${target}\``;
   if (volume.epoch === 0 && copies.length === 0) {
     // A node that hasn't joined may have a copy, so deleting the claim is never advised.
     return leftovers.length > 0
       ? `${subject} has no copy in use, but there are files of it on ${leftovers.join(', ')}. Start it from one with ${salvage}.`
       : `${subject} has no copy on any node of the cluster. Join a node that has one and run ${salvage}, or restore a backup that holds its contents.`;
   }
+  const unconfirmed = copies.find((copy) => copy.state === 'Unconfirmed');
+  if (unconfirmed !== undefined)
+    return `${subject} is not in use, because ${cause}. To accept that, run \`shoal volume salvage ${target} --from ${unconfirmed.node}\`.`;
+  if (health === 'Damaged')
+    return `${subject} can't be used: ${sentence(cause)} Run \`shoal volume repair ${target}\`, which keeps a way back, or restore a backup.`;
   const hasStale = leftovers.length > 0 || copies.some((copy) => ['Stale', 'Resyncing'].includes(copy.state));
   const causes = copies
     .filter((copy) => copy.state !== 'InSync')
     .map(({ node, state: condition, message }) => `The copy on ${node} is ${condition}${message && `: ${message}`}.`);
   const effect =
-    health === 'Degraded'
+    health === 'Degraded' || goodCopies >= requiredCopies
       ? ''
       : health === 'Blocked'
         ? `, so writes wait until it has ${requiredCopies}`
         : ", so it can't be used";
   return [
     `${subject} has ${goodCopies} of ${wantedCopies} good copies${effect}.`,
+    ...(cause === '' ? [] : [sentence(cause.charAt(0).toUpperCase() + cause.slice(1))]),
     ...causes,
-    ...(health === 'Unavailable' && hasStale
+    ...(copies.some(({ message }) => message.includes(' at TCP ')) ? [portAdvice] : []),
+    ...(goodCopies === 0 && health === 'Unavailable' && hasStale
       ? [`If its good copies are lost, ${salvage} starts it from an older one.`]
       : []),
     ...(copies.length < wantedCopies ? [missingNodeAdvice(state)] : []),
   ].join(' ');
 }
+
+const portAdvice = `Check that TCP ports ${volumeEngineLimits.portFirst} to ${volumeEngineLimits.portLast} are open between these nodes, and that their disks work.`;
+const sentence = (text: string): string => text.replace(/\.?$/, '.');
 
 function missingNodeAdvice(state: State): string {
   const unfit = list<StorageNode>(state, storageNodes).find(({ problem }) => problem !== null);

@@ -3,17 +3,21 @@
 // The mount may hang at any time, so the peer reads only the mount table, and leaves the rest to other processes.
 
 import type { FilesystemLayout } from '../../../cluster/objects/replicated-volume.ts';
-import type { FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
+import type { FileSystemCheck, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
 import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
 import { killDaemon, readText, removeDaemon, updateRecord } from './daemon.ts';
+import { EngineError } from './failure.ts';
+import { checkFilesystem, showLostFiles } from './filesystem-check.ts';
 import { formatIfBlank, mountFilesystem, writeOut } from './filesystem.ts';
 import { frontDaemon, recordedFront, releaseLoop, startFront } from './front.ts';
 import type { Front } from './front.ts';
 import { attachmentPaths } from './paths.ts';
 import type { AttachmentPaths, VolumePaths } from './paths.ts';
 import { patientTool, tool } from './tools.ts';
-import { failedNodes, runningWriter } from './writer.ts';
+import { fatallyFailedNode, runningWriter } from './writer.ts';
+
+const stoppedByError = 'its file system has become read-only after an error';
 
 /** Records a failure, so that it outlasts its evidence. A front that is still starting doesn't count. */
 export function frontStatus(paths: VolumePaths): FrontStatus | null {
@@ -21,7 +25,7 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
   if (front === null || (front.phase === 'starting' && isAlive(front))) return null;
   const { attachment, phase } = front,
     { mount, data } = attachmentPaths(paths, attachment),
-    [failedNode] = failedNodes(paths);
+    failedNode = fatallyFailedNode(paths);
   const failure =
     front.failure ??
     (!isAlive(front) && phase !== 'removing'
@@ -32,7 +36,7 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
           ? mountProblem(mount)
           : null);
   if (failure !== front.failure) updateRecord<Front>(frontDaemon(paths), { failure });
-  return { attachment, failure, path: phase === 'mounted' ? data : null };
+  return { attachment, failure, isDamaged: failure === stoppedByError, path: phase === 'mounted' ? data : null };
 }
 
 export async function attach(paths: VolumePaths, attachment: string): Promise<void> {
@@ -55,13 +59,22 @@ export async function attach(paths: VolumePaths, attachment: string): Promise<vo
 export const format = (paths: VolumePaths, layout?: FilesystemLayout): Promise<void> =>
   formatIfBlank(requireDevice(paths).device, layout);
 
-export async function mount(paths: VolumePaths, grow: boolean): Promise<void> {
-  const { device, attachment, phase } = requireDevice(paths),
+export async function mount(paths: VolumePaths, grow: boolean, check?: FileSystemCheck): Promise<void> {
+  const { device, attachment, phase, damage } = requireDevice(paths),
     where = attachmentPaths(paths, attachment);
   if (phase === 'mounted') return;
   if (phase === 'unmounting' || phase === 'removing') throw new Error('the volume is being detached');
   await unmountWithin(where.mount);
+  if (check !== undefined) {
+    const { repair } = check;
+    const message = damage?.repair === repair ? damage.message : await checkFilesystem(paths, device, check);
+    if (message !== null) {
+      updateRecord<Front>(frontDaemon(paths), { damage: { message, repair } });
+      throw new EngineError('damaged', message);
+    }
+  }
   await mountFilesystem(device, where, grow);
+  if (check?.repair) await showLostFiles(where, check.repair);
   updateRecord<Front>(frontDaemon(paths), { phase: 'mounted' });
   await releaseLoop(where.disk);
 }
@@ -117,9 +130,7 @@ function requireDevice(paths: VolumePaths): Front & { readonly device: string } 
 function mountProblem(point: string): string | null {
   const options = optionsOf(point);
   if (options === null) return 'its file system was unmounted';
-  return options.some((option) => ['ro', 'emergency_ro', 'shutdown'].includes(option))
-    ? 'its file system has stopped after an error'
-    : null;
+  return options.some((option) => ['ro', 'emergency_ro', 'shutdown'].includes(option)) ? stoppedByError : null;
 }
 
 /** Null if nothing is mounted there. */

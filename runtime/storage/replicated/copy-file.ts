@@ -83,12 +83,17 @@ export async function writeState(file: string, { sizeBytes, lastSerial }: CopySt
 }
 
 /** After a crash, the copy is either missing or complete. */
-async function createCopy(file: string, sizeBytes: number): Promise<void> {
+export async function createCopy(
+  file: string,
+  sizeBytes: number,
+  fill?: (draft: string) => Promise<unknown>,
+): Promise<void> {
   const draft = `${file}~`;
   try {
     await tool(...mkdirCommand(0o700, dirname(file)));
     await tool('sh', '-c', 'umask 77 && : >"$0"', draft);
     await tool('fallocate', '--length', String(sizeBytes), draft);
+    await fill?.(draft);
     await writeState(file, { sizeBytes, lastSerial: 0 });
     await flushPaths([draft, dirname(file)]);
     await tool('mv', '-n', draft, file);
@@ -123,9 +128,17 @@ async function followLinks(path: string): Promise<string> {
   return ok ? followLinks(resolve(parent, output)) : join(parent, basename(path));
 }
 
-async function sizeOf(path: string): Promise<number | null> {
+export async function sizeOf(path: string): Promise<number | null> {
   const { ok, output, error } = await runTool('stat', ['-L', '-c', '%s', path]);
   if (ok) return Number(output);
   if (error.includes('No such file')) return null;
   throw new Error(`can't read ${path}: ${error}`);
+}
+
+/** The room for new copies in a peer's directory. */
+export async function freeBytes(dir: string): Promise<number> {
+  const lines = await tool('stat', '-f', '-c', '%i %S %b %a', join(dir, 'volumes'), dir);
+  const [[id, blockBytes, blocks, free] = [], [peersId] = []] = lines.split('\n').map((line) => line.split(' '));
+  const kept = id === peersId ? Number(blocks) * volumeEngineLimits.sharedDiskFreeShareMin : 0;
+  return Math.max(0, Math.floor(Number(free) - kept) * Number(blockBytes));
 }

@@ -1,17 +1,17 @@
 // The engine of replicated volumes on one node.
 
-import { dirname, join } from 'node:path';
-import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import { dirname } from 'node:path';
 import type {
   InventoryCall,
   StorageCall,
   StorageReply,
   StorageResult,
 } from '../../../cluster/ports/replicated-storage.ts';
+import { freeBytes } from './copy-file.ts';
 import { daemonEvents } from './daemon.ts';
 import { EngineError } from './failure.ts';
 import { volumePaths } from './paths.ts';
-import { engineProblem, tool } from './tools.ts';
+import { engineProblem } from './tools.ts';
 import { openVolume } from './volume.ts';
 import type { Volume } from './volume.ts';
 
@@ -58,11 +58,4 @@ export function openEngine(dir: string, host: () => string, changed: (volume: st
       for (const volume of volumes.values()) volume.close();
     },
   };
-}
-
-async function freeBytes(dir: string): Promise<number> {
-  const lines = await tool('stat', '-f', '-c', '%i %S %b %a', join(dir, 'volumes'), dir);
-  const [[id, blockBytes, blocks, free] = [], [peersId] = []] = lines.split('\n').map((line) => line.split(' '));
-  const kept = id === peersId ? Number(blocks) * volumeEngineLimits.sharedDiskFreeShareMin : 0;
-  return Math.max(0, Math.floor(Number(free) - kept) * Number(blockBytes));
 }

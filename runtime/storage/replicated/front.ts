@@ -19,6 +19,8 @@ export interface Front {
   /** Its name in /dev. */
   readonly device: string | null;
   readonly failure: string | null;
+  /** What the last check could not mend, and the repair that it was part of. It is not worth repeating. */
+  readonly damage?: { readonly message: string; readonly repair: string | null };
 }
 
 export const frontDaemon = ({ run }: VolumePaths): string => join(run, 'front');

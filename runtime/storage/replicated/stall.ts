@@ -9,15 +9,15 @@ interface Direction {
 
 /**
  * Returns a function to call at intervals. The kernel's counters leave out a pending flush, so when writes have ended,
- * a flush of our own finds out whether the stores still answer.
+ * a flush of our own finds out whether the stores still answer. A tick bypasses the device, so it is counted here too.
  */
-export function createStallMeter(flush: () => Promise<void>): (device: string) => number {
+export function createStallMeter(flush: () => Promise<void>): (device: string, isTicking: boolean) => number {
   const waiting: ({ completed: number; sinceMs: number } | null)[] = [null, null];
   let lastWritten = -1,
     probedWritten = -1,
     isProbing = false;
 
-  return (device) => {
+  return (device, isTicking) => {
     const numbers = (file: string): number[] =>
       readText(`/sys/block/${device}/${file}`).trim().split(/\s+/).map(Number);
     const [reads = 0, , , , writes = 0] = numbers('stat'),
@@ -33,7 +33,7 @@ export function createStallMeter(flush: () => Promise<void>): (device: string) =
     lastWritten = writes;
     const directions: Direction[] = [
       { pending: pendingReads > 0, completed: reads },
-      { pending: pendingWrites > 0 || isProbing, completed: writes },
+      { pending: pendingWrites > 0 || isProbing || isTicking, completed: writes },
     ];
     const nowMs = performance.now();
     return Math.round(

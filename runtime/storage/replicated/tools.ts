@@ -13,6 +13,8 @@ const packages = {
   'qemu-nbd': 'qemu-utils',
   'mkfs.ext4': 'e2fsprogs',
   resize2fs: 'e2fsprogs',
+  e2fsck: 'e2fsprogs',
+  dumpe2fs: 'e2fsprogs',
   losetup: 'mount',
   blkid: 'util-linux',
   fallocate: 'util-linux',

@@ -1,5 +1,7 @@
 // Finds where this node's copy differs from another one, and makes that one equal.
 
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { differingBlocks } from '../../../cluster/objects/volume-votes.ts';
 import type { ResyncCall, StorageResult, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
@@ -62,4 +64,14 @@ export function probe(
   { target, key, timeoutMs }: Extract<TransferCall, { call: 'probe' }>,
 ): Promise<void> {
   return withKey(paths, key, (keys) => request({ ...target, keys }, 'read 0 4096', timeoutMs));
+}
+
+/** An NBD server speaks first, before TLS, so this needs no key. */
+export async function greet({ address, timeoutMs }: Extract<TransferCall, { call: 'greet' }>): Promise<void> {
+  const socket = connect(address.port, address.host);
+  try {
+    await once(socket, 'data', { signal: AbortSignal.timeout(timeoutMs) });
+  } finally {
+    socket.destroy();
+  }
 }

@@ -35,7 +35,7 @@ import {
 import { changedRanges, hashCopy } from './survey.ts';
 import { createTransferList } from './transfer-list.ts';
 import type { Work } from './transfer-list.ts';
-import { probe, resync } from './transfers.ts';
+import { greet, probe, resync } from './transfers.ts';
 import { compare, vote } from './votes.ts';
 import {
   abortStart,
@@ -64,8 +64,11 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
     tickLane = createLane();
   const transfers = createTransferList();
   const storeStatus = createStoreWatch(paths, host, transfers.progress),
-    writerStatus = createWriterWatch(paths);
-  let calls = 0;
+    writerStatus = createWriterWatch(paths, (epoch) =>
+      ticking?.epoch === epoch ? performance.now() - ticking.sinceMs : 0,
+    );
+  let calls = 0,
+    ticking: { readonly epoch: number; readonly sinceMs: number } | null = null;
 
   async function endTransfers(): Promise<void> {
     transfers.abort();
@@ -139,6 +142,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return transfers.run('vote', null, (work) => vote(paths, command, work));
       case 'probe':
         return probe(paths, command);
+      case 'greet':
+        return greet(command);
       case 'start-writer':
         abortStart(paths, command.epoch).catch(() => undefined);
         return writerLane(() => startWriter(paths, command, () => void frontStatus(paths)));
@@ -153,13 +158,18 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
       case 'format':
         return deviceLane(() => format(paths, command.layout));
       case 'mount':
-        return deviceLane(() => mount(paths, command.grow));
+        return deviceLane(() => mount(paths, command.grow, command.check));
       case 'sync':
         return deviceLane(() => syncMount(paths));
       case 'flush':
         return flush(command.epoch);
       case 'tick':
-        return tickLane(() => tickWriter(paths, command.epoch));
+        return tickLane(() => {
+          ticking = { epoch: command.epoch, sinceMs: performance.now() };
+          return tickWriter(paths, command.epoch).finally(() => {
+            ticking = null;
+          });
+        });
       case 'detach': {
         const kill = (): Promise<void> => (command.force ? killFront(paths) : Promise.resolve());
         // The first ends the calls in the lane. The second is for a front that one of them has started meanwhile.
@@ -246,8 +256,8 @@ function createStoreWatch(
   };
 }
 
-function createWriterWatch(paths: VolumePaths): () => WriterStatus | null {
-  let meter: { readonly epoch: number; readonly stalledMs: (device: string) => number } | null = null;
+function createWriterWatch(paths: VolumePaths, tickMs: (epoch: number) => number): () => WriterStatus | null {
+  let meter: { readonly epoch: number; readonly stalledMs: ReturnType<typeof createStallMeter> } | null = null;
   return () => {
     const writer = runningWriter(paths),
       device = recordedFront(paths)?.device ?? null;
@@ -256,7 +266,8 @@ function createWriterWatch(paths: VolumePaths): () => WriterStatus | null {
     if (meter?.epoch !== epoch) meter = { epoch, stalledMs: createStallMeter(() => flushWriter(paths)) };
     return {
       epoch,
-      stalledMs: device === null ? 0 : meter.stalledMs(device),
+      stalledMs: device === null ? 0 : meter.stalledMs(device, tickMs(epoch) > 0),
+      tickMs: Math.round(tickMs(epoch)),
       writes: device === null ? 0 : completedWrites(device),
       failedNodes: failedNodes(paths, [writer]),
     };

@@ -3,31 +3,29 @@
 // A front whose connection breaks tries again at once, and then after ever longer pauses. So an outdated writer is only
 // suspended, for good, and is killed when its successor already listens in its place.
 
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { StoreTarget, WriterCall } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive, send } from '../../host/proc.ts';
 import type { ProcessIdentity } from '../../host/proc.ts';
 import {
-  awaitMonitor,
-  awaitStart,
   killDaemon,
   readRecord,
   removeDaemon,
   startDaemon,
   storageDaemon,
-  tailOf,
   updateRecord,
   withMonitor,
 } from './daemon.ts';
+import { startWithTrap, storeErrors, trapExtensions } from './error-trap.ts';
+import type { StoreError } from './error-trap.ts';
 import { nbdOptions, tlsArguments, writeKey } from './nbd.ts';
 import { namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
-import { parse } from './qmp.ts';
 import { ticksExport } from './store.ts';
 import { sendTick, tickExport } from './tick.ts';
-import { patientTool, tool } from './tools.ts';
+import { patientTool } from './tools.ts';
 
 interface Details {
   readonly epoch: number;
@@ -35,6 +33,8 @@ interface Details {
   readonly nodes: readonly string[];
   /** The last tick that all stores have acknowledged. */
   readonly ticks?: number;
+  /** It freezes at a store's error. Those that release 0.4.0 has started pass the error on. */
+  readonly hasTrap?: true;
 }
 
 type Writer = Details & ProcessIdentity;
@@ -46,16 +46,32 @@ export const runningWriter = (paths: VolumePaths): Writer | null =>
   writersOf(paths).find((writer) => writer.phase === 'writing' && isAlive(writer)) ?? null;
 
 /** The nodes whose stores have answered a writer with an error, also while the peer was down. */
-export function failedNodes(paths: VolumePaths, writers: readonly Writer[] = writersOf(paths)): string[] {
-  return writers.flatMap(({ epoch, nodes }) => {
-    const bad = tailOf(`${daemonOf(paths, epoch)}.events.out`)
-      .split('\n')
-      .map(parse)
-      .filter(({ event }) => event === 'QUORUM_REPORT_BAD')
-      .map(({ data }) => (data as Record<string, unknown>)['node-name']);
-    return nodes.filter((_, index) => bad.includes(`store${index}`));
-  });
+export const failedNodes = (paths: VolumePaths, writers: readonly Writer[] = writersOf(paths)): string[] => [
+  ...new Set(writers.flatMap((writer) => errorsOf(paths, writer).map(({ node }) => node))),
+];
+
+/**
+ * The node of a store whose error the file system must not outlive. Either a writer has passed the error on, or the
+ * store is in use again although it may have lost writes that it had acknowledged, or can't be read.
+ */
+export function fatallyFailedNode(paths: VolumePaths): string | undefined {
+  const writers = writersOf(paths);
+  return writers.flatMap((writer) => {
+    const inUse = writers.flatMap(({ epoch, nodes }) => (epoch > writer.epoch ? nodes : []));
+    return errorsOf(paths, writer).filter(
+      ({ node, name, request }) =>
+        name.startsWith('store') && (writer.hasTrap !== true || (request !== 'write' && inUse.includes(node))),
+    );
+  })[0]?.node;
 }
+
+/** A tick that failed counts only if it has frozen the writer. */
+const errorsOf = (paths: VolumePaths, { epoch, nodes, hasTrap }: Writer): (StoreError & { node: string })[] =>
+  storeErrors(daemonOf(paths, epoch)).flatMap((error) =>
+    nodes
+      .filter((_, index) => error.name === `store${index}` || (hasTrap === true && error.name === `tick${index}`))
+      .map((node) => ({ ...error, node })),
+  );
 
 /** `beforeRemoval` is the last chance to read the errors of the writers that this one replaces. */
 export async function startWriter(
@@ -74,31 +90,25 @@ export async function startWriter(
     await removeWriter(daemon);
     writeKey(keys, key);
     const tickStores = stores.map((store) => ({ ...store, export: ticksExport(store.export) }));
-    await tool('mkfifo', '-m', '600', `${daemon}.events.in`);
-    writeFileSync(`${daemon}.events.out`, '', { mode: 0o600 });
-    startDaemon(
-      daemon,
-      storageDaemon(daemon, [
-        ...tlsArguments(keys, 'client'),
-        '--nbd-server',
-        `addr.type=unix,addr.path=${daemon}.sock`,
-        ...exportOf('v', 'store', stores),
-        ...(ticks === true ? exportOf(tickExport, 'tick', tickStores) : []),
-        '--chardev',
-        `pipe,id=events,path=${daemon}.events`,
-        '--monitor',
-        'chardev=events',
-      ]),
-      { epoch, phase: 'starting', nodes: stores.map(({ node }) => node) } satisfies Details,
+    await startWithTrap(daemon, (trap, descriptor) =>
+      startDaemon(
+        daemon,
+        storageDaemon(daemon, [
+          ...tlsArguments(keys, 'client'),
+          '--nbd-server',
+          `addr.type=unix,addr.path=${daemon}.sock`,
+          ...exportOf('v', 'store', stores),
+          ...(ticks === true ? exportOf(tickExport, 'tick', tickStores) : []),
+          ...trap,
+        ]),
+        { epoch, phase: 'starting', nodes: stores.map(({ node }) => node), hasTrap: true } satisfies Details,
+        descriptor,
+      ),
     );
-    await awaitMonitor(daemon);
-    // From then on this monitor appends its events to the file. Opening a FIFO for reading too never blocks.
-    writeFileSync(`${daemon}.events.in`, '{"execute":"qmp_capabilities"}\n', { flag: 'r+' });
-    await awaitStart(daemon, () => tailOf(`${daemon}.events.out`).includes('"return"'));
     updateRecord<Details>(daemon, { phase: 'writing' });
   }
-  if (existsSync(`${daemon}.sock`)) renameSync(`${daemon}.sock`, writerSocket(paths));
   beforeRemoval();
+  if (existsSync(`${daemon}.sock`)) renameSync(`${daemon}.sock`, writerSocket(paths));
   await Promise.all(
     writersOf(paths)
       .filter((old) => old.epoch !== epoch)
@@ -169,7 +179,7 @@ export async function flushWriter(paths: VolumePaths): Promise<void> {
 
 async function removeWriter(daemon: string): Promise<void> {
   await removeDaemon(daemon);
-  for (const extension of ['sock', 'events.in', 'events.out']) rmSync(`${daemon}.${extension}`, { force: true });
+  for (const extension of ['sock', ...trapExtensions]) rmSync(`${daemon}.${extension}`, { force: true });
 }
 
 const writersOf = (paths: VolumePaths): Writer[] =>

@@ -87,6 +87,14 @@ export const volumeMutants: readonly Mutant[] = [
     edits: [{ file: `${leader}/learners.ts`, find: 'writeSet(record).length > 1', replace: 'false' }],
   },
   {
+    name: 'stall-goes-unreported',
+    area: 'controllers',
+    oracle: 'healthy-takes-writes',
+    draw: storageOnly,
+    what: 'a volume with equal copies is Healthy while its writes wait',
+    edits: [{ file: `${agent}/reports.ts`, find: 'isStalled(view) &&', replace: 'false &&' }],
+  },
+  {
     name: 'formats-each-attachment',
     area: 'controllers',
     oracle: 'formatted-once',

@@ -118,6 +118,7 @@ export const oracles = {
   'copies-are-equal': 'writes resume only on enough copies, which a resync has made equal',
   'good-copies-win': 'a damaged block never overwrites a good copy while another good one is at hand',
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
+  'healthy-takes-writes': 'a replicated volume on which a request keeps waiting is neither Healthy nor Degraded',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
   'data-moves-whole': 'a backup is of one instant, and no pod runs on a volume that a restore or a move has half filled',
   'one-backup-at-a-time': 'one member takes a scheduled backup, and only its result is recorded',

@@ -4,7 +4,9 @@
  * `store`, `writer`, `front`: that process of each replicated volume is killed. `reset`: all of them are, and unflushed
  * writes are lost; `reset-all`: on every node. `lost-copy`: the files of copies that can be spared vanish. `damage`: a
  * block of a copy rots, and some nodes are reset. `rollback`: every node is reset, and this one's copies are put back by some seconds;
- * `rollback-others`: those of all other nodes are. The others last: stores answer with errors (`bad-disk`), not at all (`paused`), or only to their own node (`isolated`).
+ * `rollback-others`: those of all other nodes are. `file-system`: those mounted on the node find damage that is safe to repair.
+ * The others last: stores answer with errors (`bad-disk`), take 25 s for a flush (`slow-disk`), don't answer (`paused`), or have
+ * their ports blocked by a firewall, in and out (`isolated`).
  */
 export const storageHarms = [
   'store',
@@ -19,6 +21,8 @@ export const storageHarms = [
   'damage',
   'rollback',
   'rollback-others',
+  'slow-disk',
+  'file-system',
 ] as const;
 export const volumeSteps = ['fencing', 'comparing', 'syncing', 'marking', 'checkpointing', 'learning'] as const;
 

@@ -4,7 +4,7 @@ import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.
 import { inSyncSet, isOpen } from '../../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
 import type { SetUpCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
-import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
+import { recordOf, unconfirmedText } from '../../../../cluster/state/replicated-volumes.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 import { callEngine } from './engine-calls.ts';
@@ -117,6 +117,7 @@ export function createReplicatedMounts(services: PeerServices): ReplicatedMounts
 function obstacle(record: VolumeRecord | null, node: string, pod: string): string | null {
   if (record === null || record.phase === 'deleted')
     return "the cluster has no record of the volume's copies; see `shoal volume salvage`, or restore it from a backup";
+  if (record.unconfirmed) return `the volume ${unconfirmedText(record.unconfirmed)}; see \`shoal status\``;
   const { attachment, requiredCopies } = record,
     isOurs = attachment?.node === node && attachment.pods.includes(pod);
   if (isOurs && attachment.report?.state === 'mounted') return null;

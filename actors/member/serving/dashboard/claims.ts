@@ -50,7 +50,10 @@ function ofBound(volume: VolumeSummary | undefined): Verdict {
   const faults = volume.copies
     .filter(({ state }) => state !== 'InSync')
     .map(({ node, state, message }) => `the copy on ${node} is ${state.toLowerCase()}${message && `: ${message}`}`);
-  return [volume.health, faults.join('; ') || `it has ${volume.goodCopies} of ${volume.wantedCopies} copies`];
+  return [
+    volume.health,
+    (volume.cause ?? faults.join('; ')) || `it has ${volume.goodCopies} of ${volume.wantedCopies} copies`,
+  ];
 }
 
 function ofUnbound(state: State, claim: PersistentVolumeClaim): Verdict {

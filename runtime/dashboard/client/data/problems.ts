@@ -16,6 +16,7 @@ const headlines = new Map([
   ['Unreachable', '% is unreachable'],
   ['NotReady', '% is not ready'],
   ['VolumeUnavailable', 'The claim % is unavailable'],
+  ['VolumeDamaged', 'The file system of % is damaged'],
   ['VolumeBlocked', 'Writes to % are waiting'],
   ['CrashLoop', '% is crashing in a loop'],
   ['NoReadyPod', '% has no ready pod'],

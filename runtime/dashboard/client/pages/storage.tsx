@@ -18,6 +18,7 @@ const tones: Record<ClaimView['status'], Tone> = {
   Pending: 'warn',
   Degraded: 'warn',
   Blocked: 'bad',
+  Damaged: 'bad',
   Unavailable: 'bad',
   Lost: 'bad',
 };

@@ -1,5 +1,5 @@
 // The simulated writer and front of a replicated volume on one node. The writer sends each write and flush to all of
-// its stores, separately. The front keeps a request until a writer has answered it.
+// its stores, separately, and freezes at the first error. The front keeps a request until a writer has answered it.
 
 import type { Tick } from '../../../../cluster/objects/replicated-volume.ts';
 import type { StoreTarget, WriterStatus } from '../../../../cluster/ports/replicated-storage.ts';
@@ -19,7 +19,7 @@ export type DiskAnswer = readonly number[] | null;
 
 export interface Writer {
   readonly epoch: number;
-  submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
+  submit(request: DiskRequest, done: (blocks: readonly number[]) => void): void;
   /** Waits for the writes under way, then flushes. */
   drain(done: (ok: boolean) => void): void;
   tick(done: (ok: boolean) => void): void;
@@ -44,47 +44,56 @@ export function startWriter(
   const drains = new Set<{ readonly awaited: Set<object>; readonly done: (ok: boolean) => void }>();
   let isAlive = true,
     progressMs = 0,
+    tickSentMs = 0,
     writes = 0,
     ticks = 0;
-  const ticking = new Set<(ok: boolean) => void>();
+  const ticking: ((ok: boolean) => void)[] = [];
 
-  function submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void {
+  function submit(request: DiskRequest, done: (blocks: readonly number[]) => void): void {
     const token = {},
       targets = request.type === 'read' ? stores.slice(0, 1) : stores;
-    let open = targets.length,
-      answer: DiskAnswer = [];
-    // Ticks don't pass through the device.
-    const isTick = request.type === 'tick';
+    let open = targets.length;
+    if (failedNodes.size > 0) return;
     if (pending.size === 0) progressMs = fabric.nowMs();
-    if (!isTick) pending.add(token);
+    pending.add(token);
     for (const target of targets) {
       sendRequest(fabric, {
         from,
         volume,
         target,
         key,
+        isDurable: request.type === 'flush' || request.type === 'tick',
         isWanted: () => isAlive,
         perform: (store) => perform(store, request),
         done(result) {
-          if (result === 'error' && !isTick) failedNodes.add(target.node);
-          if (answer !== null) answer = result === 'error' ? null : result;
+          if (failedNodes.size > 0) return;
+          if (result === 'error') return void failedNodes.add(target.node);
           open -= 1;
           if (open > 0) return;
-          if (isTick) return done(answer);
-          if (request.type !== 'read') writes += 1;
+          // Ticks don't pass through the device.
+          if (request.type === 'write' || request.type === 'flush') writes += 1;
           pending.delete(token);
           progressMs = fabric.nowMs();
           for (const { awaited } of drains) if (awaited.delete(token) && awaited.size === 0) finishDrains();
-          done(answer);
+          done(result);
         },
       });
     }
   }
 
+  /** One at a time. */
+  function sendTick(): void {
+    tickSentMs = fabric.nowMs();
+    submit({ type: 'tick', tick: { epoch, count: ticks + 1 } }, () => {
+      ticks += 1;
+      ticking.shift()?.(true);
+      if (ticking.length > 0) sendTick();
+    });
+  }
+
   function finishDrains(): void {
     submit({ type: 'flush' }, () => {
-      for (const drain of drains)
-        if (drain.awaited.size === 0 && drains.delete(drain)) drain.done(failedNodes.size === 0);
+      for (const drain of drains) if (drain.awaited.size === 0 && drains.delete(drain)) drain.done(true);
     });
   }
 
@@ -96,26 +105,20 @@ export function startWriter(
       if (pending.size === 0) finishDrains();
     },
     tick(done) {
-      if (ticking.size > 0) return done(false);
-      ticking.add(done);
-      submit({ type: 'tick', tick: { epoch, count: ticks + 1 } }, (answer) => {
-        ticking.delete(done);
-        if (answer !== null) ticks += 1;
-        done(answer !== null);
-      });
+      if (ticking.push(done) === 1) sendTick();
     },
     status: () => ({
       epoch,
       writes,
       stalledMs: pending.size === 0 ? 0 : Math.floor(fabric.nowMs() - progressMs),
+      tickMs: ticking.length === 0 ? 0 : Math.floor(fabric.nowMs() - tickSentMs),
       failedNodes: [...failedNodes].sort(),
     }),
     kill() {
       isAlive = false;
       for (const { done } of drains) done(false);
-      for (const done of ticking) done(false);
+      for (const done of ticking.splice(0)) done(false);
       drains.clear();
-      ticking.clear();
     },
   };
 }
@@ -132,6 +135,8 @@ export interface Front {
   path: string | null;
   failure: string | null;
   submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
+  /** Identifies the request that has waited longest. */
+  oldestRequest(): object | undefined;
   /** Sends all unanswered requests to a new writer. */
   reconnect(): void;
   /** Every request fails from now on. */
@@ -143,8 +148,7 @@ export function startFront(attachment: string, writer: () => Writer | null): Fro
 
   function send(entry: { readonly request: DiskRequest; readonly done: (answer: DiskAnswer) => void }): void {
     writer()?.submit(entry.request, (answer) => {
-      if (answer === null) front.fail('the file system has seen an I/O error');
-      else if (held.delete(entry)) entry.done(answer);
+      if (held.delete(entry)) entry.done(answer);
     });
   }
 
@@ -158,6 +162,7 @@ export function startFront(attachment: string, writer: () => Writer | null): Fro
       held.add(entry);
       send(entry);
     },
+    oldestRequest: () => held.values().next().value,
     reconnect: () => held.forEach(send),
     fail(why) {
       front.failure ??= why;

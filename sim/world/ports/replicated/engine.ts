@@ -33,6 +33,10 @@ export interface SimEngine extends StorageHost {
   given(path: string, pod: string): void;
   /** Kills that process of one volume, or of all. */
   kill(part: 'store' | 'writer' | 'front', volume?: string): void;
+  /** Damages the file systems that are mounted here, which notice at once. */
+  damage(how: 'slightly' | 'badly'): void;
+  /** The request that has waited longest, if a pod runs on this attachment. */
+  oldestRequest(volume: string, attachment: string): object | undefined;
   /** The volumes that have a process here. */
   volumes(): readonly string[];
   powerOff(): void;
@@ -59,6 +63,7 @@ type Reply = (reply: StorageReply) => void;
 const ok: StorageReply = { ok: true };
 const failure = (message: string): StorageReply => ({ ok: false, message });
 const latencyMs = 2;
+const readOnly = 'its file system has become read-only after an error';
 
 export function createSimEngine(options: EngineOptions): SimEngine {
   const { name, fabric } = options;
@@ -77,7 +82,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     if (call.call === 'status') return reply({ ok: true, status: statusOf(call.volume) });
     if (call.call === 'list-copies') return reply({ ok: true, files: listCopies() });
     if (call.call === 'measure') return reply(measure(call.volume));
-    if (!engine.isInstalled) return reply(failure('qemu-storage-daemon is not installed'));
+    if (!engine.isInstalled && call.call !== 'greet') return reply(failure('qemu-storage-daemon is not installed'));
     switch (call.call) {
       case 'capacity':
         return reply({ ok: true, freeBytes: freeBytes() });
@@ -93,6 +98,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       case 'compare':
       case 'vote':
       case 'probe':
+      case 'greet':
         return transfer({ fabric, host: engine, volume: call.volume, reply }, call);
       case 'start-writer':
       case 'stop-writer':
@@ -134,7 +140,15 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               progress: [],
             },
       writer: writers.get(volume)?.status() ?? null,
-      front: front === undefined ? null : { attachment: front.attachment, path: front.path, failure: front.failure },
+      front:
+        front === undefined
+          ? null
+          : {
+              attachment: front.attachment,
+              path: front.path,
+              failure: front.failure,
+              isDamaged: front.failure === readOnly,
+            },
     };
   }
 
@@ -212,6 +226,11 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       return reply(call.call === 'detach' || call.call === 'sync' ? ok : failure('there is no front'));
     const { front, fileSystem } = device;
     if (call.call === 'format') return fileSystem.format(reply);
+    if (call.call === 'mount' && call.check !== undefined) {
+      if (fabric.damaged.get(volume) === 'badly' && call.check.repair === null)
+        return reply({ ok: false, reason: 'damaged', message: 'its file system has damage that needs a repair' });
+      fabric.damaged.delete(volume);
+    }
     if (call.call === 'mount') return fileSystem.mount(`/replicated/${volume}/${front.attachment}`, reply);
     if (call.call === 'sync') return fileSystem.sync(reply);
     const remove = (result: StorageReply): void => {
@@ -240,7 +259,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     files,
     stores,
     hostIP: options.hostIP,
-    faults: { 'bad-disk': 0, paused: 0, isolated: 0 },
+    faults: { 'bad-disk': 0, 'slow-disk': 0, paused: 0, isolated: 0 },
     isInstalled: true,
     use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },
     diskBytes: 2 ** 44,
@@ -267,6 +286,18 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         else devices.get(volume)?.front.fail('its front has died');
         fabric.later(latencyMs, () => changed(volume));
       }
+    },
+    damage(how) {
+      for (const [volume, { front }] of devices) {
+        if (front.path === null) continue;
+        fabric.damaged.set(volume, how);
+        front.fail(readOnly);
+      }
+    },
+    oldestRequest(volume, attachment) {
+      const device = devices.get(volume);
+      const isUsed = device?.front.attachment === attachment && [...device.pods].some(options.runs);
+      return isUsed ? device.front.oldestRequest() : undefined;
     },
     volumes: () => [...new Set([...stores.keys(), ...writers.keys(), ...devices.keys()])].sort(),
     powerOff() {

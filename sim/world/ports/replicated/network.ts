@@ -10,7 +10,7 @@ export interface StorageHost {
   readonly stores: Map<string, Store>;
   hostIP(): string;
   /** The faults in force, by how many there are of each. */
-  readonly faults: Record<'bad-disk' | 'paused' | 'isolated', number>;
+  readonly faults: Record<'bad-disk' | 'slow-disk' | 'paused' | 'isolated', number>;
 }
 
 export interface StorageFabric {
@@ -20,6 +20,8 @@ export interface StorageFabric {
   host(name: string): StorageHost | undefined;
   /** Whether packets pass both ways. */
   passes(from: string, to: string): boolean;
+  /** By volume: the damage to its file system, and whether `e2fsck -p` would mend it. */
+  readonly damaged: Map<string, 'slightly' | 'badly'>;
   /** Hears of each block that a resync or a vote is about to overwrite. */
   overwrites(volume: string, file: CopyFile, block: number, value: number): void;
 }
@@ -29,6 +31,8 @@ export interface StoreRequest<T> {
   readonly volume: string;
   readonly target: StoreTarget;
   readonly key: string;
+  /** It waits for the disk, where others are served from a cache. */
+  readonly isDurable?: boolean;
   /** False once the sender has died or given up. */
   isWanted(): boolean;
   /** Runs at the store. */
@@ -37,6 +41,7 @@ export interface StoreRequest<T> {
 }
 
 const retryMs = 200;
+const slowMs = 25_000;
 /** For how long the kernel still sends what a dead process has written to a socket. */
 const lingerMs = 20_000;
 
@@ -54,9 +59,11 @@ export function sendRequest<T>(fabric: StorageFabric, request: StoreRequest<T>):
     const isServed = isThere && store.export === target.export && store.key === key;
     if (host === undefined || !isServed || !isReachable(fabric, from, host)) return fabric.later(retryMs, arrive);
     const result = host.faults['bad-disk'] > 0 ? 'error' : request.perform(store);
+    const isSlow = (): boolean => request.isDurable === true && host.faults['slow-disk'] > 0;
+    const doneAtMs = isSlow() ? fabric.nowMs() + slowMs : 0;
     const answer = (): void => {
       if (!request.isWanted()) return;
-      if (isReachable(fabric, from, host)) request.done(result);
+      if (isReachable(fabric, from, host) && !(isSlow() && fabric.nowMs() < doneAtMs)) request.done(result);
       else fabric.later(retryMs, answer);
     };
     fabric.later(latencyMs(fabric), answer);
@@ -102,7 +109,7 @@ export function ask<T>(
   });
 }
 
-function isReachable(fabric: StorageFabric, from: StorageHost, to: StorageHost): boolean {
+export function isReachable(fabric: StorageFabric, from: StorageHost, to: StorageHost): boolean {
   if (to.faults.paused > 0) return false;
   return from === to || (from.faults.isolated + to.faults.isolated === 0 && fabric.passes(from.name, to.name));
 }

@@ -2,7 +2,7 @@
 
 import { differingBlocks } from '../../../../cluster/objects/volume-votes.ts';
 import type { ResyncCall, TransferCall } from '../../../../cluster/ports/replicated-storage.ts';
-import { ask } from './network.ts';
+import { ask, isReachable } from './network.ts';
 import type { TransferContext } from './network.ts';
 import { blockBytes, flushFile, hashesOf, writeBlock } from './store.ts';
 import type { Store } from './store.ts';
@@ -23,6 +23,12 @@ export function transfer(context: TransferContext, call: TransferCall): void {
       () => true,
       () => reply({ ok: true }),
     );
+  if (call.call === 'greet') {
+    const other = context.fabric.host(call.node);
+    const isThere = [other?.stores.get(volume)?.host, other?.hostIP()].every((ip) => ip === call.address.host);
+    if (other !== undefined && isThere && isReachable(context.fabric, host, other)) return reply({ ok: true });
+    return context.fabric.later(call.timeoutMs, () => reply({ ok: false, message: 'no answer' }));
+  }
   if (store === undefined) return reply({ ok: false, reason: 'source', message: 'the store does not run' });
   if (call.call === 'resync') return resync(context, store, call);
   const since = call.since === null ? [] : store.marks.get(call.since);

@@ -17,6 +17,15 @@ export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): Volu
   return { ...next, attachment: hasEnded(record, current, facts) ? null : current };
 }
 
+/** Damage outlasts the attachment that has found it, so that the next one checks the file system, on whichever node. */
+export function withDamage(record: VolumeRecord): VolumeRecord {
+  const report = record.attachment?.report;
+  if (report?.isDamaged === true) return { ...record, damage: report.message };
+  return report?.state === 'mounted' && (record.damage || record.repair)
+    ? { ...record, damage: null, repair: null }
+    : record;
+}
+
 /** The nodes that lack the space for the requested size. */
 export const nodesTooFull = (record: VolumeRecord, facts: VolumeFacts): readonly string[] =>
   inSyncSet(record)
@@ -29,7 +38,7 @@ const canGrow = (record: VolumeRecord, facts: VolumeFacts): boolean =>
 function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const users = facts.users.filter(({ isTerminating }) => !isTerminating),
     node = users[0]?.node;
-  if (node === undefined || facts.node(node).presence !== 'up' || facts.isDeleted) return record;
+  if (node === undefined || facts.node(node).presence !== 'up' || facts.isDeleted || record.unconfirmed) return record;
   const serial = record.serial + 1,
     pods = users.filter((user) => user.node === node).map(({ uid }) => uid);
   return {

@@ -3,11 +3,14 @@
 
 import { bytesToHex } from '@noble/hashes/utils.js';
 import { newSecret } from '../../../../../cluster/api/access/keys.ts';
-import { withoutFinalizer } from '../../../../../cluster/api/verbs/deletion.ts';
+import { deletion, withoutFinalizer } from '../../../../../cluster/api/verbs/deletion.ts';
 import { sameContent } from '../../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../../cluster/ids.ts';
-import type { Change } from '../../../../../cluster/objects/commands.ts';
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { epochOf } from '../../../../../cluster/log/recover.ts';
+import type { Change, Op } from '../../../../../cluster/objects/commands.ts';
+import { disrupted } from '../../../../../cluster/objects/conditions.ts';
 import { leasedVolumesOf } from '../../../../../cluster/objects/fencing.ts';
 import { deleteOp, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import {
@@ -34,6 +37,7 @@ import {
 } from '../../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
+import { silentPortsText } from '../../../../../cluster/objects/volume-reach.ts';
 import { featureLevels } from '../../../../../cluster/release.ts';
 import { isLeased } from '../../../../../cluster/state/fencing.ts';
 import { levelOf } from '../../../../../cluster/state/level.ts';
@@ -46,10 +50,22 @@ import { keysOfAll, writeOne } from '../../steps.ts';
 import { changeNotes, standingNotes } from './events.ts';
 import type { VolumeFacts } from './facts.ts';
 import { reviewVolume } from './machine.ts';
-import { candidatesFor, claimOf, isScrubbing, nodeFacts, rebuildsOn, usersOf } from './observe.ts';
+import {
+  candidatesFor,
+  canMovePodsTo,
+  claimOf,
+  isScrubbing,
+  membershipOf,
+  nodeFacts,
+  rebuildsOn,
+  scheduledPodsOf,
+  usersOf,
+} from './observe.ts';
 import { reviewRetention } from './retention.ts';
 
-export function createReplicatedVolumeController(services: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
+export function createReplicatedVolumeController(
+  services: Pick<PeerServices, 'nowMs' | 'liveness'>,
+): ControllerDefinition {
   /** By record, then by label: since when every review has asked for it. A new leader starts all waits again. */
   const waits = new Map<string, ReadonlyMap<string, number>>();
   /** By record: the standing warnings that were last given. */
@@ -73,6 +89,7 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
     };
     const facts = factsOf(state, record, context, {
       reviewAfter,
+      membership: (node) => membershipOf(state, node, services.liveness),
       hasWaited(label, ms) {
         const sinceMs = waits.get(name)?.get(label) ?? nowMs;
         asked.set(label, sinceMs);
@@ -87,7 +104,9 @@ export function createReplicatedVolumeController(services: Pick<PeerServices, 'n
       // The reclaim policy may change until the very write that deletes the copies.
       const guard = next.phase === 'deleted' && volume !== null ? [updateOp(storage.volumes, volume, volume)] : [];
       const notes = subject === null ? [] : changeNotes(subject, record, next);
-      return { steps: [{ ops: [updateOp(volumeRecords, record, next), ...guard], notes }] };
+      const isAbandoning = next.attachment?.isAbandoned === true && record.attachment?.isAbandoned !== true;
+      const evictions = isAbandoning ? evictionsOf(state, record, context) : [];
+      return { steps: [{ ops: [updateOp(volumeRecords, record, next), ...guard, ...evictions], notes }] };
     }
     if (record.phase === 'deleted') return finishDeletion(record, volume, facts);
     const notes = subject === null || volume === null ? [] : standingNotes(subject, volume, record, facts);
@@ -153,14 +172,16 @@ function factsOf(
   state: State,
   record: VolumeRecord,
   { newUid, suffix, nowWallMs }: ReconcileContext,
-  timing: Pick<VolumeFacts, 'hasWaited' | 'reviewAfter'>,
+  fromLeader: Pick<VolumeFacts, 'hasWaited' | 'reviewAfter' | 'membership'>,
 ): VolumeFacts {
   const { name } = record.metadata,
     volume = volumeOf(state, name),
     claim = claimOf(state, volume);
   const redundancy = volume === null ? '' : redundancyOf(volume);
   return {
-    ...timing,
+    ...fromLeader,
+    recoveries: epochOf(state.term),
+    canMovePodsTo: (node) => canMovePodsTo(state, scheduledPodsOf(state, claim), node),
     suffix,
     checksCopies: levelOf(state) >= featureLevels.checkedCopies,
     wallMs: nowWallMs,
@@ -177,6 +198,15 @@ function factsOf(
     isScrubbing: (node) => isScrubbing(state, node),
     newKey: () => bytesToHex(newSecret(newUid)),
   };
+}
+
+function evictionsOf(state: State, record: VolumeRecord, { nowWallMs }: ReconcileContext): readonly Op[] {
+  const node = record.attachment?.node ?? '';
+  const message = `Its replicated volume can't be written: ${silentPortsText(record, node) ?? 'too few copies answer'}`;
+  const how = { nowWallMs, graceSeconds: replicatedLimits.cutOffGraceSeconds };
+  return scheduledPodsOf(state, claimOf(state, volumeOf(state, record.metadata.name)))
+    .filter((pod) => pod.spec.nodeName === node)
+    .flatMap((pod) => deletion(resources.pods, disrupted(pod, 'VolumeUnreachable', message, nowWallMs), how) ?? []);
 }
 
 /** The PersistentVolume doesn't wait for absent nodes. The record does, and tells them what to delete. */

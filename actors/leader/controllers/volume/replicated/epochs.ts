@@ -7,6 +7,7 @@ import { replicatedLimits } from '../../../../../cluster/limits/replicated-volum
 import { hasMark, inSyncSet, isChecked, isOpen, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, Session, VolumeRecord, Vote } from '../../../../../cluster/objects/replicated-volume.ts';
 import { canRepair, hasBetterSource } from './comparison.ts';
+import { isCutFrom } from './cut-off.ts';
 import { hasSoundLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { isUnverified } from './votes.ts';
@@ -74,13 +75,18 @@ export const hasLateVoter = (record: VolumeRecord, plan: EpochPlan): boolean =>
 export function planEpoch(before: VolumeRecord, record: VolumeRecord, facts: VolumeFacts): EpochPlan {
   const usable = withoutSurplus(
     record,
-    record.copies.filter((copy) => isUsable(copy, facts)),
+    record.copies.filter((copy) => isUsable(copy, facts) && !isCutFrom(record, record.attachment?.node, copy, facts)),
     facts,
   );
+  const reachedBy = (primary: Copy): readonly Copy[] =>
+    usable.filter((copy) => copy === primary || !isCutFrom(record, primary.node, copy, facts));
   const isClean = isOpen(before) && before.attachment?.report?.cleanEpoch === before.epoch;
   const plans = usable
     .filter(({ inSync }) => inSync)
-    .map((primary) => ({ ...planWith(record, primary, usable, { isClean, mayVote: facts.checksCopies }), primary }));
+    .map((primary) => ({
+      ...planWith(record, primary, reachedBy(primary), { isClean, mayVote: facts.checksCopies }),
+      primary,
+    }));
   // If the others keep failing, the primary may be the one that is cut off, so each gets its turn.
   const isStuck =
     !isOpen(record) && !hasSoundLearner(record) && inSyncSet(record).some(({ fault }) => (fault?.count ?? 0) >= 2);

@@ -5,7 +5,8 @@ import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/replic
 import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { PersistentVolume } from '../../../../../cluster/objects/storage.ts';
 import type { KubeObject } from '../../../../../cluster/objects/types.ts';
-import { suspicions } from '../../../../../cluster/state/replicated-volumes.ts';
+import { silentPortsText } from '../../../../../cluster/objects/volume-reach.ts';
+import { suspicions, unconfirmedText } from '../../../../../cluster/state/replicated-volumes.ts';
 import type { Note } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';
 import { warningOf } from '../../steps.ts';
@@ -16,12 +17,28 @@ import { outcomeOfVote } from './votes.ts';
 
 export function changeNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
   if (before.checkpoint === 0 || before.phase === 'deleted') return [];
+  if (after.unconfirmed)
+    return before.unconfirmed
+      ? []
+      : [warningOf(subject, 'VolumeUnconfirmed', `The volume ${unconfirmedText(after.unconfirmed)}`)];
   const { overruled } = after;
   return [
+    ...mountNotes(subject, before, after),
     ...copyNotes(subject, before, after),
     ...suspicionNotes(subject, before, after),
     ...(overruled && overruled !== before.overruled ? [warningOf(subject, 'CopyOverruled', overruled)] : []),
   ];
+}
+
+function mountNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
+  const { damage, attachment } = after;
+  if (damage && damage !== before.damage)
+    return [warningOf(subject, 'FileSystemDamaged', `The volume can't be used: ${damage}`)];
+  if (before.damage && !damage)
+    return [noteOf(subject, 'FileSystemRepaired', 'The file system was checked and repaired')];
+  if (attachment?.isAbandoned !== true || before.attachment?.isAbandoned === true) return [];
+  const cause = silentPortsText(after, attachment.node) ?? 'too few copies answer';
+  return [warningOf(subject, 'MovingPods', `Moving the pods to a node that reaches the copies: ${cause}`)];
 }
 
 function suspicionNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
@@ -69,7 +86,7 @@ export function standingNotes(
   if (tooFull.length > 0)
     notes.push(warningOf(subject, 'VolumeResizeFailed', `There is not enough free space on ${tooFull.join(', ')}`));
   const usable = record.copies.filter((copy) => isUsable(copy, facts));
-  if (record.phase !== 'blocked' || record.checkpoint === 0) return notes;
+  if (record.phase !== 'blocked' || record.checkpoint === 0 || record.unconfirmed) return notes;
   if (!usable.some(({ inSync }) => inSync)) {
     const nodes = inSyncSet(record)
       .map(({ node }) => node)

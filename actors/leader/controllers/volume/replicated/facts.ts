@@ -16,6 +16,11 @@ export interface VolumeFacts {
   /** The node for which the volume was provisioned. */
   readonly selectedNode: string | null;
   node(name: string): NodeFacts;
+  /** How often the cluster has been recovered. */
+  readonly recoveries: number;
+  membership(node: string): 'member' | 'worker' | 'none';
+  /** Whether its pods would be replaced after an eviction, and may run on that node. */
+  canMovePodsTo(node: string): boolean;
   /** The nodes that the volume's topology allows, sorted by name. */
   candidates(): readonly NodeFacts[];
   /** Whether a pod on the node may still run under a lease, even though its object is gone. */

@@ -9,8 +9,9 @@ import { and, assign, not, setup, transition } from 'xstate';
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import { copyOn, hasMark, isServing, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, EpochPhase, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
-import { reviewAttachment } from './attachment.ts';
+import { reviewAttachment, withDamage } from './attachment.ts';
 import { finishComparison, releaseWitnesses, requestComparison, startComparison } from './comparison.ts';
+import { reviewReach } from './cut-off.ts';
 import {
   allowsWrites,
   hasLateVoter,
@@ -27,6 +28,7 @@ import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
+import { withRecoveries } from './recovery.ts';
 import { absorbReports, transferTo, withFault } from './reports.ts';
 import { absenceOf, closeVote, isDeadlocked, isVoteOver, withFinalVote } from './votes.ts';
 import type { Absence } from './votes.ts';
@@ -35,10 +37,13 @@ import type { Absence } from './votes.ts';
 export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   if (before.phase === 'deleted') return withoutDeparted(before, facts);
   const steps = [
+    withRecoveries,
     absorbReports,
     withTimeouts,
     finishComparison,
     advanceLearners,
+    withDamage,
+    reviewReach,
     reviewAttachment,
     reviewPlacement,
     withoutDeparted,

@@ -1,10 +1,11 @@
 // Reads the facts about replicated volumes and their nodes from the state.
 
 import { objectKey } from '../../../../../cluster/ids.ts';
-import { conditionOf } from '../../../../../cluster/objects/conditions.ts';
-import { matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
+import type { PeerId } from '../../../../../cluster/ids.ts';
+import { conditionOf, isReadyNode } from '../../../../../cluster/objects/conditions.ts';
+import { matchesNodeAffinity, matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
 import { owningPeer, zoneLabel } from '../../../../../cluster/objects/node-network.ts';
-import { resources } from '../../../../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../../../../cluster/objects/objects.ts';
 import { restartAnnotation } from '../../../../../cluster/objects/outages.ts';
 import { reportOf } from '../../../../../cluster/objects/path-report.ts';
 import type { NodeSelector } from '../../../../../cluster/objects/placement-types.ts';
@@ -23,6 +24,8 @@ import type { Node, Pod } from '../../../../../cluster/objects/types.ts';
 import { predecessorsOf } from '../../../../../cluster/state/exclusive-claims.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
+import { workerNamed } from '../../../../../cluster/state/workers.ts';
+import type { PeerServices } from '../../../../core/services.ts';
 import { rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
 
@@ -66,17 +69,40 @@ export function claimOf(state: State, volume: PersistentVolume | null): Persiste
   return claim !== null && claim.metadata.uid === uid && claim.spec.volumeName === volume?.metadata.name ? claim : null;
 }
 
-export function usersOf(state: State, claim: PersistentVolumeClaim | null): VolumeFacts['users'] {
+export function scheduledPodsOf(state: State, claim: PersistentVolumeClaim | null): readonly Pod[] {
   if (claim === null) return [];
-  const pods = list<Pod>(state, resources.pods, claim.metadata.namespace).filter(
+  return list<Pod>(state, resources.pods, claim.metadata.namespace).filter(
     (pod) => pod.spec.nodeName && !isEnded(pod) && claimNamesOf(pod).includes(claim.metadata.name),
   );
+}
+
+export function usersOf(state: State, claim: PersistentVolumeClaim | null): VolumeFacts['users'] {
+  if (claim === null) return [];
+  const pods = scheduledPodsOf(state, claim);
   return rankedBy(pods, ({ metadata }) => [Date.parse(metadata.creationTimestamp)]).map((pod) => ({
     uid: pod.metadata.uid,
     node: pod.spec.nodeName ?? '',
     isTerminating: isTerminating(pod),
     waitsFor: predecessorsOf(state, pod, claim, pods).map(({ metadata }) => metadata.uid),
   }));
+}
+
+export function canMovePodsTo(state: State, pods: readonly Pod[], name: string): boolean {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  if (node === null || !isReadyNode(node) || isHandingOver(node)) return false;
+  const isReplaced = (pod: Pod): boolean => ![undefined, 'DaemonSet'].includes(controllerOf(pod)?.kind);
+  return pods.every((pod) => isReplaced(pod) && matchesNodeAffinity(pod.spec, node));
+}
+
+export function membershipOf(
+  state: State,
+  name: string,
+  liveness: PeerServices['liveness'],
+): ReturnType<VolumeFacts['membership']> {
+  if (workerNamed(state, name) !== null) return 'worker';
+  const node = get<Node>(state, objectKey(resources.nodes, '', name)),
+    peer = node === null ? null : owningPeer(node);
+  return peer === null || liveness(peer as PeerId).stranger === true ? 'none' : 'member';
 }
 
 export const rebuildsOn = (state: State, node: string, except: string): number =>

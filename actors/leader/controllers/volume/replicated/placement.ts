@@ -10,7 +10,7 @@ import type { NodeFacts, VolumeFacts } from './facts.ts';
 export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   let record = withRedundancy(given, facts);
   const lost = record.copies.filter((copy) => isLost(copy, facts));
-  const isBlank = record.checkpoint === 0;
+  const isBlank = record.checkpoint === 0 && !record.unconfirmed;
   if (!isBlank && !inSyncSet(record).some((copy) => isUsable(copy, facts))) return record;
   record = retire(
     record,

@@ -76,7 +76,7 @@ function withNewerData(record: VolumeRecord): VolumeRecord {
   const [newest] = record.copies
     .filter((copy) => markOf(copy) > Math.max(copy.lastMark, record.checkpoint))
     .sort((a, b) => markOf(b) - markOf(a));
-  if (newest === undefined) return record;
+  if (newest === undefined || record.unconfirmed) return record;
   const mark = markOf(newest);
   return {
     ...withCopies(record, (copy) => ({

@@ -1,0 +1,68 @@
+// Checks and repairs a volume's file system before it is mounted.
+
+import { join } from 'node:path';
+import { mebibytes } from '../../../cluster/objects/volume-files.ts';
+import type { FileSystemCheck } from '../../../cluster/ports/replicated-storage.ts';
+import { launchNow } from '../../host/launcher.ts';
+import { createCopy, freeBytes, sizeOf } from './copy-file.ts';
+import { copyFile, safeName } from './paths.ts';
+import type { AttachmentPaths, VolumePaths } from './paths.ts';
+import { patientTool, timerMsMax } from './tools.ts';
+
+/** Bits of e2fsck's exit code. */
+const exit = { uncorrected: 4, couldNotRun: 8 };
+
+/** Resolves to what is still wrong with the file system, or null if it may be mounted. */
+export async function checkFilesystem(
+  paths: VolumePaths,
+  device: string,
+  { isForced, repair }: FileSystemCheck,
+): Promise<string | null> {
+  if (repair !== null)
+    return repairFilesystem(paths, device, repair).then(
+      () => null,
+      ({ message }: Error) => `the repair ${repair} failed: ${message}`,
+    );
+  const { code, stdout } = await launchNow(['dumpe2fs', '-h', device], [], timerMsMax);
+  const hasRecordedError = /^(Filesystem state:.*error|FS Error count:|Journal errno:)/m.test(stdout);
+  if (code === 0 && !hasRecordedError && !isForced) return null;
+  const found = await e2fsck(device, '-p');
+  if (found === null) return null;
+  // Only a device that can be read says anything about its file system.
+  await patientTool('qemu-io', '-r', '-U', '-f', 'raw', '--nocache', '-c', 'read 0 1M', device);
+  return `its file system has damage that is not safe to repair automatically: ${found}`;
+}
+
+/** First keeps the device's contents as a leftover copy, from which a salvage can go back. */
+async function repairFilesystem(paths: VolumePaths, device: string, id: string): Promise<void> {
+  const file = copyFile(paths, id);
+  if ((await sizeOf(file)) === null) {
+    const sizeBytes = Number(await patientTool('blockdev', '--getsize64', device));
+    if ((await freeBytes(paths.home)) < sizeBytes)
+      throw new Error(`this node needs ${mebibytes(sizeBytes)} of free space to keep the volume as it is now`);
+    await createCopy(file, sizeBytes, (draft) =>
+      patientTool('qemu-img', 'convert', '-n', '--target-is-zero', '-U', '-f', 'raw', '-O', 'raw', device, draft),
+    );
+  }
+  const found = await e2fsck(device, '-y');
+  if (found !== null) throw new Error(found);
+}
+
+/** Pods see only `data`, so the files that a repair has found without a name are moved there. */
+export async function showLostFiles({ mount, data }: AttachmentPaths, id: string): Promise<void> {
+  const script = '[ -z "$(ls -A "$0")" ] || { chmod 755 "$0" && mv "$0" "$1"; }';
+  await patientTool('sh', '-c', script, join(mount, 'lost+found'), join(data, `lost+found-${safeName(id)}`));
+}
+
+/** Resolves to e2fsck's complaint, or null if it has left the file system sound. Its output can be of any length. */
+async function e2fsck(device: string, mode: '-p' | '-y'): Promise<string | null> {
+  const script = '{ e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 12';
+  const lines = (await patientTool('sh', '-c', script, mode, device)).split('\n');
+  const code = Number(lines.pop()?.replace('exit ', ''));
+  if (code < exit.uncorrected) return null;
+  const said = lines.join(' ').replaceAll(`${device}: `, '');
+  const complaint = said.replace(/UNEXPECTED INCONSISTENCY.*|The superblock could not be read.*/, '');
+  const text = complaint.replace(/\s+/g, ' ').trim().slice(0, 300) || `e2fsck exited with code ${code}`;
+  if (code > exit.couldNotRun + exit.uncorrected || said.includes('is in use')) throw new Error(`e2fsck: ${text}`);
+  return text;
+}
