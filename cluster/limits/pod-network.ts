@@ -21,7 +21,7 @@ export const podNetworkLimits = {
   healthCheckConnectionsMax: 256,
   /** A health check connection that is silent for this long is closed. */
   healthCheckIdleMs: 10_000,
-  /** Clients remembered for session affinity, per endpoint in the kernel and per port in the relay. */
+  /** Clients that the relay remembers for session affinity, per port. The kernel keeps as many per endpoint. */
   affinityClientsMax: 65_535,
   /**
    * A Service port with up to this many endpoints gets a rule for each; with more it gets a map. Every map makes all

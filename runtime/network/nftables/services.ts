@@ -141,8 +141,8 @@ function pick(id: string, route: Route, backends: readonly Backend[], add: Add):
   const seconds = route.affinitySeconds;
   if (seconds === undefined) return random;
 
-  const { affinityClientsMax } = podNetworkLimits;
-  const declaration = `type ipv4_addr; flags dynamic,timeout; timeout ${seconds}s; size ${affinityClientsMax};`;
+  // With a `size`, the kernel would allocate the whole table at once. Without, it grows the table up to 65,535 clients.
+  const declaration = `type ipv4_addr; flags dynamic,timeout; timeout ${seconds}s;`;
   const sticky = backends.map(({ ip, port }) => {
     const name = `clients-${shortHash(`${id} ${ip}:${port} ${seconds}`)}`;
     add({ kind: 'set', name, declaration, content: null });
