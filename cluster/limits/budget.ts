@@ -21,6 +21,8 @@ const shares = {
   unreadEvents: [1 / 8, 512 * mebibyte],
   /** What may be replaced while a list is being sent, which keeps it in memory. */
   answers: [1 / 8, Infinity],
+  /** Each of three caches: packed parts that are parsed, views of objects in other versions, and OpenAPI's texts. */
+  derived: [1 / 32, 128 * mebibyte],
   /** Cached JSON of objects. */
   texts: [1 / 32, apiLimits.encodedBytesKept],
 } as const;
@@ -36,6 +38,12 @@ export const budgetLimits = {
   unitBytes: 16 * mebibyte,
   /** The state's share. It gives Node's largest default heap, of 4 GiB, the 896 MiB of earlier releases. */
   stateShare: 0.22,
+  /** The heap that the budget allows for each byte that an object is charged. Ordinary objects need less. */
+  heapPerByteMax: 2.5,
+  /** An object is packed whatever its ratio if that saves this much. Smaller ones gain more by sharing their parts. */
+  packedSavingBytesMin: 16 * 1024,
+  /** A shorter write that waits for the log counts by its length, which spares a look at most of them. */
+  weighedWriteBytesMin: 8 * 1024,
   /** A limit that falls stops at this multiple of the state's size. */
   headroom: 1.1,
   /** `shoal status` warns from this share of the limit on, and names this many kinds and namespaces. */

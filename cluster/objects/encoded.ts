@@ -11,6 +11,7 @@
 // which may still be asked for being used again first.
 
 import { limits } from '../limits.ts';
+import { stringify } from './packed.ts';
 
 interface Block {
   bytes: Uint8Array;
@@ -29,7 +30,7 @@ interface Place {
 }
 
 /** A constructor that gives back what it got lets a class put a private field on any object. */
-class Itself {
+export class Itself {
   constructor(object: object) { return object; }
 }
 
@@ -64,7 +65,7 @@ let current: Block | null = null;
 export function jsonOf(object: object, inList = false): string {
   const known = Beside.of(object);
   if (known !== null) return textAt(known);
-  const text = JSON.stringify(object);
+  const text = stringify(object);
   Beside.put(object, keep(text, inList));
   return text;
 }
@@ -72,7 +73,7 @@ export function jsonOf(object: object, inList = false): string {
 /** The object's JSON, not kept: for what one client asks for. */
 export function jsonOnce(object: object): string {
   const known = Beside.of(object);
-  return known === null ? JSON.stringify(object) : textAt(known);
+  return known === null ? stringify(object) : textAt(known);
 }
 
 /** Nobody will ask for it any more. */

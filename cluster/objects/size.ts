@@ -29,8 +29,8 @@ export function unsharedBytes(value: unknown, other: unknown): number {
   return objectBytes(value as Parts, isObject ? (other as Parts) : undefined);
 }
 
-const numberBytes = 8;
-const containerBytes = 8;
+export const numberBytes = 8;
+export const containerBytes = 8;
 
 function listBytes(list: readonly unknown[], other: readonly unknown[]): number {
   let bytes = containerBytes + list.length;
@@ -54,6 +54,6 @@ function objectBytes(object: Parts, other: Parts | undefined): number {
 const shortTextMax = 40;
 const escapedOrWide = /[^ !#-[\]-~]/;
 
-function textBytes(text: string): number {
+export function textBytes(text: string): number {
   return text.length > shortTextMax && escapedOrWide.test(text) ? utf8Length(JSON.stringify(text)) : text.length + 2;
 }

@@ -7,9 +7,10 @@ import { budgetLimits } from '../limits/budget.ts';
 import type { Command, Op } from '../objects/commands.ts';
 import { csiResources } from '../objects/csi.ts';
 import { controllerOf, resources } from '../objects/objects.ts';
-import { growthOf, sizeOf } from '../objects/size.ts';
+import { growthOf } from '../objects/size.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { workloads } from '../objects/workloads.ts';
+import { chargeOf } from './charge.ts';
 import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
 
@@ -27,7 +28,10 @@ export function growthBy(state: State, { ops, fence }: Command): Growth {
     const current = state.objects.get(op.key) ?? null;
     // These fail whatever the limit, and their own errors say more.
     if (ops.length === 1 && (op.op === 'create') === (current !== null)) break;
-    const added = op.op === 'create' ? sizeOf(op.object) : growthOf(current, op.op === 'delete' ? null : op.object);
+    const { resource } = splitKey(op.key);
+    const added =
+      chargeOf(resource, op.op === 'delete' ? null : op.object, current) -
+      chargeOf(resource, op.op === 'create' ? null : current);
     bytes += added;
     if (added > 0) ceiling = Math.min(ceiling, ceilingOf(state, op, added, fence !== undefined));
   }

@@ -4,10 +4,12 @@
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { forget } from '../objects/encoded.ts';
+import { keysOf } from '../objects/key-origins.ts';
 import { controllerOf, resources, serviceNameLabel } from '../objects/objects.ts';
-import { unsharedBytes } from '../objects/size.ts';
 import type { EndpointSlice, KubeObject, Pod, Service } from '../objects/types.ts';
+import { heldBytes } from '../objects/weight.ts';
 import { claimed, released } from './allocate.ts';
+import { chargeOf, packParts } from './charge.ts';
 import { shareParts } from './sharing.ts';
 import type { Contents } from './state.ts';
 import { Tree } from './tree.ts';
@@ -20,11 +22,12 @@ export type Making = { -readonly [Name in keyof Contents]: Contents[Name] };
 export function place(made: Making, key: ObjectKey, object: KubeObject | null): void {
   const before = made.objects.get(key) ?? null;
   if (before !== null && before !== object) forget(before);
+  const { resource, namespace } = splitKey(key);
+  const charge = object === null ? 0 : packParts(resource, object, before);
   if (object !== null) shareParts(object, before, made.objects.beside(key));
   made.objects = made.objects.with(key, object);
-  const { resource, namespace } = splitKey(key);
-  const old = before ?? undefined, now = object ?? undefined;
-  made.usage = usageAfter(made.usage, resource, namespace, unsharedBytes(now, old), unsharedBytes(old, now));
+  const retired = before === null ? 0 : heldBytes(before, keysOf(resource), object);
+  made.usage = usageAfter(made.usage, resource, namespace, charge - chargeOf(resource, before), retired);
   if (resource === resources.pods) rebind(made, key, before as Pod | null, object as Pod | null);
   if (resource === resources.services) {
     if (before !== null) made.allocations = released(made.allocations, key, before as Service);

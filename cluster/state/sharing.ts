@@ -3,6 +3,7 @@
 //
 // Parts are swapped in place, and only for parts with the same JSON text, so nobody can tell but by identity.
 
+import { hasPacked, packedOf } from '../objects/packed.ts';
 import type { KubeObject } from '../objects/types.ts';
 
 type Parts = Record<string, unknown>;
@@ -12,7 +13,31 @@ const emptyObject: Parts = Object.freeze({});
 
 /** What `object` has taken over from `previous`, its last revision, is shared already and not looked into. */
 export function shareParts(object: KubeObject, previous: KubeObject | null, neighbour: KubeObject | undefined): void {
-  shared(object, previous, neighbour);
+  const parts = object as unknown as Parts;
+  if (
+    hasPacked(object) ||
+    (previous !== null && hasPacked(previous)) ||
+    (neighbour !== undefined && hasPacked(neighbour))
+  ) {
+    shareBesidePacked(parts, objectIn(previous), objectIn(neighbour));
+  } else shared(object, previous, neighbour);
+}
+
+/** Looking into a packed part would parse it, so it is compared by its bytes. */
+function shareBesidePacked(object: Parts, previous: Parts, similar: Parts): void {
+  const plain = (value: unknown): unknown => (packedOf(value) === undefined ? value : undefined);
+  for (const name in object) {
+    if (name === '__proto__') continue;
+    const field = object[name];
+    const bytes = packedOf(field)?.bytes;
+    if (bytes !== undefined) {
+      const before = field === previous[name] ? undefined : packedOf(previous[name])?.bytes;
+      if (before?.length === bytes.length && before.every((byte, at) => byte === bytes[at]))
+        object[name] = previous[name];
+    } else if (name === 'metadata')
+      shareBesidePacked(field as Parts, objectIn(previous[name]), objectIn(similar[name]));
+    else object[name] = shared(field, plain(previous[name]), plain(similar[name]));
+  }
 }
 
 /** Returns `previous` or `similar` if the value equals that, and else the value with its parts shared. */

@@ -106,25 +106,30 @@ export function decodeState(bytes: Uint8Array, once: OncePort = eachTime): State
   return 'refusal' in read ? read : stateOf(read);
 }
 
-/** Like `decodeState`, with a pause after about `decodeSliceBytes`. */
-export function* decodeInSteps(bytes: Uint8Array, once: OncePort = eachTime): Generator<void, State | Refused, void> {
+/**
+ * Like `decodeState`, with a pause after about `decodeSliceBytes`. Objects that `present` has too are taken from it,
+ * so that a member doesn't hold them twice while it installs a snapshot.
+ */
+export function* decodeInSteps(
+  bytes: Uint8Array, once: OncePort = eachTime, present?: State,
+): Generator<void, State | Refused, void> {
   if (bytes.length <= limits.decodeSliceBytes) return decodeState(bytes, once);
-  const own = yield* readInSteps(bytes), read = once.snapshot(bytes, () => own);
+  const own = yield* readInSteps(bytes, present), read = once.snapshot(bytes, () => own);
   return 'refusal' in read ? read : stateOf(read);
 }
 
 interface Refused { readonly refusal: string }
 
-function* readInSteps(bytes: Uint8Array): Generator<void, Contents | Refused, void> {
+function* readInSteps(bytes: Uint8Array, present?: State): Generator<void, Contents | Refused, void> {
   try {
-    return yield* readContents(bytes);
+    return yield* readContents(bytes, present);
   } catch (error) {
     // JSON and UTF-8 that are none, and objects whose shape is not that of their kind.
     return { refusal: `not a snapshot: ${error instanceof Error ? error.message : 'unreadable'}` };
   }
 }
 
-function* readContents(bytes: Uint8Array): Generator<void, Contents | Refused, void> {
+function* readContents(bytes: Uint8Array, present?: State): Generator<void, Contents | Refused, void> {
   const lines = linesOf(bytes), first = lines.next();
   const head = first.done === true ? null : JSON.parse(first.value) as Head | null;
   if (!Array.isArray(head?.windows) || !Array.isArray(head?.digest)) {
@@ -162,7 +167,11 @@ function* readContents(bytes: Uint8Array): Generator<void, Contents | Refused, v
       return { refusal: `not a snapshot: no object after ${made.objects.size} of them` };
     }
     if (made.objects.get(key) !== undefined) return { refusal: `not a snapshot: ${key} is in it twice` };
-    place(made, key, object);
+    const held = present?.objects.get(key);
+    // After a recovery, one revision may stand for other content.
+    const isHeld = held !== undefined && held.metadata.resourceVersion === object.metadata.resourceVersion
+      && line === `[${JSON.stringify(key)},${jsonOnce(held)}]`;
+    place(made, key, isHeld ? held : object);
   }
   if (made.objects.size === head.objects) return made;
   return { refusal: `not a whole snapshot: it holds ${made.objects.size} of ${head.objects} objects` };

@@ -1,4 +1,4 @@
-// How large the state is, and what takes the room. Sizes are those of `objects/size.ts`.
+// How large the state is, and what takes the room. Sizes are the charges of `charge.ts`.
 
 import type { ResourceName } from '../ids.ts';
 import { Tree } from './tree.ts';
@@ -7,7 +7,7 @@ export interface Usage {
   readonly bytes: number;
   /** By resource and namespace. */
   readonly parts: Tree<UsagePart>;
-  /** The sum of everything that was replaced or deleted since this peer loaded the state. It differs between peers. */
+  /** The memory of everything that was replaced or deleted since this peer loaded the state. It differs between peers. */
   readonly retiredBytes: number;
 }
 
@@ -19,18 +19,18 @@ export interface UsagePart {
 
 export const noUsage: Usage = { bytes: 0, parts: Tree.empty, retiredBytes: 0 };
 
-/** The usage after a write that added and retired these numbers of bytes. */
+/** The usage after a write that changed the charge by `growth`, and left `retired` bytes of memory to the history. */
 export function usageAfter(
   usage: Usage,
   resource: ResourceName,
   namespace: string,
-  added: number,
+  growth: number,
   retired: number,
 ): Usage {
   const retiredBytes = usage.retiredBytes + retired;
-  if (added === retired) return { bytes: usage.bytes, parts: usage.parts, retiredBytes };
+  if (growth === 0) return { bytes: usage.bytes, parts: usage.parts, retiredBytes };
   const key = `${resource}/${namespace}`;
-  const bytes = (usage.parts.get(key)?.bytes ?? 0) + added - retired;
+  const bytes = (usage.parts.get(key)?.bytes ?? 0) + growth;
   const parts = bytes === 0 ? usage.parts.without(key) : usage.parts.with(key, { resource, namespace, bytes });
-  return { bytes: usage.bytes + added - retired, parts, retiredBytes };
+  return { bytes: usage.bytes + growth, parts, retiredBytes };
 }

@@ -6,6 +6,8 @@ import { createPeer } from '../../actors/member/member.ts';
 import type { Peer } from '../../actors/member/member.ts';
 import { shareOf } from '../../cluster/limits/budget.ts';
 import { limitTexts } from '../../cluster/objects/encoded.ts';
+import { limitParsed } from '../../cluster/objects/packed.ts';
+import { limitWeakCaches } from '../../cluster/weak-cache.ts';
 import { bootstrapRecovery } from '../../cluster/log/log.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
@@ -80,6 +82,8 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
     // The state has been read from it, and it is as large.
     Object.assign(host.recovery, { snapshot: null });
     limitTexts(shareOf('texts', config.heapBytesMax));
+    limitParsed(shareOf('derived', config.heapBytesMax));
+    limitWeakCaches(shareOf('derived', config.heapBytesMax));
     if (authority === null && settings.join === null) {
       warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
     }

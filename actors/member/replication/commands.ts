@@ -4,9 +4,12 @@
 // What always holds: a command is answered exactly once; the state recognises repeats by their id, so sending
 // one again is always safe; what is under way is bounded in number and in bytes.
 
+import { splitKey } from '../../../cluster/ids.ts';
 import type { PeerId, Term } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { shareOf } from '../../../cluster/limits/budget.ts';
+import { budgetLimits, shareOf } from '../../../cluster/limits/budget.ts';
+import { keysOf } from '../../../cluster/objects/key-origins.ts';
+import { heldBytes } from '../../../cluster/objects/weight.ts';
 import type { Applied, Command, CommandId, Op } from '../../../cluster/state/types.ts';
 import { withDeltas } from '../../../cluster/state/deltas.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
@@ -19,6 +22,8 @@ import { contain } from '../../core/supervisor.ts';
 interface Pending {
   readonly id: CommandId;
   readonly data: Uint8Array;
+  /** What it counts for among the writes under way. */
+  readonly bytes: number;
   readonly done: (outcome: SubmitOutcome) => void;
   readonly deadlineMs: number;
   /** Of the leader's own actors, which stop when it leads no more. */
@@ -103,13 +108,14 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       return;
     }
     // Large writes leave the last quarter to small ones, such as statuses and Leases.
-    if (pendingBytes + data.length > pendingBytesMax * (data.length < limits.largeBodyBytesMin ? 1 : 0.75)) {
+    const bytes = Math.max(data.length, data.length < budgetLimits.weighedWriteBytesMin ? 0 : parsedBytesOf(ops));
+    if (pending.size > 0 && pendingBytes + bytes > pendingBytesMax * (bytes < limits.largeBodyBytesMin ? 1 : 0.75)) {
       core.defer(() => done(overloaded));
       return;
     }
     sequence += 1;
-    pendingBytes += data.length;
-    const entry: Pending = { id, data, done, deadlineMs: core.now() + limits.commandTimeoutMs,
+    pendingBytes += bytes;
+    const entry: Pending = { id, data, bytes, done, deadlineMs: core.now() + limits.commandTimeoutMs,
       fenced: fence !== null, sentMs: null, appended: false, uncertain: 0 };
     if (pending.size === 0) core.arm('commands/retry', limits.commandRetryMs, retry);
     pending.set(sequence, entry);
@@ -180,7 +186,7 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
   }
 
   function finish(entry: Pending, outcome: SubmitOutcome): void {
-    if (pending.delete(entry.id.sequence)) pendingBytes -= entry.data.length;
+    if (pending.delete(entry.id.sequence)) pendingBytes -= entry.bytes;
     core.defer(() => entry.done(outcome));
   }
 
@@ -230,6 +236,12 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
     },
     inFlight: () => pending.size,
   };
+}
+
+/** A write's objects stay parsed until it is answered. They count like stored objects that can't be packed. */
+function parsedBytesOf(ops: readonly Op[]): number {
+  const heldBy = (op: Op): number => (op.op === 'delete' ? 0 : heldBytes(op.object, keysOf(splitKey(op.key).resource)));
+  return Math.ceil(ops.reduce((sum, op) => sum + heldBy(op), 0) / budgetLimits.heapPerByteMax);
 }
 
 function expired(entry: Pending): SubmitOutcome {

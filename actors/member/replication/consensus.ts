@@ -165,7 +165,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
 
   /** Returns true if the snapshot is installed at once. Otherwise `resume` is called once it is. */
   function decode({ meta, data }: Snapshot, resume: () => void): boolean {
-    const steps = decodeInSteps(data, core.once);
+    const steps = decodeInSteps(data, core.once, core.state);
     backlog.clear();
     function advance(): boolean {
       const result = steps.next();

@@ -27,13 +27,23 @@ export interface GateHooks {
 /** Begins the reason of every refusal. Peers tell a final refusal by it. */
 export const stateIsFull = "the cluster's state is full";
 
-/** An object's size is rarely more than this multiple of its length in the log. */
-const expansionMax = 4;
+/** About the most that a command is charged for each byte of its length, which it takes short numbered keys to reach. */
+const expansionMax = 24;
+
+/** A batch that is in the log but not applied yet. */
+interface Unapplied {
+  readonly lastIndex: number;
+  readonly batch: Batch;
+  /** What it may add. */
+  bytes: number;
+  /** False while `bytes` is only a bound. */
+  isWeighed: boolean;
+}
 
 /** Returns the function that proposes a batch. */
 export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch: Batch) => void {
-  /** Batches that are in the log but not applied yet, oldest first, with what they may add. */
-  const unapplied: { readonly lastIndex: number; readonly ids: readonly CommandId[]; readonly bytes: number }[] = [];
+  /** Oldest first. */
+  const unapplied: Unapplied[] = [];
   let unappliedBytes = 0;
   const refused = new Set<string>();
 
@@ -42,14 +52,15 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
       unappliedBytes -= unapplied.shift()?.bytes ?? 0;
     }
     const limit = stateLimit(core.state) ?? Infinity;
-    const bytes = batch.data.reduce((sum, { length }) => sum + length, 0);
+    const bytes = expansionMax * batch.data.reduce((sum, { length }) => sum + length, 0);
     // Far from the limit, nothing needs to be decoded.
-    const fits = stateBytes(core.state) + expansionMax * (unappliedBytes + bytes) <= limit;
-    if (fits && !(refused.size > 0 && batch.ids.some((id) => refused.has(textOf(id))))) append(batch, bytes);
+    const fits = stateBytes(core.state) + unappliedBytes + bytes <= limit;
+    if (fits && !(refused.size > 0 && batch.ids.some((id) => refused.has(textOf(id))))) append(batch, bytes, false);
     else sift(batch, limit);
   }
 
   function sift({ from, ids, data }: Batch, limit: number): void {
+    weighUnapplied();
     const passed = { from, ids: [] as CommandId[], data: [] as Uint8Array[] };
     const held: CommandId[] = [];
     let bytes = 0;
@@ -64,11 +75,20 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
       passed.ids.push(id);
       passed.data.push(encoded);
     }
-    if (passed.ids.length > 0) append(passed, bytes);
+    if (passed.ids.length > 0) append(passed, bytes, true);
     if (held.length === 0) return;
     if (!hooks.isSettled()) return hooks.refuse(from, held);
     for (const id of held) remember(id);
     hooks.refuse(from, held, fullReason(stateBytes(core.state), limit));
+  }
+
+  function weighUnapplied(): void {
+    for (const entry of unapplied) {
+      if (entry.isWeighed) continue;
+      const bytes = entry.batch.data.reduce((sum, data) => sum + (roomFor(data, Infinity, 0) ?? 0), 0);
+      unappliedBytes += bytes - entry.bytes;
+      Object.assign(entry, { bytes, isWeighed: true });
+    }
   }
 
   /** The bytes that the command adds, or null if they don't fit. */
@@ -82,11 +102,11 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
   function isInLog(id: CommandId): boolean {
     const isSame = ({ sequence, incarnation, origin }: CommandId): boolean =>
       sequence === id.sequence && incarnation === id.incarnation && origin === id.origin;
-    return wasApplied(contentsOf(core.state).windows, id) || unapplied.some(({ ids }) => ids.some(isSame));
+    return wasApplied(contentsOf(core.state).windows, id) || unapplied.some(({ batch }) => batch.ids.some(isSame));
   }
 
-  function append(batch: Batch, bytes: number): void {
-    unapplied.push({ lastIndex: hooks.append(batch), ids: batch.ids, bytes });
+  function append(batch: Batch, bytes: number, isWeighed: boolean): void {
+    unapplied.push({ lastIndex: hooks.append(batch), batch, bytes, isWeighed });
     unappliedBytes += bytes;
   }
 

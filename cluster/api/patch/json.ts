@@ -101,7 +101,7 @@ function transfer(
   const found = find(target, from);
   if (found === undefined) return missing(from);
   // What is in two places belongs to neither.
-  if (op === 'copy') return put(target, to, structuredClone(found), true, own);
+  if (op === 'copy') return put(target, to, JSON.parse(JSON.stringify(found)) as Json, true, own);
   const inside = to.length > from.length && from.every((part, n) => part === to[n]);
   if (inside) return refuse("a value can't be moved into itself", 400);
   const without = remove(target, from, own);

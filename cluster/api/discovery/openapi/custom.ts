@@ -2,6 +2,7 @@
 // list that goes with it.
 
 import type { Descriptions } from '../../../protocol/request.ts';
+import { WeakCache } from '../../../weak-cache.ts';
 import type { Resource } from '../../model/resource.ts';
 import { beside, objectMeta, wordsOfReference } from './definitions.ts';
 import type { Document, Generation } from './definitions.ts';
@@ -35,7 +36,7 @@ export function customNames({ published, verbs }: Resource): readonly string[] {
 
 type Texts = readonly (readonly [string, string])[];
 
-const texts = new WeakMap<Resource, Map<Generation, { readonly edition: string; readonly texts: Texts }>>();
+const texts = new WeakCache<Resource, Map<Generation, { readonly edition: string; readonly texts: Texts }>>();
 
 /** The same as JSON, kept for the kind. */
 export function customTexts(
@@ -47,6 +48,7 @@ export function customTexts(
   if (known?.edition === edition) return known.texts;
   const made = customDefinitions(resource, generation, descriptions)
     .map(([name, definition]) => [name, JSON.stringify(definition)] as const);
+  texts.makeRoom(made.reduce((sum, [, text]) => sum + text.length, 0));
   texts.set(resource, kept.set(generation, { edition, texts: made }));
   return made;
 }
