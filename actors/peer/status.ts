@@ -119,7 +119,10 @@ export interface Problem {
     | 'CrashLoop'
     | 'NoReadyPod'
     | 'RolloutStuck'
+    | 'Flapping'
+    | 'CronJobFailing'
     | 'NotificationFailed'
+    | 'NotificationRefused'
     | 'ClockSkew';
   /** What has the problem: `cluster`, `node/NAME`, `deployment/NAMESPACE/NAME`. */
   readonly subject: string;

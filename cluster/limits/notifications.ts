@@ -12,6 +12,12 @@ export const notificationLimits = {
   timeoutMs: 10_000,
   retryMsMin: 5_000,
   retryMsMax: 60_000,
+  /** After this many errors that the message may have caused, it is set aside. That takes just over a minute. */
+  attemptsPerMessageMax: 5,
+  /** How often a notice that was set aside is offered again. */
+  refusedRetryMs: 600_000,
+  /** A problem's end is given up after this many refusals. Its start is offered for as long as the problem lasts. */
+  refusedEndsMax: 6,
   /** The record of what was sent is one object. Further problems of a reason wait until earlier ones end. */
   problemsPerReasonMax: 200,
   /** Problems whose fields one message carries. */

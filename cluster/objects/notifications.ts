@@ -58,10 +58,29 @@ export interface Sent {
   /** The problems whose start has gone into a message, but not their end. */
   readonly open: readonly OpenProblem[];
   /** The message that the webhook has yet to accept. */
-  readonly outbox: object | null;
+  readonly outbox: { readonly problems: readonly Notice[] } | null;
+  /** What the webhook has refused, oldest first. Absent in records of 0.4.0. */
+  readonly setAside?: readonly Refused[];
   /** Why the last call to each receiver failed, or null. */
   readonly failures: Readonly<Record<Receiver, string | null>>;
 }
+
+/** The start or the end of a problem. */
+export interface Notice extends OpenProblem {
+  readonly state: 'firing' | 'resolved';
+  /** Only a start has one. */
+  readonly message?: string;
+}
+
+export interface Refused {
+  readonly notice: Notice;
+  readonly failure: string;
+  /** How often it was refused in a message of its own. */
+  readonly count: number;
+}
+
+/** The reason of the problem that tells the owner of refused messages. */
+export const refusedReason = 'NotificationRefused';
 
 export interface OpenProblem {
   readonly reason: string;

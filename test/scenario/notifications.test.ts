@@ -21,11 +21,16 @@ function formed(peers = 3) {
 }
 
 function subscribed(scene = formed(), settings = {}) {
-  const receiver = { messages: [], beats: [], status: 200, accepted: () => {} };
+  const receiver = { messages: [], beats: [], status: 200, refused: [], refusal: () => null, accepted: () => {} };
   scene.world.servers.set(`${host}:443`, {
     caBundle: null,
     serverName: host,
     serve({ path, body }) {
+      const refusal = body === null ? null : receiver.refusal(body);
+      if (refusal !== null) {
+        receiver.refused.push(body);
+        return { status: refusal, body: '', afterMs: 50 };
+      }
       if (receiver.status === 200 && body === null) receiver.beats.push(scene.nowMs());
       else if (receiver.status === 200) receiver.accepted(receiver.messages.push(JSON.parse(body)));
       return { status: receiver.status, body: `no such hook: ${path}`, afterMs: 50 };
@@ -271,6 +276,103 @@ test('the heartbeat comes every minute, outlives a leader, and stops with the qu
     scene.pass(expected === 0 ? 130_000 : 50_000);
     assert.is(beats.length, expected);
   }
+});
+
+const withHeartbeat = () => subscribed(formed(), { heartbeat: `https://${host}/alive` });
+
+for (const status of [400, 500]) {
+  test(`a message that gets ${status} is set aside, the owner hears of that, and the next is sent`, () => {
+    const scene = withHeartbeat();
+    scene.receiver.refusal = (body) => (body.includes('odd') ? status : null);
+    deploy(scene, crashing('odd'));
+    scene.until('a refusal', () => scene.receiver.refused.length > 0, promiseMs);
+    deploy(scene, crashing('later'));
+    scene.hears('firing CrashLoop deployment/default/later');
+    scene.hears('firing NotificationRefused webhook');
+    assert.match(scene.problems().find(({ subject }) => subject === 'webhook').message, `HTTP ${status}`);
+    scene.receiver.beats.length = scene.receiver.refused.length = 0;
+    scene.pass(130_000);
+    assert.ok(scene.receiver.beats.length >= 2, 'the owner knows, so the heartbeat goes on');
+    assert.equal(scene.receiver.refused, []);
+    scene.receiver.refusal = () => null;
+    scene.pass(480_000);
+    scene.hears('resolved NotificationRefused webhook');
+    assert.equal(scene.heard().slice(2), [
+      'firing CrashLoop deployment/default/odd',
+      'resolved NotificationRefused webhook',
+    ]);
+  });
+}
+
+test("one name doesn't spoil a summary for the others", () => {
+  const scene = subscribed();
+  scene.receiver.refusal = (body) => (body.includes('odd') ? 400 : null);
+  const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+  for (const name of ['odd', ...names]) deploy(scene, crashing(name));
+  for (const name of names) scene.hears(`firing CrashLoop deployment/default/${name}`);
+});
+
+for (const status of [400, 404, 503]) {
+  test(`the heartbeat stops while every message gets ${status}`, () => {
+    const scene = withHeartbeat();
+    scene.receiver.refusal = () => status;
+    backUp(scene, 'failed');
+    scene.until('a refusal', () => scene.receiver.refused.length > 0, promiseMs);
+    scene.receiver.beats.length = 0;
+    scene.pass(200_000);
+    assert.equal(scene.receiver.beats, []);
+    scene.receiver.refusal = () => null;
+    backUp(scene, 'complete');
+    scene.until('a heartbeat', () => scene.receiver.beats.length > 0, promiseMs);
+  });
+}
+
+test('a CronJob that keeps failing is one problem until a run succeeds', () => {
+  const scene = subscribed();
+  const path = '/apis/batch/v1/namespaces/default/cronjobs';
+  function jobTemplate(variables, cpu = '1m') {
+    const { spec } = withEnvironment('job', variables).spec.template;
+    spec.containers[0].resources.requests.cpu = cpu;
+    return { spec: { backoffLimit: 0, template: { spec: { ...spec, restartPolicy: 'Never' } } } };
+  }
+  const exiting = (code) => jobTemplate({ SIM_EXIT_AFTER_MS: '25000', SIM_EXIT_CODE: code });
+  const failing = {
+    plain: { jobTemplate: exiting('1') },
+    forgetful: { jobTemplate: exiting('1'), failedJobsHistoryLimit: 0 },
+    endless: { jobTemplate: jobTemplate({}), concurrencyPolicy: 'Replace' },
+    unschedulable: { jobTemplate: jobTemplate({}, '1000'), concurrencyPolicy: 'Forbid' },
+  };
+  for (const [name, spec] of Object.entries({ ...failing, healthy: { jobTemplate: exiting('0') } }))
+    accepted(scene.call(1, 'POST', path, { metadata: { name }, spec: { schedule: '* * * * *', ...spec } }), 201);
+  scene.pass(420_000);
+  const lines = (state, names) => names.map((name) => `${state} CronJobFailing cronjob/default/${name}`).sort();
+  assert.equal(scene.heard().sort(), lines('firing', Object.keys(failing)));
+  for (const name of ['plain', 'forgetful', 'endless'])
+    accepted(scene.call(1, 'PATCH', `${path}/${name}`, { spec: { jobTemplate: exiting('0') } }), 200);
+  accepted(scene.call(1, 'PATCH', `${path}/unschedulable`, { spec: { suspend: true } }), 200);
+  scene.pass(180_000);
+  assert.equal(scene.heard().slice(4).sort(), lines('resolved', Object.keys(failing)));
+});
+
+test('a pod that keeps losing its readiness is one problem, through an election, until it is replaced', () => {
+  const scene = subscribed();
+  const web = deployment('web', 1);
+  web.spec.template.spec.containers[0].readinessProbe = { exec: { command: ['true'] }, periodSeconds: 2 };
+  deploy(scene, web);
+  const isUp = () => scene.nowMs() % 50_000 < 10_000;
+  for (const { host } of scene.world.machines) {
+    const { probe } = host;
+    host.probe = (request, done) =>
+      probe(request, (result) => done(isUp() ? result : { ...result, outcome: 'failure' }));
+  }
+  scene.pass(100_000);
+  assert.equal(scene.heard(), []);
+  scene.hears('firing Flapping deployment/default/web');
+  scene.strike({ kind: 'crash', peers: [scene.leader().number], forMs: 5_000 });
+  scene.pass(200_000);
+  change(scene, { metadata: web.metadata, spec: deployment('web', 1).spec });
+  scene.hears('resolved Flapping deployment/default/web');
+  assert.is(scene.heard().length, 2, scene.heard().join());
 });
 
 test.run();

@@ -13,12 +13,12 @@ export interface Caller {
   newUid(): string;
 }
 
-/** Posts `body` as JSON; without one, makes a GET. `done` gets why that failed, or null. */
+/** Posts `body` as JSON; without one, makes a GET. `done` gets why that failed, or null, and the HTTP status if any. */
 export function callReceiver(
   { callouts, newUid }: Caller,
   target: string,
   body: object | null,
-  done: (failure: string | null) => void,
+  done: (failure: string | null, status?: number) => void,
 ): void {
   const url = receiverUrl(target);
   if (url === null || callouts === undefined) return done('its URL must start with https:// or http://');
@@ -31,7 +31,8 @@ export function callReceiver(
   }));
   callouts.ask(thinking, [call], () => {
     const answer = thinking.answers.get(call.key);
-    done(answer === undefined ? failures.timeout : failureOf(answer.result));
+    if (answer === undefined) return done(failures.timeout);
+    done(failureOf(answer.result), answer.result.ok ? answer.result.status : undefined);
   });
 }
 

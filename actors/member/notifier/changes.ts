@@ -1,7 +1,7 @@
 // Decides what the webhook hears next, from the problems that exist and those that it knows of.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import type { OpenProblem } from '../../../cluster/objects/notifications.ts';
+import type { Notice, OpenProblem } from '../../../cluster/objects/notifications.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 
 const { settleMs, singlesMax, stormMs, problemsPerReasonMax } = notificationLimits;
@@ -10,12 +10,7 @@ export interface Finding extends Omit<OpenProblem, 'since'> {
   readonly message: string;
 }
 
-/** The start or the end of a problem. */
-export interface Notice extends OpenProblem {
-  readonly state: 'firing' | 'resolved';
-  /** Only a start has one. */
-  readonly message?: string;
-}
+export type { Notice };
 
 export interface Change extends Notice {
   /** By the monotonic clock. */
@@ -33,7 +28,7 @@ export interface Batch {
   readonly isStorm: boolean;
 }
 
-const idOf = ({ reason, subject }: Omit<OpenProblem, 'since'>): string => `${reason} ${subject}`;
+export const idOf = ({ reason, subject }: Omit<OpenProblem, 'since'>): string => `${reason} ${subject}`;
 
 /**
  * What the webhook has yet to hear. A change that is undone before it has settled is forgotten. A settled start

@@ -43,8 +43,8 @@ export function createQuorumAlarm(services: PeerServices, sources: QuorumSources
     if (webhook === '' || !isNews || services.nowMs() - last.atMs < notificationLimits.settleMs) return;
     const notice: Notice | null = hasLeader ? { ...identity, state: 'resolved', since } : start();
     if (notice === null) return;
-    channel.call(webhook, messageOf(name, [notice]), (failure) => {
-      if (failure === null) sources.reported.set(hasLeader ? '' : notice.since);
+    channel.call(webhook, messageOf(name, [notice]), (failure, isRefused) => {
+      if (failure === null || isRefused) sources.reported.set(hasLeader ? '' : notice.since);
     });
   };
 }

@@ -1,6 +1,6 @@
 // The leader's part: sends the start and the end of each problem, and the heartbeat.
 // A message is committed to the log before it is sent, and removed once the webhook has accepted it. There is one at
-// a time. So none is lost, and a new leader repeats at most one.
+// a time. So none is lost, and a new leader repeats at most one. One that the webhook refuses is set aside.
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { Term } from '../../../cluster/ids.ts';
@@ -19,6 +19,7 @@ import { createChannel } from './channel.ts';
 import { nextMessage, openAfter, pendingChanges } from './changes.ts';
 import type { Change, Sending } from './changes.ts';
 import { messageOf } from './message.ts';
+import { afterAcceptance, afterRefusal, isOwnerUninformed, nextRetry, superseded } from './set-aside.ts';
 
 export interface Reporter {
   readonly term: Term;
@@ -39,6 +40,7 @@ export function createReporter(services: PeerServices, term: Term, audience: num
   let recent: readonly Sending[] = [];
   let lastBeat = { url: '', atMs: 0 };
   let isWriting = false;
+  let offeredAtMs = services.nowMs();
 
   function setFailure(receiver: Receiver, failure: string | null): void {
     sent = { ...sent, failures: { ...sent.failures, [receiver]: failure } };
@@ -67,9 +69,13 @@ export function createReporter(services: PeerServices, term: Term, audience: num
 
   function deliver(url: string): void {
     if (sent.outbox === null || !sameContent(stored()?.sent.outbox, sent.outbox)) return;
-    webhook.call(url, sent.outbox, (failure) => {
-      setFailure('webhook', failure);
-      if (failure === null) sent = { ...sent, outbox: null };
+    webhook.call(url, sent.outbox, (failure, isRefused) => {
+      setFailure('webhook', isRefused ? null : failure);
+      if (failure === null) sent = afterAcceptance(sent);
+      else if (isRefused) {
+        sent = afterRefusal(sent, failure);
+        offeredAtMs = services.nowMs();
+      }
       record(url);
     });
   }
@@ -78,10 +84,19 @@ export function createReporter(services: PeerServices, term: Term, audience: num
     const problems = all.filter(({ reason, subject }) => reason !== 'NotificationFailed' || subject !== 'webhook');
     changes = pendingChanges(changes, sent.open, problems, { ms: services.nowMs(), wallMs: services.wallMs() });
     const batch = sent.outbox === null ? nextMessage(changes, recent, services.nowMs()) : null;
-    if (batch === null) return;
-    sent = { ...sent, open: openAfter(sent.open, batch.changes), outbox: messageOf(name, batch.changes, problems) };
+    if (batch === null) return offerAgain(name, problems);
+    sent = {
+      ...superseded(sent, batch.changes),
+      open: openAfter(sent.open, batch.changes),
+      outbox: messageOf(name, batch.changes, problems),
+    };
     changes = changes.filter((change) => !batch.changes.includes(change));
     recent = [...recent, { atMs: services.nowMs(), isStorm: batch.isStorm }].slice(-notificationLimits.singlesMax);
+  }
+
+  function offerAgain(name: string, problems: readonly Problem[]): void {
+    const notice = sent.outbox === null ? nextRetry(sent, services.nowMs() - offeredAtMs) : null;
+    if (notice !== null) sent = { ...sent, outbox: messageOf(name, [notice], problems) };
   }
 
   function beat(url: string): void {
@@ -97,9 +112,10 @@ export function createReporter(services: PeerServices, term: Term, audience: num
     term,
     audience,
     review(settings, problems) {
+      // A heartbeat promises that silence is good news, so there is none while a message waits.
+      if (settings.heartbeat === '') setFailure('heartbeat', null);
+      else if (sent.outbox === null && !isOwnerUninformed(sent)) beat(settings.heartbeat);
       if (settings.webhook !== '') compose(settings.name, problems);
-      if (settings.heartbeat !== '') beat(settings.heartbeat);
-      else setFailure('heartbeat', null);
       record(settings.webhook);
       deliver(settings.webhook);
     },

@@ -6,6 +6,8 @@ import type { ClientsEvent } from '../../../cluster/ports.ts';
 import type { Applied } from '../../../cluster/state/types.ts';
 import type { PathAgent } from '../../agents/paths/agent.ts';
 import { abridged } from '../status/abridged.ts';
+import { createApplicationHistory } from '../status/application-history.ts';
+import { applicationProblems } from '../status/application-problems.ts';
 import { withFloatingIps } from '../status/floating-ip-status.ts';
 import { withPathProblems } from '../status/path-problems.ts';
 import { withRelayProblems } from '../status/relay-problems.ts';
@@ -92,8 +94,16 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     liveness: dependencies.liveness ?? replication.gossip.liveness,
     isStale: () => phase() !== 'running',
   };
+  const history = createApplicationHistory();
   /** Each adds to the status. One that throws is left out. */
   const additions: Readonly<Record<string, (status: PeerStatus) => PeerStatus>> = {
+    applications: (before) => ({
+      ...before,
+      problems: [
+        ...before.problems,
+        ...applicationProblems(core.state, core.ports.clock.wallMs(), core.failures, history),
+      ],
+    }),
     workers: (before) => withWorkers(before, core, worker, observer.liveness),
     paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
     relays: (before) => withRelayProblems(before, core.ports.network.relayed?.() ?? []),
@@ -196,9 +206,14 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     client: serving.event,
     applied(applied) {
       dropStaleAnswers(core);
-      if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));
+      const changes = applied.flatMap((each) => each.changes);
+      attempt(core, { name: 'status', key: 'history' }, () => history.record(changes, core.state));
+      if (watches.count() > 0) watches.applied(changes);
     },
-    replaced: watches.expireAll,
+    replaced() {
+      watches.expireAll();
+      history.prune(core.state);
+    },
     logLost: watches.dismissAll,
     disconnected(peer) {
       flows.disconnected(peer);

@@ -1,5 +1,5 @@
-// Applications that crash in a loop, have no ready pod, or are stuck in a rollout. Each has at most one problem, the
-// first of these.
+// CronJobs that keep failing, and applications that crash in a loop, flap, have no ready pod, or are stuck in a
+// rollout. Each has at most one problem, the first of these.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
@@ -16,7 +16,9 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Failures } from '../../core/failures.ts';
 import { attempt } from '../../core/supervisor.ts';
 import type { Problem } from '../../peer/status.ts';
+import type { ApplicationHistory } from './application-history.ts';
 import { podCause, workloadCause } from './causes.ts';
+import { cronJobFailure } from './cron-job-failure.ts';
 
 /** How long pods may take to start before their application counts as down. */
 const startMs = 60_000;
@@ -38,7 +40,12 @@ interface Application {
   readonly name: string;
 }
 
-export function applicationProblems(state: State, nowMs: number, failures?: Failures): Problem[] {
+export function applicationProblems(
+  state: State,
+  nowMs: number,
+  failures?: Failures,
+  history?: ApplicationHistory,
+): Problem[] {
   const from = <T extends KubeObject>(objects: readonly T[], find: (object: T) => Problem | null): Problem[] =>
     objects.flatMap((object) => {
       const key = `${object.kind} ${object.metadata.namespace}/${object.metadata.name}`;
@@ -46,7 +53,12 @@ export function applicationProblems(state: State, nowMs: number, failures?: Fail
     });
   const restarted = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && containersOf(pod).some(hasEnded));
   const all = [
+    ...from(list(state, resources.cronJobs), (cronJob) => {
+      const text = cronJobFailure(state, cronJob, nowMs, history?.lastFailedJob(cronJob));
+      return text === null ? null : problem('CronJobFailing', named(cronJob), text);
+    }),
     ...from(restarted, (pod) => crashLoop(state, pod, nowMs)),
+    ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
     ...services.flatMap((resource) =>
       from(list(state, resource), (workload) => outage(state, workload, nowMs) ?? stuckRollout(state, workload, nowMs)),
     ),
@@ -88,6 +100,12 @@ function isLooping({ state, lastState, restartCount }: ContainerStatus, nowMs: n
   if (state?.terminated !== undefined) return state.terminated.exitCode !== 0;
   const sinceMs = parseTime(state?.running?.startedAt) ?? 0;
   return !isAhead(sinceMs, nowMs) && nowMs - sinceMs < Math.min(healthyMs, Math.max(loop.runMsMin, 2 * lastRunMs));
+}
+
+function flapping(state: State, pod: Pod): Problem {
+  const { namespace, name } = pod.metadata;
+  const text = `is flapping: pod ${name} keeps losing its readiness. See \`kubectl describe -n ${namespace} pod/${name}\`.`;
+  return problem('Flapping', applicationOf(state, pod), text);
 }
 
 function applicationOf(state: State, pod: Pod): Application {

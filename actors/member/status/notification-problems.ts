@@ -1,10 +1,11 @@
-// A webhook or a heartbeat URL that the leader can't reach.
+// A webhook or a heartbeat URL that the leader can't reach, and messages that the webhook has refused.
 
 import {
   notificationRecordKey,
   notifySecretKey,
   notifySettingsIn,
   receivers,
+  refusedReason,
 } from '../../../cluster/objects/notifications.ts';
 import type { NotificationRecord } from '../../../cluster/objects/notifications.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -15,11 +16,18 @@ export function notificationProblems(state: State): Problem[] {
   const secret = get(state, notifySecretKey);
   const sent = get<NotificationRecord>(state, notificationRecordKey)?.sent;
   if (secret === null || sent?.audience !== notifySettingsIn(secret).audience) return [];
-  return receivers.flatMap((receiver): Problem[] => {
+  const failing = receivers.flatMap((receiver): Problem[] => {
     const failure = sent.failures[receiver];
     const message =
       `The leader's calls to the ${receiver} fail: ${failure}. ` +
       'Check that every member can reach it, or set another URL with `shoal notify`.';
     return failure === null ? [] : [{ reason: 'NotificationFailed', subject: receiver, message }];
   });
+  const [refused] = (sent.setAside ?? []).filter(({ notice }) => notice.reason !== refusedReason);
+  if (refused === undefined) return failing;
+  // It quotes nothing that users choose, because that may be what the webhook refuses.
+  const message =
+    `The webhook refused a message about a problem with the reason ${refused.notice.reason}: ${refused.failure}. ` +
+    "See `shoal status` for the problems, and the receiver's log for the cause. Other messages are still sent.";
+  return [...failing, { reason: refusedReason, subject: 'webhook', message }];
 }

@@ -7,7 +7,6 @@ import { epochOf } from '../../../cluster/log/recover.ts';
 import { failuresSurvived, isQuorate } from '../../../cluster/log/voters.ts';
 import type { Core } from '../../core/core.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus } from '../../peer/status.ts';
-import { applicationProblems } from './application-problems.ts';
 import { backupProblems, backupStatuses } from './backup-status.ts';
 import { certificateProblems, certificateStatuses } from './certificate-problems.ts';
 import { problemsOf } from './problems.ts';
@@ -59,7 +58,6 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
       ...door.problems,
       ...backupProblems(backups, nowWallMs),
       ...certificateProblems(certificates),
-      ...attempt(core, { name: 'status', key: 'applications' }, () => applicationProblems(core.state, nowWallMs, core.failures)) ?? [],
     ],
     ...backups.length > 0 && { backups },
     ...certificates.length > 0 && { certificates: door.certificates },
