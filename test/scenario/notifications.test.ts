@@ -375,4 +375,21 @@ test('a pod that keeps losing its readiness is one problem, through an election,
   assert.is(scene.heard().length, 2, scene.heard().join());
 });
 
+test('pods that are evicted again and again are one problem, and replicas that go together are none', () => {
+  const scene = subscribed();
+  const web = withEnvironment('web', { SIM_DISK_MIB: '100' });
+  web.spec.replicas = 3;
+  web.spec.template.spec.containers[0].resources.limits = { 'ephemeral-storage': '10Mi' };
+  deploy(scene, web);
+  const evicted = () => scene.pods().filter(({ status }) => status.reason === 'Evicted').length;
+  scene.until('three evictions', () => evicted() >= 3, promiseMs);
+  assert.not.match(JSON.stringify(scene.problems()), 'Flapping');
+  scene.hears('firing Flapping deployment/default/web');
+  assert.match(scene.receiver.messages[0].text, /evicted and replaced. The last time: .*ephemeral.* 10Mi/);
+  scene.pass(60_000);
+  change(scene, { metadata: web.metadata, spec: deployment('web', 3).spec });
+  scene.hears('resolved Flapping deployment/default/web');
+  assert.is(scene.heard().length, 2, scene.heard().join());
+});
+
 test.run();

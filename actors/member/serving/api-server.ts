@@ -207,7 +207,9 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     applied(applied) {
       dropStaleAnswers(core);
       const changes = applied.flatMap((each) => each.changes);
-      attempt(core, { name: 'status', key: 'history' }, () => history.record(changes, core.state));
+      attempt(core, { name: 'status', key: 'history' }, () =>
+        history.record(changes, core.state, core.ports.clock.wallMs()),
+      );
       if (watches.count() > 0) watches.applied(changes);
     },
     replaced() {

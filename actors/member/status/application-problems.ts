@@ -59,6 +59,7 @@ export function applicationProblems(
     }),
     ...from(restarted, (pod) => crashLoop(state, pod, nowMs)),
     ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
+    ...(history?.evictedAgain(state, nowMs) ?? []).map(({ pod, cause }) => evicted(state, pod, cause)),
     ...services.flatMap((resource) =>
       from(list(state, resource), (workload) => outage(state, workload, nowMs) ?? stuckRollout(state, workload, nowMs)),
     ),
@@ -105,6 +106,13 @@ function isLooping({ state, lastState, restartCount }: ContainerStatus, nowMs: n
 function flapping(state: State, pod: Pod): Problem {
   const { namespace, name } = pod.metadata;
   const text = `is flapping: pod ${name} keeps losing its readiness. See \`kubectl describe -n ${namespace} pod/${name}\`.`;
+  return problem('Flapping', applicationOf(state, pod), text);
+}
+
+function evicted(state: State, pod: Pod, cause: string): Problem {
+  const text =
+    `is flapping: its pods keep being evicted and replaced. The last time: ${cause.trim().replace(/\.$/, '')}. ` +
+    `See \`kubectl get events -n ${pod.metadata.namespace}\`.`;
   return problem('Flapping', applicationOf(state, pod), text);
 }
 
