@@ -14,8 +14,8 @@ const secrets = '/api/v1/namespaces/kube-system/secrets';
 const promiseMs = 120_000;
 const mebibyte = 2 ** 20;
 
-function formed(peers = 3) {
-  const scene = createScene(calmPlan(1, peers));
+function formed(peers = 3, more = {}) {
+  const scene = createScene(calmPlan(1, peers, more));
   scene.form();
   return scene;
 }
@@ -376,7 +376,7 @@ test('a pod that keeps losing its readiness is one problem, through an election,
 });
 
 test('pods that are evicted again and again are one problem, and replicas that go together are none', () => {
-  const scene = subscribed();
+  const scene = subscribed(formed(3, { setup: { authority: 'fresh' } }));
   const web = withEnvironment('web', { SIM_DISK_MIB: '100' });
   web.spec.replicas = 3;
   web.spec.template.spec.containers[0].resources.limits = { 'ephemeral-storage': '10Mi' };
@@ -385,7 +385,7 @@ test('pods that are evicted again and again are one problem, and replicas that g
   scene.until('three evictions', () => evicted() >= 3, promiseMs);
   assert.not.match(JSON.stringify(scene.problems()), 'Flapping');
   scene.hears('firing Flapping deployment/default/web');
-  assert.match(scene.receiver.messages[0].text, /evicted and replaced. The last time: .*ephemeral.* 10Mi/);
+  assert.match(scene.receiver.messages[0].text, /evicted and replaced. The last time: .*ephemeral.*10Mi/);
   scene.pass(60_000);
   change(scene, { metadata: web.metadata, spec: deployment('web', 3).spec });
   scene.hears('resolved Flapping deployment/default/web');

@@ -207,6 +207,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     applied(applied) {
       dropStaleAnswers(core);
       const changes = applied.flatMap((each) => each.changes);
+      serving.reviewStreams(changes);
       attempt(core, { name: 'status', key: 'history' }, () =>
         history.record(changes, core.state, core.ports.clock.wallMs()),
       );
@@ -214,6 +215,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     },
     replaced() {
       watches.expireAll();
+      serving.reviewStreams();
       history.prune(core.state);
     },
     logLost: watches.dismissAll,

@@ -38,6 +38,8 @@ import { createFairness, headersOf, place } from './fairness.ts';
 import type { Flows } from './flows.ts';
 import { createForwarding } from './forwarding.ts';
 import { paceLargeBodies } from './large-bodies.ts';
+import { createOpenStreams } from './open-streams.ts';
+import type { OpenStreams } from './open-streams.ts';
 import type { Proxies } from './proxies.ts';
 import type { LogStreams } from '../../node-api/streams.ts';
 import type { ReadResult, Reads } from '../replication/reads.ts';
@@ -59,6 +61,7 @@ export interface Serving {
   ended(id: RequestId, status?: number): void;
   /** What is known and drawn for something that this request still has to be told. */
   think(id: RequestId): Thinking;
+  readonly reviewStreams: OpenStreams['review'];
 }
 
 export interface ServingParts {
@@ -94,6 +97,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   const answering = createSlicing(), contention = createContention(core.defer), forwarding = createForwarding(core);
   const auditing = createAuditing(core), fairness = createFairness(core), { figures } = parts;
   const paced = paceLargeBodies(core);
+  const open = createOpenStreams(core, (id) => {
+    closed(id);
+    core.ports.clients.breakOff(id);
+  });
 
   function request(incoming: ApiRequest): void {
     if (live.size >= limits.requestsInFlightMax + parts.watches.count() + parts.proxies.count()) {
@@ -197,6 +204,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     if (thinking.races === 0 && thinking.rounds === 0) auditing.judged(asked);
     const result = guarded(asked, thinking);
     auditing.noted(incoming.id, result.audit);
+    if (lasting.includes(result.type)) open.add(asked);
     switch (result.type) {
       case 'response': return respond(incoming.id,
         read === 'stale' ? withWarning(result.response, staleness()) : result.response);
@@ -318,6 +326,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     const placed = live.get(id);
     if (placed === undefined || answering.has(id)) return;
     contention.leave(id);
+    open.delete(id);
     if (response.rest === undefined) {
       live.delete(id);
       fairness.leave(id);
@@ -332,11 +341,22 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 
   function gone(id: RequestId, status?: number): void {
     answering.delete(id);
+    open.delete(id);
     contention.leave(id);
     live.delete(id);
     fairness.leave(id);
     auditing.completed(id, status === undefined ? null : { status, headers: {}, body: '' });
     figures.completed(id, status ?? null);
+  }
+
+  function closed(id: RequestId, status?: number): void {
+    gone(id, status);
+    forwarding.close(id);
+    parts.callouts.close(id);
+    parts.proxies.close(id);
+    parts.watches.close(id);
+    parts.streams.close(id);
+    parts.flows.close(id);
   }
 
   function beatOf(peer: string): number | null {
@@ -369,21 +389,15 @@ export function createServing(core: Core, parts: ServingParts): Serving {
           return parts.streams.drained(event.id, event.bytes);
         case 'flow-opened': case 'flow-input': case 'flow-drained': case 'flow-closed':
           return parts.flows.client(event);
-        case 'request-closed':
-          gone(event.id, event.status);
-          forwarding.close(event.id);
-          parts.callouts.close(event.id);
-          parts.proxies.close(event.id);
-          parts.watches.close(event.id);
-          parts.streams.close(event.id);
-          parts.flows.close(event.id);
-          return;
+        case 'request-closed': return closed(event.id, event.status);
         default: return unreachable(event);
       }
     },
-    began: streams, ended: gone, think,
+    began: streams, ended: gone, think, reviewStreams: open.review,
   };
 }
+
+const lasting: readonly ApiResult['type'][] = ['watch', 'logs', 'streams', 'proxy', 'forward', 'image-transfer'];
 
 const tooMany = (): ApiResponse =>
   failure(429, 'TooManyRequests', 'too many requests, please try again later');
