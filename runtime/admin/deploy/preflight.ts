@@ -8,6 +8,7 @@ import { findIn, isOurs, kinds, tryWrite } from './installed.ts';
 import type { Manifest } from './translate/context.ts';
 import { addressesTakenBy, namespaceOf, objectsOf, originOf } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
+import { unplaceable } from './unplaceable.ts';
 
 /** Returns the refusals. */
 export async function preflight(client: Client, plan: Plan, installed: readonly KubeObject[]): Promise<string[]> {
@@ -15,7 +16,8 @@ export async function preflight(client: Client, plan: Plan, installed: readonly 
   if (namespace?.metadata.deletionTimestamp !== undefined)
     return [`name: the namespace ${plan.namespace} is being deleted; try again later`];
   const taken = await addressesInUse(client, plan.namespace),
-    refusals: string[] = [];
+    nodes = await listIfAllowed(client, nodeKind);
+  const refusals = nodes === null ? [] : unplaceable(plan, nodes, installed);
   async function objectionTo(object: Manifest): Promise<string | undefined> {
     const existing = findIn(installed, object),
       what = `${object.kind} ${plan.namespace}/${object.metadata.name}`;

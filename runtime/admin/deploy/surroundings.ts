@@ -2,7 +2,8 @@
 
 import { statSync } from 'node:fs';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { lansOf } from '../../../cluster/objects/node-lans.ts';
+import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import type { Compose } from './compose.ts';
@@ -24,6 +25,7 @@ export interface ClusterFacts {
   readonly ingressHasPort80: boolean;
   readonly hasComposeFeatures: boolean;
   readonly hasOneNode: boolean;
+  readonly isRelayed?: boolean;
   /** The project's namespace, or one that stands in for it until it exists. */
   readonly trialNamespace: string;
 }
@@ -36,7 +38,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     chooseClass(client),
     addressesInUse(client, namespace),
     client.list<Pod>(podKind, { namespace }),
-    listIfAllowed(client, nodeKind),
+    listIfAllowed<Node>(client, nodeKind),
     acceptsStopSignal(client, trialNamespace),
   ]);
   return {
@@ -46,6 +48,8 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     ingressHasPort80: taken.get('port 80/TCP')?.startsWith('Service shoal-ingress/') === true,
     hasComposeFeatures,
     hasOneNode: nodes?.length === 1,
+    // Only a node with a pod network reports its LANs.
+    isRelayed: nodes?.some((node) => lansOf(node) === null) === true,
     trialNamespace,
   };
 }
@@ -96,11 +100,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     })),
     workloads: workloadsIn(installed),
     headless: byName(kinds.service.kind, (service) => textAt(service, 'spec.clusterIP') === 'None'),
-    masquerading: new Set(
-      installed
-        .filter((each) => textAt(each, 'spec.externalTrafficPolicy') === 'Cluster')
-        .map(({ metadata }) => metadata.name),
-    ),
+    isRelayed: facts.isRelayed,
     isPortable: choice.isOldRelease === true,
     ingressHasPort80,
     hasComposeFeatures,

@@ -49,6 +49,7 @@ import { planFloatingIps } from './floating-ip-plan.ts';
 import type { Allotment } from './floating-ip-plan.ts';
 import { portHolders } from './port-holders.ts';
 import type { PortHolders } from './port-holders.ts';
+import { localFallbackAnnotation } from '../../../../cluster/objects/service-annotations.ts';
 
 const theKey = 'load-balancer/cluster';
 
@@ -273,7 +274,9 @@ function addressesOf(service: Service, usable: readonly Node[], slices: readonly
       .filter(({ conditions }) => conditions?.ready !== false);
     const names = new Set(ready.map(({ nodeName }) => nodeName));
     const serving = nodes.filter(({ metadata }) => names.has(metadata.name));
-    if (serving.length > 0) nodes = serving;
+    // Nodes that pass connections on keep their addresses, after those where a pod sees its client's.
+    if (service.metadata.annotations?.[localFallbackAnnotation] === 'true') nodes = [...serving, ...nodes];
+    else if (serving.length > 0) nodes = serving;
   }
   const addresses = new Set(nodes.flatMap((node) => internalAddress(node) ?? []));
   return [...addresses].slice(0, podNetworkLimits.ingressAddressesMax);

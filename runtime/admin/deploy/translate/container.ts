@@ -69,12 +69,12 @@ export interface Readiness {
   readonly unhealthyAfterSeconds?: number;
 }
 
-/** As in Compose, failing the check restarts nothing. The file's settings override the image's. Without a check, a pod is ready once it listens on `port`. */
+/**
+ * As in Compose, failing the check restarts nothing, and the file's settings override the image's. Without a check,
+ * a pod is ready once it listens on `port`.
+ */
 export function readinessOf(context: ServiceContext, port: number | undefined): Readiness {
-  const check: Healthcheck = {
-    ...context.surroundings.configOf?.(context.name)?.healthcheck,
-    ...context.service.healthcheck,
-  };
+  const check: Healthcheck = { ...imageCheckOf(context, port), ...context.service.healthcheck };
   const [form, ...words] = check.disable === true ? ['NONE'] : (check.test ?? []);
   if (form === undefined || form === 'NONE')
     return port === undefined ? {} : { probe: { tcpSocket: { port }, periodSeconds: 2 } };
@@ -91,6 +91,23 @@ export function readinessOf(context: ServiceContext, port: number | undefined): 
     },
     unhealthyAfterSeconds: secondsOf(check.start_period, 0) + failureThreshold * intervalSeconds + timeoutSeconds,
   };
+}
+
+/** A worker often shares the image of a server, whose check it never passes. Compose runs it all the same. */
+function imageCheckOf(context: ServiceContext, port: number | undefined): Healthcheck | undefined {
+  const { name, service, project, surroundings } = context;
+  const check = surroundings.configOf?.(name)?.healthcheck;
+  const isAwaited = Object.values(project.services).some(
+    ({ depends_on }) => depends_on?.[name]?.condition === 'service_healthy',
+  );
+  const hasOwnProgram = Boolean(service.command ?? service.entrypoint);
+  if (!hasOwnProgram || isAwaited || port !== undefined || service.healthcheck !== undefined) return check;
+  if (check !== undefined && check.test[0] !== 'NONE')
+    context.warn(
+      'healthcheck',
+      "the image's check isn't used, since the service runs another command and names no port",
+    );
+  return undefined;
 }
 
 export function lifecycleOf(

@@ -40,8 +40,8 @@ export interface Surroundings {
   readonly dropsUnnamedVolumes?: boolean;
   /** The project's Deployments and Jobs. */
   readonly workloads?: readonly (KubeObject | Manifest)[];
-  /** The names of the load balancers that hide their clients' addresses. */
-  readonly masquerading?: ReadonlySet<string>;
+  /** Some node has no pod network, so its peer relays connections. */
+  readonly isRelayed?: boolean | undefined;
   readonly hasOneNode?: boolean;
   isFolder?(path: string): boolean;
   /** Whether this folder is to be a volume, whatever it holds. */

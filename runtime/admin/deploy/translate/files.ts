@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import { hashOf, metadataOf } from './context.ts';
 import type { LocalFile, Manifest, ServiceContext } from './context.ts';
 import type { FileSource, FileUse, Mount } from './project.ts';
+import { tieAdvice } from './placement.ts';
 
 /** What a Secret holds. */
 export const filesBytesMax = 2 ** 20;
@@ -155,6 +156,8 @@ function read(context: ServiceContext, key: string, path: string): readonly Loca
   const found = context.surroundings.read(path);
   if (typeof found !== 'string' && found.length > 0) return found;
   const remedy = key === 'volumes' ? 'create it, or use a named volume for data' : 'create it';
-  context.refuse(key, typeof found === 'string' ? found : `${path} is missing or has no files; ${remedy}`);
+  const isOutside = key === 'volumes' && !path.startsWith(context.surroundings.directory) && !path.endsWith('.sock');
+  const problem = typeof found === 'string' ? found : `${path} is missing or has no files; ${remedy}`;
+  context.refuse(key, isOutside ? `${problem}. If it is on a node, ${tieAdvice}` : problem);
   return [];
 }

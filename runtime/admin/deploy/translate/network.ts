@@ -49,11 +49,12 @@ const webPortName = 'web';
 
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
-  const { domain = [], port } = extensionOf(
-    extension,
-    ['domain', 'port', 'scratch', 'client_address', 'backup'],
-    context,
-  );
+  const {
+    domain = [],
+    port,
+    client_address: clientAddress = true,
+  } = extensionOf(extension, ['domain', 'port', 'scratch', 'client_address', 'backup'], context);
+  if (typeof clientAddress !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
   const domains = [...new Set([domain].flat().map((each) => String(each).toLowerCase()))];
   for (const name of domains.filter((each) => nameError(each, 'subdomain') !== null || !/\.[a-z][^.]*$/.test(each)))
     context.refuse('x-shoal.domain', `expected a name such as app.example.com, not "${name}"`);
@@ -131,7 +132,7 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
   if (published.length > 0) {
     const ports = published.map((each) => ({ name: portName(each), ...each }));
     const metadata = metadataOf(context, '-published'),
-      { annotations, externalTrafficPolicy } = clientAddressOf(context, metadata.name);
+      { annotations, externalTrafficPolicy } = clientAddressOf(context);
     objects.push(service({ ...metadata, annotations }, { type: 'LoadBalancer', ports, externalTrafficPolicy }));
   }
   if (webPort !== undefined) {
@@ -154,29 +155,24 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
  * A pod sees its client's address only if the connection arrives at the pod's own node. By default the other nodes
  * still pass connections on, so that every node's address works. `client_address: true` makes them drop those.
  */
-function clientAddressOf(
-  context: ServiceContext,
-  name: string,
-): { annotations?: Record<string, string>; externalTrafficPolicy: string } {
-  const { hasComposeFeatures, isPortable, hasOneNode, masquerading } = context.surroundings;
-  const asked = at(context.service['x-shoal'], 'client_address');
-  if (typeof (asked ?? true) !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
-  if (asked !== undefined) {
-    if (asked === false) context.warn('ports', 'clients appear to have a private address, outsiders too');
-    return { externalTrafficPolicy: asked === true ? 'Local' : 'Cluster' };
-  }
-  // A load balancer of release 0.4.0 lists every node, and keeps those addresses.
-  const isLocal =
-    hasComposeFeatures === true && !isPortable && (hasOneNode === true || masquerading?.has(name) !== true);
-  if (!isLocal || hasOneNode !== true)
-    context.warn(
-      'ports',
-      `clients${isLocal ? ' that connect to a node without one of its pods' : ''} appear to have a private address, outsiders too; ` +
-        "x-shoal.client_address: true serves the ports only on its pods' nodes, with the real address",
-    );
-  return isLocal
-    ? { annotations: { [localFallbackAnnotation]: 'true' }, externalTrafficPolicy: 'Local' }
-    : { externalTrafficPolicy: 'Cluster' };
+function clientAddressOf(context: ServiceContext): {
+  annotations?: Record<string, string>;
+  externalTrafficPolicy: string;
+} {
+  const { hasComposeFeatures, isPortable, hasOneNode, isRelayed } = context.surroundings;
+  const asked = at(context.service['x-shoal'], 'client_address'),
+    hidden = 'appear to have a private address, outsiders too',
+    remedy = "x-shoal.client_address: true serves the ports only on its pods' nodes, with the real address";
+  const fallsBack = asked === undefined && hasComposeFeatures === true && !isPortable;
+  if (isRelayed) context.warn('ports', `clients of a node without a pod network ${hidden}`);
+  else if (asked === false) context.warn('ports', `clients ${hidden}`);
+  else if (asked === undefined && !fallsBack) context.warn('ports', `clients ${hidden}; ${remedy}`);
+  else if (fallsBack && !hasOneNode)
+    context.warn('ports', `clients that connect to a node without one of its pods ${hidden}; ${remedy}`);
+  return {
+    ...(fallsBack && { annotations: { [localFallbackAnnotation]: 'true' } }),
+    externalTrafficPolicy: fallsBack || asked === true ? 'Local' : 'Cluster',
+  };
 }
 
 /**

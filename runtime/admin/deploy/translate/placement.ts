@@ -19,6 +19,8 @@ export function placementOf(context: ServiceContext): object {
       'deploy.placement',
       `expected node.hostname, node.labels.NAME, node.role or node.platform.arch with == or !=, not "${text}"`,
     );
+  if (constraintsOf(service).some((text) => requirementOf(text)?.length === 0))
+    context.warn('deploy.placement', 'node.role is ignored: every node runs services');
   const sharers = Object.entries(project.services)
     .filter(([, other]) => volumesOf(other).some((volume) => volumesOf(service).includes(volume)))
     .map(([name]) => objectName(name));
@@ -59,9 +61,10 @@ export function devicesOf(context: ServiceContext): { annotations: object; volum
   const devices = (context.service.devices ?? []).map((device) => {
     const [source = '', target = source, permissions = 'rwm'] =
       typeof device === 'string' ? device.split(':') : [device.source, device.target, device.permissions];
-    if (!/^\/dev\/[^:,]+$/.test(source) || !/^\/[^:,]+$/.test(target))
-      context.refuse('devices', `expected a path below /dev, not "${source}"`);
-    return `${source}:${target}:${permissions || 'rwm'}`;
+    const entry = `${source}:${target || source}:${permissions || 'rwm'}`;
+    if (!/^\/dev\/[^:,]+:\/[^:,]+:[rwm]{1,3}$/.test(entry) || entry.includes('..'))
+      context.refuse('devices', `expected a device such as /dev/ttyUSB0:/dev/ttyUSB0:rw, not "${entry}"`);
+    return entry;
   });
   if (devices.length === 0) return { annotations: {}, volumes: [] };
   if (nodeOf(context.service) === undefined) context.refuse('devices', `devices belong to one node; ${tieAdvice}`);
@@ -89,8 +92,8 @@ const constraintsOf = ({ deploy }: ComposeService): readonly string[] => deploy?
 /** Null if it isn't understood. Swarm's roles mean nothing where every node does the same work. */
 function requirementOf(text: string): { key: string; operator: string; values: string[] }[] | null {
   const [, attribute = '', sign, value = ''] = /^\s*([^\s=!]+)\s*(==|!=)\s*(\S+)\s*$/.exec(text) ?? [];
-  if (attribute === 'node.role') return [];
-  const key = labelsOfAttributes.get(attribute) ?? /^node\.labels\.(.+)/.exec(attribute)?.[1];
+  if (attribute.toLowerCase() === 'node.role') return [];
+  const key = labelsOfAttributes.get(attribute.toLowerCase()) ?? /^node\.labels\.(.+)/i.exec(attribute)?.[1];
   if (key === undefined) return null;
   const values = [
     key === archLabel ? (architectures.get(value) ?? value) : key === hostnameLabel ? value.toLowerCase() : value,

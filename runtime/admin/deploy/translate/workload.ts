@@ -1,6 +1,6 @@
 // A service as a Deployment, or as a Job if it is meant to end.
 
-import { at, textAt } from '../../../../cluster/objects/fields.ts';
+import { textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/replicated-class.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
@@ -18,7 +18,7 @@ import {
 } from '../../../../cluster/objects/compose-annotations.ts';
 import { notesAnnotation, notesOf } from './deployed.ts';
 import type { Notes } from './deployed.ts';
-import { extensionOf } from './keys.ts';
+import { backupHooksOf } from './backup-hooks.ts';
 import { devicesOf, nodeOf } from './placement.ts';
 import { workloadName } from './volumes.ts';
 
@@ -192,32 +192,6 @@ function strategyOf(
   return order === 'start-first'
     ? { value: surging, overlaps: true }
     : { value: { type: 'Recreate' }, overlaps: false };
-}
-
-/** Commands that run in the container around the snapshot of each of its volumes. */
-function backupHooksOf(context: ServiceContext): object {
-  const findings = {
-    ...context,
-    refuse: (key: string, text: string) => context.refuse(key.replace('x-shoal', 'x-shoal.backup'), text),
-  };
-  const { before, after, timeout } = extensionOf(
-    at(context.service['x-shoal'], 'backup'),
-    ['before', 'after', 'timeout'],
-    findings,
-  );
-  if (timeout !== undefined && !/^(\d+[hms])+$/.test(String(timeout)))
-    context.refuse('x-shoal.backup.timeout', `expected a duration such as 5m, not "${timeout}"`);
-  const hooks = Object.entries({ pre: before, post: after }).flatMap(([phase, command]) => {
-    if (command === undefined) return [];
-    const words = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
-    if (!Array.isArray(words) || words.length === 0)
-      context.refuse('x-shoal.backup', 'expected a command, as text or as a list');
-    return [
-      [`${phase}.hook.backup.shoal.dev/command`, JSON.stringify([words].flat().map(String))],
-      [`${phase}.hook.backup.shoal.dev/timeout`, timeout],
-    ];
-  });
-  return Object.fromEntries(hooks);
 }
 
 /** Docker's labels take any text, as annotations do. */

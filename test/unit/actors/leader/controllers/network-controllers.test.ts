@@ -150,6 +150,16 @@ test('Services of another load balancer controller are left to it', () => {
   assert.equal([balancer(world, 'plain'), balancer(world, 'taken')], [undefined, '192.0.2.9']);
 });
 
+test('a Local load balancer lists the nodes of its pods, and then the others if they pass connections on', () => {
+  const world = cluster(),
+    spec = { type: 'LoadBalancer', externalTrafficPolicy: 'Local' };
+  addPod(world, 'web', 2, '10.244.1.2');
+  addService(world, 'web', spec);
+  assert.is(balancer(world, 'web'), '10.0.0.2');
+  change(world, 'services', 'web', { metadata: { annotations: { 'shoal.dev/local-fallback': 'true' } } });
+  assert.is(balancer(world, 'web'), '10.0.0.2,10.0.0.1,10.0.0.3');
+});
+
 test('each Service with a Local external policy gets its own health check port', () => {
   const world = cluster();
   for (const name of ['a', 'b']) addService(world, name, { type: 'LoadBalancer', externalTrafficPolicy: 'Local' });

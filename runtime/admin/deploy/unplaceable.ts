@@ -1,0 +1,29 @@
+// Finds services whose placement no node can meet. Deploying one could stop its old pod and start none.
+
+import { at } from '../../../cluster/objects/fields.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
+import { localProvisioner, selectedNodeAnnotation } from '../../../cluster/objects/storage.ts';
+import type { KubeObject, PodSpec } from '../../../cluster/objects/types.ts';
+import { claimsNamedBy } from './translate/deployed.ts';
+import type { Plan } from './translate/translate.ts';
+
+/** Returns the refusals. */
+export function unplaceable({ units }: Plan, nodes: readonly KubeObject[], installed: readonly KubeObject[]): string[] {
+  const refusals = units.flatMap(({ name, workload }) => {
+    const { affinity } = at(workload, 'spec.template.spec') as PodSpec;
+    if (affinity?.nodeAffinity === undefined) return [];
+    const key = `services.${name}.deploy.placement`,
+      fitting = nodes.filter((node) => matchesNodeAffinity({ affinity }, node)).map(({ metadata }) => metadata.name);
+    if (fitting.length === 0)
+      return `${key}: no node meets its constraints and those of the services it shares volumes with; see \`kubectl get nodes --show-labels\``;
+    return installed.flatMap((claim) => {
+      const { name: volume, annotations } = claim.metadata,
+        home = annotations?.[selectedNodeAnnotation];
+      if (home === undefined || fitting.includes(home) || !claimsNamedBy(workload).includes(volume)) return [];
+      return annotations?.['volume.kubernetes.io/storage-provisioner'] === localProvisioner
+        ? `${key}: the volume ${volume} is on the node ${home}, and can't follow; allow that node, or move the data to a new volume with \`shoal compose data\``
+        : [];
+    });
+  });
+  return [...new Set(refusals)];
+}

@@ -1,0 +1,144 @@
+// What a compose file asks of the nodes: placement, folders, devices, signals, checks, hooks and client addresses.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { backupHooksOf } from '../../../../../cluster/api/backup-hooks.ts';
+import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
+import { unplaceable } from '../../../../../runtime/admin/deploy/unplaceable.ts';
+
+const surroundings = {
+  imageOf: () => 'app:1',
+  directory: '/shop',
+  read: () => [],
+  claims: new Map(),
+  headless: new Map(),
+  hasComposeFeatures: true,
+  absolutePaths: new Set(['/mnt/media']),
+};
+
+function translated(services, changes = {}, name = 'shop') {
+  const { plan, refusals, warnings } = translate({ name, services }, { ...surroundings, ...changes });
+  const find = (kind, wanted) => objectsOf(plan).find((each) => each.kind === kind && each.metadata.name === wanted);
+  const pod = plan.units[0].workload.spec.template;
+  return { plan, find, pod, container: pod.spec.containers[0], refused: refusals.join(), warned: warnings.join() };
+}
+const alone = (app, changes) => translated({ app }, changes);
+const placed = (...constraints) => ({ deploy: { placement: { constraints } } });
+const data = { volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
+
+test('a placement that no node meets, or that leaves a local volume behind, is refused', () => {
+  const nodes = ['a', 'b'].map((name) => ({
+    metadata: { name, labels: { 'kubernetes.io/hostname': name, [name]: 'x' } },
+  }));
+  const check = (services, installed = []) => unplaceable(translated(services).plan, nodes, installed).join();
+  for (const text of ['node.hostname == A', 'node.hostname!=a', 'node.labels.b == x', 'node.role == manager'])
+    assert.is(check({ app: placed(text) }), '', text);
+  assert.match(check({ app: placed('node.hostname == c') }), 'services.app.deploy.placement: no node meets');
+  const apart = { app: { ...data, ...placed('node.hostname == a') }, db: { ...data, ...placed('node.hostname == b') } };
+  assert.match(check(apart), 'no node meets');
+  const claim = (provisioner, node) => ({
+    metadata: {
+      name: 'data',
+      annotations: {
+        'volume.kubernetes.io/selected-node': node,
+        'volume.kubernetes.io/storage-provisioner': `${provisioner}.shoal.dev`,
+      },
+    },
+  });
+  assert.match(check({ app: apart.app }, [claim('local', 'b')]), 'the volume data is on the node b');
+  for (const each of [claim('local', 'a'), claim('replicated', 'b')]) assert.is(check({ app: apart.app }, [each]), '');
+  assert.match(alone(placed('node.id == 1')).refused, 'not "node.id == 1"');
+});
+
+test("only a service that is tied to one node gets that node's folders and devices", () => {
+  const app = {
+    volumes: [{ type: 'bind', source: '/mnt/media', target: '/media' }],
+    devices: ['/dev/ttyUSB0:/dev/zigbee'],
+  };
+  const { pod, refused, find } = alone({ ...app, ...placed('node.hostname == a') });
+  assert.equal([refused, pod.spec.volumes.map(({ hostPath }) => hostPath.path)], ['', ['/mnt/media', '/dev']]);
+  assert.is(pod.metadata.annotations['shoal.dev/devices'], '/dev/ttyUSB0:/dev/zigbee:rwm');
+  assert.is(find('Deployment', 'app').spec.strategy.type, 'Recreate');
+  assert.match(
+    alone({ ...app, ...placed('node.hostname != a') }).refused,
+    /media.*tie the service.*devices belong.*tie the/,
+  );
+  for (const device of ['/etc/passwd', '/dev/../etc', '/dev/a:/dev/a:x', '/dev/a,b'])
+    assert.match(alone({ devices: [device], ...placed('node.hostname == a') }).refused, 'expected a device', device);
+});
+
+test("a published port keeps its client's address, or the plan says that it doesn't", () => {
+  function outcome(changes, asked) {
+    const { find, warned } = alone(
+      { ports: [{ target: 80, published: '81' }], 'x-shoal': { client_address: asked } },
+      changes,
+    );
+    const { metadata, spec } = find('Service', 'app-published');
+    return [spec.externalTrafficPolicy, metadata.annotations !== undefined, warned.includes('private address')];
+  }
+  assert.equal(outcome({ hasOneNode: true }), ['Local', true, false]);
+  assert.equal(outcome({}), ['Local', true, true]);
+  assert.equal(outcome({}, true), ['Local', false, false]);
+  assert.equal(outcome({ hasOneNode: true }, false), ['Cluster', false, true]);
+  assert.equal(outcome({ hasOneNode: true, hasComposeFeatures: false }), ['Cluster', false, true]);
+  assert.equal(outcome({ hasOneNode: true, isRelayed: true }, true), ['Local', false, true]);
+  assert.match(alone({ expose: ['80'], 'x-shoal': { domain: 'a.example.com' } }).warned, 'X-Forwarded-For');
+});
+
+test("two projects' backends differ in Traefik, which joins their names with dashes", () => {
+  const joined = (project, service) => {
+    const { find } = translated({ [service]: { expose: ['80'], 'x-shoal': { domain: 'a.example.com' } } }, {}, project);
+    const { name, port } = find('Ingress', service).spec.rules[0].http.paths[0].backend.service;
+    assert.is(find('Service', name).spec.ports[0].name, port.name);
+    return `${project}-${name}-${port.name}`;
+  };
+  assert.is.not(joined('shop', 'api-web'), joined('shop-api', 'web'));
+});
+
+test('a stop signal may be spelled as Docker takes it', () => {
+  for (const signal of ['SIGINT', 'int', '2'])
+    assert.is(alone({ stop_signal: signal }).container.lifecycle.stopSignal, 'SIGINT');
+  assert.match(alone({ stop_signal: 'SIGNONE' }).warned, 'there is no signal');
+  assert.match(alone({ stop_signal: 'SIGINT' }, { hasComposeFeatures: false }).warned, 'feature level 5');
+});
+
+test("the image's health check is used, unless the file replaces it or runs a worker from the image", () => {
+  const healthcheck = { test: ['CMD', 'check'], interval: '2000ms' };
+  const probe = (app, others) =>
+    translated({ app, ...others }, { configOf: () => ({ volumes: [], ports: [], healthcheck }) }).container
+      .readinessProbe;
+  assert.equal([probe({}).exec.command, probe({}).periodSeconds], [['check'], 2]);
+  assert.is(probe({ healthcheck: { interval: '5s' } }).periodSeconds, 5);
+  assert.equal(probe({ healthcheck: { test: ['CMD', 'own'] } }).exec.command, ['own']);
+  assert.equal([probe({ healthcheck: { disable: true } }), probe({ command: ['work'] })], [undefined, undefined]);
+  assert.ok(probe({ command: ['serve'], expose: ['80'] }).exec);
+  assert.ok(probe({ command: ['serve'] }, { web: { depends_on: { app: { condition: 'service_healthy' } } } }).exec);
+});
+
+test('backup hooks become annotations that a backup accepts', () => {
+  const hooked = (backup) => alone({ 'x-shoal': { backup } });
+  const { hooks } = backupHooksOf(
+    hooked({ before: 'dump >/data/a', after: ['rm', 1], timeout: '5m' }).pod,
+    null,
+    () => true,
+  );
+  assert.equal(
+    hooks.map(({ when, command, timeoutMs }) => [when, command, timeoutMs]),
+    [
+      ['pre', ['/bin/sh', '-c', 'dump >/data/a'], 300_000],
+      ['post', ['rm', '1'], 300_000],
+    ],
+  );
+  for (const bad of [
+    { before: [] },
+    { before: null },
+    { after: [{}] },
+    { timeout: '2h' },
+    { timeout: 5 },
+    { pre: 'a' },
+    'a',
+  ])
+    assert.match(hooked(bad).refused, 'services.app.x-shoal.backup', JSON.stringify(bad));
+});
+
+test.run();
