@@ -10,11 +10,13 @@ import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { writtenClaimsOf } from '../../../cluster/state/exclusive-claims.ts';
 import type { ContainerPath } from './container-data.ts';
 import { findIn, isOurs, kinds, serviceOf, workloadsIn } from './installed.ts';
+import { supersededIn } from './leftovers.ts';
 import { mayRun } from './stop.ts';
 import { sourceAnnotation } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy, dataMountsOf, imageIn, notesOf } from './translate/deployed.ts';
 import type { DataMount } from './translate/deployed.ts';
+import { addressesTakenBy } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
 import { cleanPath } from './translate/volumes.ts';
 import type { Unit } from './translate/workload.ts';
@@ -76,12 +78,19 @@ export function changesOf(situation: Situation): Changes {
       return `stops first, because another service takes over its volume${isRemoved(workload) ? ', and is removed' : ''}`;
     return isRemoved(workload) ? 'is removed' : 'has left the file, but stays; --prune removes it';
   };
+  const handedOver = (workload: KubeObject): string[] =>
+    supersededIn(
+      plan,
+      isOrphan(situation, workload) ? installed.filter((each) => serviceOf(each) === serviceOf(workload)) : [],
+    )
+      .flatMap(addressesTakenBy)
+      .map((address) => `it gives up ${address}`);
   const ended = gone.filter((each) => isRemoved(each) || stopping.has(each)),
     replaced = live.filter((each) => situation.restarting.has(each.metadata.name) || stopping.has(each));
   return {
     steps: [
       ...plan.units.map((unit) => stepOf(situation, unit, stopping)),
-      ...gone.map((each) => ({ workload: each.metadata.name, action: ending(each), details: [] })),
+      ...gone.map((each) => ({ workload: each.metadata.name, action: ending(each), details: handedOver(each) })),
     ],
     risks: [
       ...plan.units.flatMap((unit) => [...emptyStarts(situation, unit), ...secondWriters(situation, unit)]),

@@ -66,7 +66,13 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
       // Its JSON leaves out the services' extension keys.
       const { output, errors } = await run(...(profiles === 'all' ? ['--profile=*'] : []), 'config');
       if (profiles === undefined) process.stderr.write(errors);
-      return parse(unescaped(output)) as Project;
+      const project = parse(unescaped(output)) as Project;
+      // Compose drops a volume that no service names, although it may be there to size a folder's claim.
+      const all = await run('--all-resources', 'config').catch(() => ({ output }));
+      const settings = Object.entries((parse(unescaped(all.output)) as Project).volumes ?? {}).flatMap(
+        ([name, volume]) => (volume?.['x-shoal'] === undefined ? [] : [[name, { 'x-shoal': volume['x-shoal'] }]]),
+      );
+      return { ...project, volumes: { ...Object.fromEntries(settings), ...project.volumes } };
     },
     async absolutePaths() {
       const { services } = parse(

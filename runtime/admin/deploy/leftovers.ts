@@ -2,7 +2,7 @@
 
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { findIn, isOurs, serviceOf } from './installed.ts';
-import { objectsOf } from './translate/translate.ts';
+import { addressesTakenBy, objectsOf } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
 
 export interface Leftovers {
@@ -27,6 +27,12 @@ export function leftoversOf(plan: Plan, installed: readonly KubeObject[], users:
     else departed.set(service, [...(departed.get(service) ?? []), object]);
   }
   return { outdated, departed };
+}
+
+/** Of a departed service's objects, those that hold a domain or a port which the plan gives to another service. */
+export function supersededIn(plan: Plan, objects: readonly KubeObject[]): KubeObject[] {
+  const taken = objectsOf(plan).flatMap(addressesTakenBy);
+  return objects.filter((object) => addressesTakenBy(object).some((address) => taken.includes(address)));
 }
 
 /** The project's claims that no Deployment or Job names. */

@@ -16,7 +16,7 @@ import {
   workloadsIn,
   wouldRestart,
 } from '../../admin/deploy/installed.ts';
-import { leftoversOf, unusedClaims } from '../../admin/deploy/leftovers.ts';
+import { leftoversOf, supersededIn, unusedClaims } from '../../admin/deploy/leftovers.ts';
 import { refuse } from '../../admin/deploy/prepare.ts';
 import type { Prepared } from '../../admin/deploy/prepare.ts';
 import { rollOut } from '../../admin/deploy/rollout.ts';
@@ -140,7 +140,7 @@ async function clearUp(
   const { outdated, departed } = leftoversOf(plan, await listInstalled(client, namespace), [revisions, histories]);
   await remove(outdated);
   for (const [service, objects] of [...departed].filter(([name]) => !inFile.includes(name))) {
-    if (flags.prune === true) await remove(objects);
+    await remove(flags.prune === true ? objects : supersededIn(plan, objects));
     console.log(
       flags.prune === true
         ? `${service}: removed`

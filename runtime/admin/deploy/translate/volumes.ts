@@ -42,7 +42,8 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
     const unique = `${objectName(key).slice(0, 37)}-${hashOf(volume.source ?? key)}`,
       free = isTaken ? unique : key;
     const claim = found ?? (claims.has(objectName(free)) || keyOfClaim(objectName(free)) ? unique : objectName(free));
-    volumes[free] = { ...volume, claim };
+    const byName = used.has(claim) ? undefined : project.volumes?.[claim]?.['x-shoal'];
+    volumes[free] = { ...volume, claim, 'x-shoal': volume['x-shoal'] ?? byName };
     return free;
   }
 

@@ -93,6 +93,33 @@ test('a rollout is judged by its new pods alone', () => {
   );
 });
 
+test('a service may finish, or keep exiting while another has only just started', () => {
+  const owned = (uid, owner, name, annotations) => ({
+    uid,
+    labels: selectorOf(name),
+    ownerReferences: [{ uid: owner, controller: true }],
+    annotations,
+  });
+  const deployment = { metadata: owned('d', '', 'app'), spec: {}, status: {} },
+    sets = [{ metadata: owned('s', 'd', 'app') }];
+  const pod = (status, annotations) => ({
+    metadata: owned('p', 's', 'app', annotations),
+    spec: { containers: [{}] },
+    status,
+  });
+  const finished = pod({ phase: 'Succeeded' }, { 'shoal.dev/finish-on-success': 'true' });
+  assert.equal(rolloutVerdict(deployment, sets, [finished]), { state: 'done', text: 'finished' });
+  assert.is(rolloutVerdict(deployment, sets, [finished], { serves: true }).state, 'failed');
+
+  const db = { metadata: owned('q', 'x', 'db'), status: { startTime: '2026-01-01T00:00:00Z' } };
+  const stateAfter = (minutes, restarts) => {
+    const terminated = { exitCode: 1, finishedAt: `2026-01-01T00:0${minutes}:00Z` };
+    const crashed = pod({ containerStatuses: [{ restartCount: 4, state: { terminated } }] });
+    return rolloutVerdict(deployment, sets, [crashed, db], { restarts }).state;
+  };
+  assert.equal([stateAfter(1, true), stateAfter(3, true), stateAfter(1, false)], ['retrying', 'failed', 'failed']);
+});
+
 const object = (kind, name, service, spec = {}) => ({
   kind,
   metadata: { name, labels: service === null ? {} : selectorOf(service) },
