@@ -43,6 +43,8 @@ async function runPod() {
       ],
     },
   });
+  // A container counts as running while its shell has yet to become the program.
+  await until('its program', () => podProcesses().length > 0, patienceMs);
   return until('the pod', async () => (await readyPods(api(), 'app=app'))[0], patienceMs);
 }
 
