@@ -203,6 +203,8 @@ export interface Snapshot {
   readonly root: { readonly uid: number; readonly gid: number; readonly mode: number };
   /** That of the file system that it was read from, for a replicated claim. */
   readonly layout?: FilesystemLayout;
+  /** What e2fsck found wrong with that file system. */
+  readonly damage?: string;
 }
 
 export interface Saved {

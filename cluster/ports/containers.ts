@@ -82,6 +82,8 @@ export interface SandboxSpec {
   readonly attempt: number;
   readonly hostname: string;
   readonly hostNetwork: boolean;
+  /** It gets no interface but its loopback. */
+  readonly isOffline?: true;
   readonly hostPID?: true;
   readonly hostIPC?: true;
   /** No container of the pod can see the sandbox's process, so it needs no seccomp filter, which is slow to set up. */

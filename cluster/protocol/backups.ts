@@ -17,6 +17,7 @@ import type {
   ClusterIdentity,
   UnsavedClaim,
 } from '../objects/backup-record.ts';
+import type { DrillStatus } from './drills.ts';
 
 export const backupPath = '/shoal/v1/backup';
 
@@ -69,4 +70,6 @@ export interface BackupStatus {
   readonly nextAtMs: number | null;
   readonly last: BackupResult | null;
   readonly completeAtMs: number | null;
+  /** Only the cluster's schedule has them, if it has a repository. */
+  readonly drills?: DrillStatus;
 }

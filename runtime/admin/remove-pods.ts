@@ -17,6 +17,7 @@ import { readHeartbeat } from '../engines/watchdog/records.ts';
 import { watchdogLayout } from '../host/data-layout.ts';
 import { eraseFolder } from '../host/ownership.ts';
 import { isAlive, send } from '../host/proc.ts';
+import { clearScratch } from './backup/drill/scratch.ts';
 import { releaseKubeletDirs } from './kubelet-dirs.ts';
 
 /** Resolves to false if containers or their volumes may be left. */
@@ -58,6 +59,7 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   isClean &&= await releaseKubeletDirs(dir, log);
   // Even if a pod is left, which would otherwise wait for ever for stores that are gone.
   isClean = await stopReplicatedVolumes(dir, log) && isClean;
+  await clearScratch(dir).catch(({ message }: Error) => log(`can't remove the files of a drill: ${message}`));
   await containers.close();
   if (isClean) removeWatchdog(watchdogDir(join(dir, 'runtime'), owner));
   await containers.uninstall?.();

@@ -4,9 +4,11 @@ import { resolve } from 'node:path';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { backupLimits } from '../../cluster/limits/backup.ts';
+import { drillLimits } from '../../cluster/limits/drills.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { BackupSettings } from '../peer/settings.ts';
 import { duration, number, WrongCall } from './arguments.ts';
+import type { DrillFlags } from './backup-drill.ts';
 import type { ScheduleFlags } from './backup-schedule.ts';
 import type { SaveFlags, VerifyFlags } from './backup.ts';
 import type { NamespaceRestoreFlags } from './namespace-restore.ts';
@@ -70,6 +72,16 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     .option('--now', 'take a backup now, and wait for it')
     .option('--off', 'end the schedule')
     .action(async (flags: ScheduleFlags) => (await import('./backup-schedule.ts')).schedule(flags));
+  clientFlags(backup.command('drill'))
+    .description("prove the schedule's newest backup by restoring it into scratch space, and wait for the result")
+    .option(
+      '--every <duration>',
+      `only set the time between drills (default: ${drillLimits.intervalMsDefault / 86_400_000}d)`,
+      duration,
+    )
+    .option('--off', 'only turn the regular drills off')
+    .option('--last', 'only show the result of the last drill')
+    .action(async (flags: DrillFlags) => (await import('./backup-drill.ts')).drill(flags));
   withPassword(withKey(backup.command('list')))
     .description('list the scheduled backups in a repository')
     .option('--repository <url>', 'the restic repository (default: $RESTIC_REPOSITORY)')

@@ -213,6 +213,9 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
       throw new RuntimeError('CreatePodSandboxError', `no runtime for "${spec.runtimeHandler}" is configured: `
         + 'the process runtime has no runtime handlers; use a node with Docker', false);
     }
+    if (spec.isOffline === true) {
+      throw new RuntimeError('CreatePodSandboxError', "the process runtime can't take a pod's network away", false);
+    }
     // Where pods share the node's address, what a container listens on is there already.
     const hostPort = spec.ports
       .find((port) => port.hostPort > 0 && (prefix !== null || port.hostPort !== port.containerPort));

@@ -25,6 +25,9 @@ const folder = (pattern: string, ...holds: Entry[]): Entry => ({ name: exactly([
 /** A worker's own credentials. They have another name than a member's, because they are no administrator's. */
 export const workerKubeconfig = (dir: string): string => join(dir, 'worker.kubeconfig');
 
+/** Where a drill restores a claim. It may have a file system mounted in it. */
+export const drillScratch = (dir: string): string => join(dir, 'volumes', 'shoal-drill');
+
 export const logLayout: Layout = [
   files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', '(next|reserve).tmp', '(spare|reserve|slack)-\\d+'),
 ];
@@ -99,7 +102,13 @@ export const parts = {
     folder('attachments', attachmentEntry),
     folder('kubelet', ...ownKubeletLayout),
   ],
-  volumes: [folder('volumes', trees(`pvc-${uid}~?`, 'shoal-snapshot'), files(`pvc-${uid}.[\\w-]+.(img~?|state)`))],
+  volumes: [
+    folder(
+      'volumes',
+      trees(`pvc-${uid}~?`, 'shoal-snapshot', 'shoal-drill'),
+      files(`pvc-${uid}.[\\w-]+.(img~?|state)`),
+    ),
+  ],
 } as const satisfies Record<string, Layout>;
 
 export type Part = keyof typeof parts;

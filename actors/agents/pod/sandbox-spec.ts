@@ -1,5 +1,6 @@
 // Describes a pod's next sandbox to the container runtime.
 
+import { offlineAnnotation } from '../../../cluster/objects/drill-record.ts';
 import { dottedSysctl } from '../../../cluster/objects/sysctls.ts';
 import type { ContainerResources, SandboxSpec } from '../../../cluster/ports.ts';
 import { podHostname, podHostnameError } from '../dns/pod-files.ts';
@@ -34,6 +35,9 @@ export function sandboxSpec(
       protocol,
       hostIP,
     })),
+    ...(pod.metadata.annotations?.[offlineAnnotation] === 'true' && spec.hostNetwork !== true
+      ? { isOffline: true }
+      : {}),
     ...(runtimeHandler === undefined ? {} : { runtimeHandler }),
     ...(spec.hostPID === true ? { hostPID: true } : {}),
     ...(spec.hostIPC === true ? { hostIPC: true } : {}),

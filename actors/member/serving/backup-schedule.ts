@@ -28,6 +28,7 @@ import { blobId, blobsOf } from '../../../cluster/objects/stored-images.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../../../cluster/protocol/backups.ts';
+import { drillPath } from '../../../cluster/protocol/drills.ts';
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
 import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
@@ -40,9 +41,12 @@ import { mayStartBackup, timeAfter } from '../status/backup-times.ts';
 import { nodeOf } from '../status/member-nodes.ts';
 import { json } from './decisions.ts';
 import type { Decision } from './decisions.ts';
+import { decideDrillRequest } from './drills.ts';
 import { levelProblem, parseRepository } from './task-requests.ts';
 
-export function decideBackupRequest(state: State, { method, path }: ApiRequest, body: unknown, birth: Birth): Decision {
+export function decideBackupRequest(state: State, request: ApiRequest, body: unknown, birth: Birth): Decision {
+  const { method, path } = request;
+  if (path.startsWith(drillPath)) return decideDrillRequest(state, request, body, birth);
   const tooOld = levelProblem(state);
   const route = `${method} ${path.slice(backupPath.length)}`;
   if (tooOld !== null && route === 'GET /plan') return { response: json(planBeforeUpgrade(state)) };

@@ -13,12 +13,15 @@ import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
 import { dueAtMs, timeAfter } from './backup-times.ts';
+import { drillProblems, drillStatus } from './drill-status.ts';
 import { nodeOf } from './member-nodes.ts';
 
 export function backupStatuses(state: State, nowMs: number): BackupStatus[] {
+  const drills = drillStatus(state, nowMs);
   return list<BackupRecord>(state, backupRecords)
     .filter(({ owner, schedule }) => (owner === null ? schedule !== null : nodeOf(state, owner) !== null))
-    .map((record) => statusOf({ ...record, last: record.last && withoutExcluded(state, record.last) }, nowMs));
+    .map((record) => statusOf({ ...record, last: record.last && withoutExcluded(state, record.last) }, nowMs))
+    .map((status) => (status.owner === null && drills !== null ? { ...status, drills } : status));
 }
 
 /** A skipped claim stops counting as soon as it is excluded or deleted. */
@@ -50,6 +53,7 @@ export function backupProblems(statuses: readonly BackupStatus[], nowMs: number)
     ...ofHooks(status),
     ...ofSkipped(status),
     ...ofDelay(status, nowMs),
+    ...(status.drills ? drillProblems(status.drills, nowMs) : []),
   ]);
 }
 

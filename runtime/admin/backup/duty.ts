@@ -1,13 +1,16 @@
-// A member's part in scheduled backups: it watches its state, and offers to take each backup that is due. The code
+// A member's part in scheduled backups: it watches its state, and offers to take each backup and drill that is due. The code
 // that takes one is loaded only then.
 
+import { existsSync } from 'node:fs';
 import { mayStartBackup, timeAfter } from '../../../actors/member/status/backup-times.ts';
+import { drillMetrics, mayStartDrill } from '../../../actors/member/status/drill-status.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import type { Family } from '../../../cluster/metrics.ts';
 import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
 import type { BackupRecord } from '../../../cluster/objects/backup-record.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { drillScratch } from '../../host/data-layout.ts';
 import type { BackupSettings } from '../../peer/settings.ts';
 import { backupMetrics } from './metrics.ts';
 
@@ -27,7 +30,6 @@ export interface BackupDuty {
 export async function startBackupDuty(member: Member, settings: BackupSettings | undefined): Promise<BackupDuty> {
   const own = settings && (await import('./peer-schedule.ts')).startBackups(settings, member, member.log);
   const recordOf = (owner: string | null): BackupRecord | null => get(member.state(), backupRecordKey(owner));
-  let lastError = '';
 
   async function check(): Promise<void> {
     const record = recordOf(null);
@@ -37,15 +39,34 @@ export async function startBackupDuty(member: Member, settings: BackupSettings |
       await (await import('./scheduled-run.ts')).dropOwnResults(member);
   }
 
-  function warn({ message }: Error): void {
-    if (message !== lastError) member.log(`warning: can't begin the scheduled backup: ${message}`);
-    lastError = message;
+  async function checkDrill(): Promise<void> {
+    if (existsSync(drillScratch(member.dir))) await (await import('./drill/run.ts')).cleanUpAfterDrill(member);
+    if (mayStartDrill(member.state(), member.name, Date.now()))
+      await (await import('./drill/run.ts')).offerDrill(member);
   }
 
-  const checkLater = (): void =>
-    void setTimeout(() => void check().catch(warn).finally(checkLater), backupLimits.pollMs).unref();
-  checkLater();
-  return { metrics: () => merged([...(own?.metrics() ?? []), ...clusterMetrics(recordOf(null))]) };
+  /** Each has a loop of its own, so that a long drill never delays a backup. */
+  function repeat(what: string, work: () => Promise<void>): void {
+    let lastError = '';
+    function warn({ message }: Error): void {
+      if (message !== lastError) member.log(`warning: can't begin ${what}: ${message}`);
+      lastError = message;
+    }
+    const later = (): void =>
+      void setTimeout(() => void work().catch(warn).finally(later), backupLimits.pollMs).unref();
+    later();
+  }
+
+  repeat('the scheduled backup', check);
+  repeat('the drill', checkDrill);
+  return {
+    metrics: () =>
+      merged([
+        ...(own?.metrics() ?? []),
+        ...clusterMetrics(recordOf(null)),
+        ...drillMetrics(member.state(), Date.now()),
+      ]),
+  };
 }
 
 function clusterMetrics(record: BackupRecord | null): Family[] {

@@ -1,7 +1,9 @@
 // Takes one backup of the cluster's schedule on this member, and removes the old ones.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { drillsOf } from '../../../actors/member/status/drill-status.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
+import { drillLimits } from '../../../cluster/limits/drills.ts';
 import { backupRecordKey, outcomeWord } from '../../../cluster/objects/backup-record.ts';
 import type { BackupOutcome, BackupRecord, BackupRun, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
 import { isFinished } from '../../../cluster/objects/volume-task.ts';
@@ -101,6 +103,8 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
 }
 
 async function prune(repository: Repository, { schedule, scheduleId, startedAtMs, signal, state }: Job): Promise<void> {
+  // A drill reads without a lock. The next backup prunes for this one.
+  if (Date.now() < (drillsOf(state())?.run?.startedAtMs ?? -Infinity) + drillLimits.overdueMs) return;
   const own = (await listBackups(repository, signal)).filter(
     (backup) => backup.schedule === scheduleId && backup.name <= stampOf(startedAtMs),
   );

@@ -33,6 +33,12 @@ uid=\${CNI_ARGS##*K8S_POD_UID=}
 request=${requestDir}/\${uid%%;*}
 [ -f "$request" ] || { echo 'this network is only for the pods of Shoal' >&2; exit 1; }
 read -r bridge veth mtu mac address gateway <"$request"
+result() {
+  printf '{"cniVersion":"0.4.0","interfaces":[{"name":"%s","sandbox":"%s"}],' "$CNI_IFNAME" "$CNI_NETNS"
+  printf '"ips":[{"version":"4","interface":0,"address":"%s","gateway":"%s"}]}' "$address" "$gateway"
+}
+# containerd insists on an address, also for a pod that gets no link.
+[ "$bridge" != - ] || { result; exit; }
 create() {
   ip -batch - <<END
 link add $veth mtu $mtu master $bridge type veth peer name $CNI_IFNAME address $mac mtu $mtu netns $CNI_NETNS
@@ -51,8 +57,7 @@ if [ -f "$request.resolver" ]; then
   printf '%s\\n' 'link set lo up' "${resolverRoute('${address%/*}')}" | nsenter --net="$CNI_NETNS" ip -batch -
   echo "${resolverRules('$gateway')}" | nsenter --net="$CNI_NETNS" nft -f -
 fi
-printf '{"cniVersion":"0.4.0","interfaces":[{"name":"%s","sandbox":"%s"}],' "$CNI_IFNAME" "$CNI_NETNS"
-printf '"ips":[{"version":"4","interface":0,"address":"%s","gateway":"%s"}]}' "$address" "$gateway"
+result
 `;
 
 const network = `${JSON.stringify({ cniVersion: '0.4.0', name, plugins: [{ type: name }] }, null, 2)}\n`;
@@ -94,7 +99,7 @@ export function removeCni(config: DaemonConfig): void {
   rmSync(pluginPath(config), { force: true });
 }
 
-/** Lets the plugin connect this pod while `runSandbox` runs. */
+/** Lets the plugin connect this pod while `runSandbox` runs. A bridge named `-` leaves it unconnected. */
 export async function withLink<Result>(
   bridge: Bridge,
   { uid, ip, dockerResolver }: Lease & { readonly dockerResolver?: true | undefined },

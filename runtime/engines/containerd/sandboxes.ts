@@ -92,7 +92,8 @@ export class Sandboxes {
       const lease = { uid: pod.uid, ip };
       const [bridge] = await Promise.all([network.prepare(lease), ensureCni(this.#cri, daemon)]);
       const networkLabels = { [label.podIP]: ip, [label.hostname]: spec.hostname };
-      return await withLink(bridge, { ...lease, dockerResolver: spec.dockerResolver }, () =>
+      const target = spec.isOffline === true ? { ...bridge, name: '-' } : bridge;
+      return await withLink(target, { ...lease, dockerResolver: spec.dockerResolver }, () =>
         this.#run(spec, { ...labels, ...networkLabels, ...users }),
       );
     } finally {

@@ -38,10 +38,10 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec, dir: st
   const name = containerName('POD', spec.pod, spec.attempt);
   if (spec.runtimeHandler !== undefined) await requireRuntime(host.docker, spec.runtimeHandler);
   if (spec.hostNetwork) await host.network?.settled();
-  const ip = spec.hostNetwork ? null : await podAddress(host, name, spec.pod.uid);
+  const ip = spec.hostNetwork || spec.isOffline === true ? null : await podAddress(host, name, spec.pod.uid);
   // The pod's rules load while Docker starts the sandbox. `attach` waits for them, and reports a failure.
   if (ip !== null) host.network?.prepare({ uid: spec.pod.uid, ip }).catch(() => undefined);
-  const mode = spec.hostNetwork ? 'host' : ip === null ? 'bridge' : 'none';
+  const mode = spec.hostNetwork ? 'host' : ip === null && spec.isOffline !== true ? 'bridge' : 'none';
   const bindings = mode === 'bridge' ? portBindings(spec) : {};
   const { atStart, ofInterface } = splitSysctls(spec, mode === 'none');
   const cgroup = await podCgroup(host.docker, spec);

@@ -54,13 +54,21 @@ export async function showLostFiles({ mount, data }: AttachmentPaths, id: string
   await patientTool('sh', '-c', script, join(mount, 'lost+found'), join(data, `lost+found-${safeName(id)}`));
 }
 
+/** Only looks. The image must be cleanly unmounted, or mounted read-only. */
+export const damageOf = (image: string): Promise<string | null> => e2fsck(image, '-n');
+
 /** Resolves to e2fsck's complaint, or null if it has left the file system sound. Its output can be of any length. */
-async function e2fsck(device: string, mode: '-p' | '-y'): Promise<string | null> {
-  const script = '{ e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 12';
+async function e2fsck(device: string, mode: '-n' | '-p' | '-y'): Promise<string | null> {
+  const script = '{ e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 20';
   const lines = (await patientTool('sh', '-c', script, mode, device)).split('\n');
   const code = Number(lines.pop()?.replace('exit ', ''));
   if (code < exit.uncorrected) return null;
-  const said = lines.join(' ').replaceAll(`${device}: `, '');
+  const isNoise = (line: string): boolean =>
+    /^(e2fsck \d|Pass \d)|WARNING: Filesystem still has|contiguous\)/.test(line);
+  const said = lines
+    .filter((line) => !isNoise(line))
+    .join(' ')
+    .replaceAll(`${device}: `, '');
   const complaint = said.replace(/UNEXPECTED INCONSISTENCY.*|The superblock could not be read.*/, '');
   const text = complaint.replace(/\s+/g, ' ').trim().slice(0, 300) || `e2fsck exited with code ${code}`;
   if (code > exit.couldNotRun + exit.uncorrected || said.includes('is in use')) throw new Error(`e2fsck: ${text}`);

@@ -10,19 +10,22 @@ import { flushPaths, mkdirCommand, patientTool, timerMsMax } from './tools.ts';
 /** The log allows this only before any pod has had the volume. Even then, a device with any signature is left alone. */
 export async function formatIfBlank(device: string, layout?: FilesystemLayout): Promise<void> {
   const type = await signatureOf(device);
-  if (type === null) {
-    const sizes = layout === undefined ? [] : await layoutOptions(device, layout);
-    const mkfs = (option: string): Promise<string> =>
-      patientTool('mkfs.ext4', '-q', '-b', '4096', '-m', '0', ...sizes, '-E', `nodiscard,${option}`, device);
-    // A new copy reads as zeros. e2fsprogs knows the first option since 1.47.
-    await mkfs('assume_storage_prezeroed=1').catch(() => mkfs('lazy_journal_init=1'));
-  } else if (type !== 'ext4') throw notExt4(type);
+  if (type === null) await makeFilesystem(device, Number(await patientTool('blockdev', '--getsize64', device)), layout);
+  else if (type !== 'ext4') throw notExt4(type);
   await flushPaths([device], timerMsMax);
 }
 
+/** The device or file must read as zeros. */
+export async function makeFilesystem(path: string, sizeBytes: number, layout?: FilesystemLayout): Promise<void> {
+  const sizes = layout === undefined ? [] : layoutOptions(sizeBytes, layout);
+  const mkfs = (option: string): Promise<string> =>
+    patientTool('mkfs.ext4', '-q', '-b', '4096', '-m', '0', ...sizes, '-E', `nodiscard,${option}`, path);
+  // e2fsprogs knows the first option since 1.47.
+  await mkfs('assume_storage_prezeroed=1').catch(() => mkfs('lazy_journal_init=1'));
+}
+
 /** Never fewer inodes than mkfs.ext4 would choose: one for each 4 KiB below 512 MiB, and for each 16 KiB above. */
-async function layoutOptions(device: string, { inodes, journalMiB }: FilesystemLayout): Promise<string[]> {
-  const bytes = Number(await patientTool('blockdev', '--getsize64', device));
+function layoutOptions(bytes: number, { inodes, journalMiB }: FilesystemLayout): string[] {
   const usual = bytes / (bytes < 512 * 2 ** 20 ? 4_096 : 16_384);
   return [...(inodes > usual ? ['-N', String(inodes)] : []), ...(journalMiB ? ['-J', `size=${journalMiB}`] : [])];
 }

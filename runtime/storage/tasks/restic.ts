@@ -126,8 +126,9 @@ const saveScript = `cd "$1"; stat -c '%u %g %a' .
 /**
  * Runs in a mount namespace of its own, so the mount ends with restic. The host's unmounts must reach that namespace,
  * or a long backup would keep other volumes' devices busy. Mounting replays the journal, as after a power cut.
+ * Once it is read-only, the image is clean for e2fsck.
  */
-const mountScript = 'mount -t ext4 -o loop,nodev,nosuid,noexec "$4" "${1%/data}"; ';
+const mountScript = 'mount -t ext4 -o loop,nodev,nosuid,noexec "$4" "${1%/data}"; mount -o remount,ro "${1%/data}"; ';
 
 export interface Source {
   readonly directory: string;
@@ -171,19 +172,21 @@ export async function saveSnapshot(
  */
 const restoreScript = `cd -P "$1"; find . -mindepth 1 -delete; name=\${PWD##*/}; cd -P ..
 sparse=; ! restic restore --help | grep -q -e --sparse || sparse=--sparse
-restic --no-cache --no-lock restore --quiet --verify $sparse --target "/proc/self/cwd/$name" "$2"
+\${5:+nice ionice -c3} restic --no-cache --no-lock restore --quiet --verify $sparse \${5:+--limit-download=$5} --target "/proc/self/cwd/$name" "$2"
 cd "./$name"; [ "$(id -u)" != 0 ] || chown "$3" .; chmod "$4" .; sync -f .`;
 
-/** `directory` must not be a mount point. */
+/** `directory` must not be a mount point. With `bytesPerSecond`, it also yields the processor and the disk to others. */
 export async function restoreSnapshot(
   repository: Repository,
   { id, root }: Snapshot,
   directory: string,
   signal: AbortSignal,
+  bytesPerSecond?: number,
 ): Promise<void> {
+  const limit = bytesPerSecond === undefined ? '' : String(bytesPerSecond / 1024);
   // With five digits, chmod also clears the setgid bit of a directory.
   const mode = root.mode.toString(8).padStart(5, '0');
-  await run(repository, script(restoreScript, directory, id, `${root.uid}:${root.gid}`, mode), { signal });
+  await run(repository, script(restoreScript, directory, id, `${root.uid}:${root.gid}`, mode, limit), { signal });
 }
 
 const restic = (...args: readonly string[]): string[] => ['restic', '--no-cache', ...args];

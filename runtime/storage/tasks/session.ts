@@ -11,6 +11,7 @@ import type {
   TaskReply,
   UploadCall,
 } from '../../../cluster/ports/volume-tasks.ts';
+import { damageOf } from '../replicated/filesystem-check.ts';
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
 import type { SessionRequest } from '../tasks.ts';
@@ -186,7 +187,12 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     try {
       const snapshot = await saveSnapshot(repository, source, [claim, ...tags].join(), bounded);
       if (snapshot === null || source.image === undefined) return { ...saved, snapshot };
-      return { ...saved, snapshot: { ...snapshot, layout: await layoutOf(source.image) } };
+      // Files that damage has cut off are missing from the snapshot without any error. A drill reports that.
+      const damage = await damageOf(source.image).catch(() => null);
+      return {
+        ...saved,
+        snapshot: { ...snapshot, layout: await layoutOf(source.image), ...(damage !== null && { damage }) },
+      };
     } finally {
       await live?.confirm();
     }

@@ -25,6 +25,9 @@ const headlines = new Map([
   ['CertificateNotIssued', 'The certificate % is not issued'],
   ['BackupFailed', 'The last backup failed'],
   ['BackupOverdue', 'A backup is overdue'],
+  ['DrillFailed', 'The last backup could not be restored'],
+  ['DrillIncomplete', 'The last drill left something out'],
+  ['DrillOverdue', 'A drill is overdue'],
   ['BackupHookFailed', 'A backup hook failed'],
   ['ClaimsNotBackedUp', 'Some claims are not backed up'],
 ]);

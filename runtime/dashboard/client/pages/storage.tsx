@@ -7,6 +7,7 @@ import type { PageProps, ShownPod, Tone } from '../data/view.ts';
 import { Backups } from '../parts/backups.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { PushedImages } from '../parts/images.tsx';
+import { Drills } from '../parts/drills.tsx';
 import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
 import { NodeLink, PodLink } from '../parts/pods.tsx';
@@ -53,6 +54,14 @@ export function StoragePage({ view, route }: PageProps): VNode {
         <Card title="Backups">
           <Backups backups={view.cluster.backups} nowMs={view.nowMs} />
         </Card>
+      )}
+      {view.cluster?.backups?.map(
+        ({ drills }) =>
+          drills && (
+            <Card key="drills" title="Drills">
+              <Drills drills={drills} nowMs={view.nowMs} />
+            </Card>
+          ),
       )}
       <PushedImages nowMs={view.nowMs} />
     </>

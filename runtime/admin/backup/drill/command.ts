@@ -1,0 +1,188 @@
+// Runs a claim's own check on its restored files, in a pod that has no network, no credentials and no other volume.
+//
+// Whoever may annotate a claim chooses the command, so its pod gets nothing of the application's but its image, its user
+// and its plain variables.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { objectKey } from '../../../../cluster/ids.ts';
+import { drillLimits } from '../../../../cluster/limits/drills.ts';
+import {
+  drillCommandAnnotation,
+  drillImageAnnotation,
+  offlineAnnotation,
+} from '../../../../cluster/objects/drill-record.ts';
+import { textAt } from '../../../../cluster/objects/fields.ts';
+import { runsProcesses } from '../../../../cluster/objects/node-network.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { claimKey } from '../../../../cluster/objects/storage.ts';
+import type { Container, KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
+import type { ClaimReference } from '../../../../cluster/objects/volume-task.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { openLocalClient } from '../../../client/requests.ts';
+import type { Client } from '../../../client/requests.ts';
+import type { Member } from '../duty.ts';
+
+export interface Command {
+  readonly text: string;
+  /** Undefined if the claim names none, and no pod used it at the time of the backup. */
+  readonly image: string | undefined;
+  readonly application: Application | undefined;
+}
+
+/** The container that had the claim mounted. */
+interface Application {
+  readonly pod: Pod;
+  readonly container: Container;
+  readonly mounts: NonNullable<Container['volumeMounts']>;
+}
+
+const namespace = 'kube-system';
+const collection = (resource: string): string => `/api/v1/namespaces/${namespace}/${resource}`;
+/** On the pod and its pull secrets. */
+const label = 'shoal.dev/drill';
+/** The pod can't start for these reasons, which say nothing about the backup. */
+const imageErrors = ['ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
+
+/** The command is that of the live claim, so a new one can be tried at once. The application is that of the backup. */
+export function commandOf(live: State, saved: State, claim: ClaimReference): Command | null {
+  const annotations = get(live, claimKey(claim.namespace, claim.name))?.metadata.annotations ?? {};
+  const text = annotations[drillCommandAnnotation]?.trim();
+  if (!text) return null;
+  const [application] = list<Pod>(saved, resources.pods, claim.namespace)
+    .toSorted((a, b) => Number(isActive(b)) - Number(isActive(a)))
+    .flatMap((pod) => {
+      const names = (pod.spec.volumes ?? [])
+        .filter((volume) => textAt(volume, 'persistentVolumeClaim.claimName') === claim.name)
+        .map(({ name }) => name);
+      return pod.spec.containers
+        .map((container) => ({
+          pod,
+          container,
+          mounts: (container.volumeMounts ?? []).filter(({ name }) => names.includes(name)),
+        }))
+        .filter(({ mounts }) => mounts.length > 0);
+    });
+  return { text, image: annotations[drillImageAnnotation] || application?.container.image, application };
+}
+
+/** Rejects if the command fails. Resolves to null if it succeeds, or to why it could not be run. */
+export async function runCommand(
+  member: Member,
+  command: Command,
+  directory: string,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const node = get<Node>(member.state(), objectKey(resources.nodes, '', member.name));
+  if (node === null || runsProcesses(node)) return `${member.name} has no container engine`;
+  if (command.image === undefined)
+    return `no pod used the claim; name an image with the annotation ${drillImageAnnotation}`;
+  const client = openLocalClient(member.dir);
+  try {
+    const pod = await createPod(member, client, command, directory).catch(({ message }: Error) => message);
+    return typeof pod === 'string' ? pod : await awaitPod(member, client, pod.metadata.name, signal);
+  } finally {
+    await removeCommandPods(member, true);
+  }
+}
+
+async function createPod(
+  member: Member,
+  client: Client,
+  { text, image, application }: Command,
+  directory: string,
+): Promise<Pod> {
+  const { pod, container, mounts = [{ mountPath: '/data', subPath: undefined }] } = application ?? {};
+  const metadata = { generateName: 'drill-', labels: { [label]: 'true' } };
+  const imagePullSecrets = [];
+  for (const { name = '' } of (image === container?.image && pod?.spec.imagePullSecrets) || []) {
+    const secret = get<KubeObject & { type?: string; data?: object }>(
+      member.state(),
+      objectKey(resources.secrets, pod?.metadata.namespace ?? '', name),
+    );
+    if (secret === null) continue;
+    const copy = await client.json<KubeObject>('POST', collection('secrets'), {
+      metadata,
+      type: secret.type,
+      data: secret.data,
+    });
+    imagePullSecrets.push({ name: copy.metadata.name });
+  }
+  const { runAsUser, runAsGroup, fsGroup, supplementalGroups } = {
+    ...pod?.spec.securityContext,
+    ...container?.securityContext,
+  };
+  const memory = container?.resources?.limits?.['memory'] ?? drillLimits.commandMemoryDefault;
+  return client.json<Pod>('POST', collection('pods'), {
+    metadata: { ...metadata, annotations: { [offlineAnnotation]: 'true' } },
+    spec: {
+      nodeName: member.name,
+      tolerations: [{ operator: 'Exists', effect: 'NoSchedule' }],
+      restartPolicy: 'Never',
+      activeDeadlineSeconds: drillLimits.commandTimeoutMs / 1_000,
+      terminationGracePeriodSeconds: 1,
+      automountServiceAccountToken: false,
+      enableServiceLinks: false,
+      imagePullSecrets,
+      securityContext: {
+        runAsUser,
+        runAsGroup,
+        fsGroup,
+        supplementalGroups,
+        seccompProfile: { type: 'RuntimeDefault' },
+      },
+      containers: [
+        {
+          name: 'check',
+          image,
+          imagePullPolicy: 'IfNotPresent',
+          // Kubernetes would expand `$(NAME)`, and reduce `$$` to `$`.
+          command: ['sh', '-ec', text.replaceAll('$', () => '$$')],
+          env: container?.env?.filter(({ valueFrom }) => valueFrom === undefined),
+          resources: { requests: { cpu: '0', memory: '0' }, limits: { cpu: '1', memory } },
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['MKNOD'] } },
+          volumeMounts: mounts.map(({ mountPath, subPath }) => ({ name: 'data', mountPath, subPath })),
+        },
+      ],
+      volumes: [{ name: 'data', hostPath: { path: directory, type: 'Directory' } }],
+    },
+  });
+}
+
+async function awaitPod(member: Member, client: Client, name: string, signal: AbortSignal): Promise<string | null> {
+  for (const endMs = performance.now() + drillLimits.commandTimeoutMs; ;) {
+    await sleep(drillLimits.pollMs, undefined, { signal });
+    const pod = get<Pod>(member.state(), objectKey(resources.pods, namespace, name));
+    if (pod === null) return 'its pod was deleted';
+    const { phase, message, containerStatuses: [status] = [] } = pod.status ?? {};
+    const { waiting, terminated, running } = status?.state ?? {};
+    if (phase === 'Succeeded') return null;
+    const isLate = performance.now() > endMs;
+    if (terminated === undefined && running === undefined) {
+      if (isLate || phase === 'Failed' || imageErrors.includes(waiting?.reason ?? ''))
+        return `its pod did not start: ${waiting?.message ?? message ?? waiting?.reason ?? phase}`;
+    } else if (isLate || phase === 'Failed') {
+      const log = await client.send('GET', `${collection('pods')}/${name}/log?tailLines=10`).catch(() => null);
+      const said = (log?.status === 200 && log.body.trim()) || terminated?.message || terminated?.reason || '';
+      const how = isLate
+        ? `did not end within ${drillLimits.commandTimeoutMs / 60_000} minutes`
+        : `exited with code ${terminated?.exitCode}`;
+      throw new Error(`its command ${how}: ${said.replace(/\s+/g, ' ').slice(-(drillLimits.messageCharsMax - 50))}`);
+    }
+  }
+}
+
+/** Also those of members that are gone, if this member runs the drill. Waits until its own have let go of the files. */
+export async function removeCommandPods(member: Member, isDrilling: boolean): Promise<void> {
+  const client = openLocalClient(member.dir);
+  const isOwn = (pod: Pod): boolean => pod.spec.nodeName === member.name;
+  const left = <T extends KubeObject>(resource: typeof resources.pods): readonly T[] =>
+    list<T>(member.state(), resource, namespace).filter(({ metadata }) => metadata.labels?.[label] !== undefined);
+  const remove = (resource: string, { metadata }: KubeObject): Promise<unknown> =>
+    client.send('DELETE', `${collection(resource)}/${metadata.name}`).catch(() => null);
+  for (const pod of left<Pod>(resources.pods)) if (isDrilling || isOwn(pod)) await remove('pods', pod);
+  for (const secret of isDrilling ? left(resources.secrets) : []) await remove('secrets', secret);
+  const endMs = performance.now() + drillLimits.removalMs;
+  while (left<Pod>(resources.pods).some(isOwn) && performance.now() < endMs) await sleep(drillLimits.pollMs);
+}
