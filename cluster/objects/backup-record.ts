@@ -67,6 +67,8 @@ export interface UnsavedClaim {
   readonly reason: string;
 }
 
+export const noRepository = 'the schedule has no repository';
+
 export const outcomeWord = ({ outcome, skipped = [] }: BackupOutcome): BackupOutcome['outcome'] | 'partial' =>
   outcome === 'complete' && skipped.length > 0 ? 'partial' : outcome;
 

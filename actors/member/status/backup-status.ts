@@ -1,7 +1,7 @@
 // The scheduled backups and their problems, as `shoal status` and the dashboard show them.
 
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { backupRecords, unsavedText } from '../../../cluster/objects/backup-record.ts';
+import { backupRecords, noRepository, unsavedText } from '../../../cluster/objects/backup-record.ts';
 import type { BackupRecord, BackupResult } from '../../../cluster/objects/backup-record.ts';
 import { claimKey } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
@@ -83,9 +83,12 @@ function ofHooks({ owner, last }: BackupStatus): Problem[] {
 function ofSkipped({ owner, last }: BackupStatus): Problem[] {
   const skipped = last?.skipped ?? [];
   if (skipped.length === 0) return [];
-  const message =
-    `The last backup did not save ${unsavedText(skipped)}. Ask for a claim with \`kubectl annotate pvc NAME ` +
-    `${backupAnnotation}=true\`, or back it up by other means and exclude it with \`${backupAnnotation}=false\`.`;
+  const message = skipped.every(({ reason }) => reason === noRepository)
+    ? `The last backup did not save ${skipped.map(({ claim }) => claim).join(', ')}, because ${noRepository}. ` +
+      `Name one with ${owner === null ? '`shoal backup schedule --repository`' : '`--backup-repository`'}, or back a ` +
+      `claim up by other means and exclude it with \`kubectl annotate pvc NAME ${backupAnnotation}=false\`.`
+    : `The last backup did not save ${unsavedText(skipped)}. Ask for a claim with \`kubectl annotate pvc NAME ` +
+      `${backupAnnotation}=true\`, or back it up by other means and exclude it with \`${backupAnnotation}=false\`.`;
   return [{ reason: 'ClaimsNotBackedUp', subject: subjectOf(owner), message }];
 }
 

@@ -1,6 +1,7 @@
 // The contents of claims and the pushed images in a backup: has the nodes save them, and records the snapshots.
 
 import { backupLimits } from '../../../cluster/limits/backup.ts';
+import { noRepository } from '../../../cluster/objects/backup-record.ts';
 import type { BackupOutcome, UnsavedClaim } from '../../../cluster/objects/backup-record.ts';
 import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
 import type { ClaimReference, Repository, Saved, Snapshot } from '../../../cluster/objects/volume-task.ts';
@@ -181,6 +182,15 @@ export const notesOf = (contents: Contents | undefined): Pick<BackupOutcome, 'sk
   ...(contents?.skipped && { skipped: contents.skipped.slice(0, backupLimits.skippedMax) }),
   ...(contents?.hookWarnings && { hookWarning: contents.hookWarnings.join('; ') }),
 });
+
+/** The same for a schedule that saves only the state. */
+export async function notesWithoutRepository(client: Client): Promise<Pick<BackupOutcome, 'skipped'>> {
+  const { claims = [] } = await fetchPlan(client);
+  const skipped = claims
+    .filter(({ fate }) => fate !== 'excluded')
+    .map(({ claim }) => ({ claim, reason: noRepository }));
+  return skipped.length === 0 ? {} : { skipped: skipped.slice(0, backupLimits.skippedMax) };
+}
 
 /** Empty if the peer is too old to plan. */
 export async function fetchPlan(client: Client): Promise<BackupPlan> {

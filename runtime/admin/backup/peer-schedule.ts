@@ -6,7 +6,7 @@ import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { ResultReport } from '../../../cluster/protocol/backups.ts';
 import { openClient } from '../../client/requests.ts';
 import type { BackupSettings } from '../../peer/settings.ts';
-import { notesOf, saveContents } from './contents.ts';
+import { notesOf, notesWithoutRepository, saveContents } from './contents.ts';
 import type { Contents } from './contents.ts';
 import { incompletePath } from './directory.ts';
 import { writeBackup } from './file.ts';
@@ -23,7 +23,7 @@ export function startBackups(
 ): Schedule {
   const send = async (report: ResultReport): Promise<unknown> =>
     openClient({ dir: peer.dir }).send('POST', `${backupPath}/results`, report);
-  let contents: Contents | undefined;
+  let notes: ReturnType<typeof notesOf> = {};
   const schedule = createSchedule({
     ...settings,
     log,
@@ -31,13 +31,17 @@ export function startBackups(
     prefix: `shoal-${peer.name}-${peer.id.slice(-8)}-`,
     hasContents: settings.repository !== undefined,
     async save(path) {
-      contents = undefined;
-      contents = await save(path, peer.dir, settings);
+      notes = {};
+      const contents = await save(path, peer.dir, settings);
+      // The file is written by now, and counts even if the peer can no longer list the claims.
+      notes = contents
+        ? notesOf(contents)
+        : await notesWithoutRepository(openClient({ dir: peer.dir })).catch(() => ({}));
       if (contents?.missing !== undefined) throw new IncompleteBackup(contents.missing.join('; '));
     },
     // Without a quorum, only the log and the metrics have the result.
     report: (startedAtMs, outcome) =>
-      void send({ node: peer.name, startedAtMs, ...outcome, ...notesOf(contents) }).catch(() => null),
+      void send({ node: peer.name, startedAtMs, ...outcome, ...notes }).catch(() => null),
   });
   const check = (): void => void schedule.check(Date.now());
   setInterval(check, Math.min(settings.intervalMs / 4, backupLimits.checkMs)).unref();

@@ -15,7 +15,7 @@ import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
 import { forgetSnapshots, unlockRepository } from '../../storage/tasks/restic.ts';
-import { notesOf, saveContents } from './contents.ts';
+import { notesOf, notesWithoutRepository, saveContents } from './contents.ts';
 import { backupDirectory, stampOf } from './directory.ts';
 import type { Member } from './duty.ts';
 import { writeBackup } from './file.ts';
@@ -83,6 +83,7 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
   const contents =
     repository === null ? undefined : await saveContents(client, { repository, pauseMsMax, tags, signal });
   missing.push(...(contents?.missing ?? []));
+  const notes = schedule.repository === null ? await notesWithoutRepository(client) : notesOf(contents);
   async function writeState(path: string): Promise<void> {
     await writeBackup(path, Buffer.from(schedule.key, 'base64'), () => client.stream(backupPath), contents);
     if (repository !== null && contents !== undefined)
@@ -98,7 +99,7 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
   return {
     outcome: missing.length === 0 ? 'complete' : 'incomplete',
     message: [...missing, ...leftovers].join('; '),
-    ...notesOf(contents),
+    ...notes,
   };
 }
 
