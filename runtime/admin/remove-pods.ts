@@ -17,7 +17,7 @@ import { readHeartbeat } from '../engines/watchdog/records.ts';
 import { watchdogLayout } from '../host/data-layout.ts';
 import { eraseFolder } from '../host/ownership.ts';
 import { isAlive, send } from '../host/proc.ts';
-import { clearScratch } from './backup/drill/scratch.ts';
+import { clearScratch } from './backup/drill-scratch.ts';
 import { releaseKubeletDirs } from './kubelet-dirs.ts';
 
 /** Resolves to false if containers or their volumes may be left. */

@@ -40,9 +40,9 @@ export async function startBackupDuty(member: Member, settings: BackupSettings |
   }
 
   async function checkDrill(): Promise<void> {
-    if (existsSync(drillScratch(member.dir))) await (await import('./drill/run.ts')).cleanUpAfterDrill(member);
+    if (existsSync(drillScratch(member.dir))) await (await import('./drill-run.ts')).cleanUpAfterDrill(member);
     if (mayStartDrill(member.state(), member.name, Date.now()))
-      await (await import('./drill/run.ts')).offerDrill(member);
+      await (await import('./drill-run.ts')).offerDrill(member);
   }
 
   /** Each has a loop of its own, so that a long drill never delays a backup. */

@@ -4,25 +4,25 @@
 // and its plain variables.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { objectKey } from '../../../../cluster/ids.ts';
-import { drillLimits } from '../../../../cluster/limits/drills.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { drillLimits } from '../../../cluster/limits/drills.ts';
 import {
   drillCommandAnnotation,
   drillImageAnnotation,
   offlineAnnotation,
-} from '../../../../cluster/objects/drill-record.ts';
-import { textAt } from '../../../../cluster/objects/fields.ts';
-import { runsProcesses } from '../../../../cluster/objects/node-network.ts';
-import { resources } from '../../../../cluster/objects/objects.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
-import { claimKey } from '../../../../cluster/objects/storage.ts';
-import type { Container, KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
-import type { ClaimReference } from '../../../../cluster/objects/volume-task.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
-import type { State } from '../../../../cluster/state/state.ts';
-import { openLocalClient } from '../../../client/requests.ts';
-import type { Client } from '../../../client/requests.ts';
-import type { Member } from '../duty.ts';
+} from '../../../cluster/objects/drill-record.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import { runsProcesses } from '../../../cluster/objects/node-network.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { claimKey } from '../../../cluster/objects/storage.ts';
+import type { Container, KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
+import type { ClaimReference } from '../../../cluster/objects/volume-task.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { openLocalClient } from '../../client/requests.ts';
+import type { Client } from '../../client/requests.ts';
+import type { Member } from './duty.ts';
 
 export interface Command {
   readonly text: string;

@@ -3,16 +3,16 @@
 import { existsSync } from 'node:fs';
 import { mkdir, realpath, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { drillLimits } from '../../../../cluster/limits/drills.ts';
-import { mebibytes } from '../../../../cluster/objects/volume-files.ts';
-import type { Repository, Snapshot } from '../../../../cluster/objects/volume-task.ts';
-import { isLinuxRoot } from '../../../host/command.ts';
-import { drillScratch } from '../../../host/data-layout.ts';
-import { damageOf } from '../../../storage/replicated/filesystem-check.ts';
-import { makeFilesystem } from '../../../storage/replicated/filesystem.ts';
-import { runChecked } from '../../../storage/tasks/programs.ts';
-import { restoreSnapshot } from '../../../storage/tasks/restic.ts';
-import { unmountWithin } from '../../../storage/volumes/mounts.ts';
+import { drillLimits } from '../../../cluster/limits/drills.ts';
+import { mebibytes } from '../../../cluster/objects/volume-files.ts';
+import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { isLinuxRoot } from '../../host/command.ts';
+import { drillScratch } from '../../host/data-layout.ts';
+import { damageOf } from '../../storage/replicated/filesystem-check.ts';
+import { makeFilesystem } from '../../storage/replicated/filesystem.ts';
+import { runChecked } from '../../storage/tasks/programs.ts';
+import { restoreSnapshot } from '../../storage/tasks/restic.ts';
+import { unmountWithin } from '../../storage/volumes/mounts.ts';
 
 /** Says nothing about the backup. */
 export class NotTried extends Error {}

@@ -1,26 +1,26 @@
 // Runs one drill on this member: opens the newest backup from the repository alone, and restores its parts one at a time.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { drillsOf } from '../../../../actors/member/status/drill-status.ts';
-import { backupLimits } from '../../../../cluster/limits/backup.ts';
-import { backupRecordKey } from '../../../../cluster/objects/backup-record.ts';
-import type { BackupRecord, BackupRun } from '../../../../cluster/objects/backup-record.ts';
-import { drillOutcome } from '../../../../cluster/objects/drill-record.ts';
-import type { DrillPart, DrillReport } from '../../../../cluster/objects/drill-record.ts';
-import { claimText } from '../../../../cluster/objects/volume-task.ts';
-import type { Repository, Snapshot } from '../../../../cluster/objects/volume-task.ts';
-import { drillPath } from '../../../../cluster/protocol/drills.ts';
-import { get } from '../../../../cluster/state/query.ts';
-import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
-import { openLocalClient } from '../../../client/requests.ts';
-import { listSnapshots } from '../../../storage/tasks/restic.ts';
-import { stampOf } from '../directory.ts';
-import type { Member } from '../duty.ts';
-import { restoredState } from '../restored-state.ts';
-import { fetchBackup, listBackups } from '../stored-backups.ts';
-import { commandOf, removeCommandPods, runCommand } from './command.ts';
-import type { Command } from './command.ts';
-import { clearScratch, NotTried, withRestored } from './scratch.ts';
+import { drillsOf } from '../../../actors/member/status/drill-status.ts';
+import { backupLimits } from '../../../cluster/limits/backup.ts';
+import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
+import type { BackupRecord, BackupRun } from '../../../cluster/objects/backup-record.ts';
+import { drillOutcome } from '../../../cluster/objects/drill-record.ts';
+import type { DrillPart, DrillReport } from '../../../cluster/objects/drill-record.ts';
+import { claimText } from '../../../cluster/objects/volume-task.ts';
+import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { drillPath } from '../../../cluster/protocol/drills.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
+import { openLocalClient } from '../../client/requests.ts';
+import { listSnapshots } from '../../storage/tasks/restic.ts';
+import { stampOf } from './directory.ts';
+import type { Member } from './duty.ts';
+import { restoredState } from './restored-state.ts';
+import { fetchBackup, listBackups } from './stored-backups.ts';
+import { commandOf, removeCommandPods, runCommand } from './drill-command.ts';
+import type { Command } from './drill-command.ts';
+import { clearScratch, NotTried, withRestored } from './drill-scratch.ts';
 
 export async function offerDrill(member: Member): Promise<void> {
   const { dir, name, state, log } = member;
