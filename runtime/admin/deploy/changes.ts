@@ -1,7 +1,7 @@
 // Compares a plan with what is running: what happens to each service, which data it will see, and what needs consent.
 
 import { stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
-import { at, textAt } from '../../../cluster/objects/fields.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
@@ -16,6 +16,7 @@ import { sourceAnnotation } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy, dataMountsOf, imageIn, notesOf } from './translate/deployed.ts';
 import type { DataMount } from './translate/deployed.ts';
+import { hostnameLabel } from './translate/placement.ts';
 import { addressesTakenBy } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
 import { cleanPath } from './translate/volumes.ts';
@@ -87,6 +88,10 @@ export function changesOf(situation: Situation): Changes {
       .map((address) => `it gives up ${address}`);
   const ended = gone.filter((each) => isRemoved(each) || stopping.has(each)),
     replaced = live.filter((each) => situation.restarting.has(each.metadata.name) || stopping.has(each));
+  const atStake = lossesIn(
+    situation,
+    replaced.filter((each) => !gone.includes(each)),
+  );
   return {
     steps: [
       ...plan.units.map((unit) => stepOf(situation, unit, stopping)),
@@ -98,11 +103,14 @@ export function changesOf(situation: Situation): Changes {
       ...lossesIn(situation, ended).map(
         ({ workload, path }) => `${workload} has files in ${path} that exist only in its container, and go with it`,
       ),
+      ...atStake
+        .filter((each) => hasCopy(situation, each))
+        .map(
+          ({ workload, path }) =>
+            `${workload} would start on the copy of ${path} that you imported, and lose what it has written there since`,
+        ),
     ],
-    refusals: lossesIn(
-      situation,
-      replaced.filter((each) => !gone.includes(each)),
-    ).map(howToSave),
+    refusals: atStake.filter((each) => !hasCopy(situation, each)).map(howToSave),
     stopFirst,
     growing,
   };
@@ -273,19 +281,31 @@ function emptyStarts(situation: Situation, { workload }: Unit): string[] {
     .map(({ claim, target }) => `${name} would start on the new, empty volume ${claim} at ${target}`);
 }
 
+function tiedNodeOf(workload: Workload): string {
+  const path =
+    'spec.template.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms';
+  const tie = listAt(listAt(workload, path)[0], 'matchExpressions').find(
+    (each) => textAt(each, 'key') === hostnameLabel && textAt(each, 'operator') === 'In',
+  );
+  return listAt(tie, 'values').join();
+}
+
 function dataLeftBehind(situation: Situation, gone: readonly KubeObject[]): string[] {
   const { plan, installed, before, prune } = situation;
   const live = workloadsIn(installed),
     staying = live.filter((each) => isUntouched(situation, each));
-  const after = [...workloadsOf(plan), ...staying].flatMap(dataMountsOf),
+  const after = [...workloadsOf(plan), ...staying],
     fresh = workloadsOf(plan)
       .flatMap(claimsIn)
       .filter(({ claim }) => isNew(situation, claim));
-  const isStillSeen = (old: DataMount): boolean =>
-    after.some(
-      ({ claim, hostPath, subPath }) =>
-        claim === old.claim && hostPath === old.hostPath && `${old.subPath}/`.startsWith(subPath && `${subPath}/`),
-    );
+  const isStillSeen = (old: DataMount, owner: Workload): boolean =>
+    after
+      .filter((each) => old.claim !== '' || tiedNodeOf(each) === tiedNodeOf(owner))
+      .flatMap(dataMountsOf)
+      .some(
+        ({ claim, hostPath, subPath }) =>
+          claim === old.claim && hostPath === old.hostPath && `${old.subPath}/`.startsWith(subPath && `${subPath}/`),
+      );
   const takenDown = before.flatMap(({ workload }) =>
     findIn(live, workload) || !findIn(workloadsOf(plan), workload) ? [] : workload,
   );
@@ -295,31 +315,32 @@ function dataLeftBehind(situation: Situation, gone: readonly KubeObject[]): stri
     const isReplaced = (old: DataMount): boolean => fresh.some(({ target }) => prune || target === old.target);
     return dataMountsOf(workload)
       .filter((old) => (old.claim === '' ? old.isWritten : !isNew(situation, old.claim)))
-      .filter((old) => !isStillSeen(old) && (!hasLeft || isReplaced(old)))
+      .filter((old) => !isStillSeen(old, workload) && (!hasLeft || isReplaced(old)))
       .map(({ claim, hostPath, target }) => {
-        const what = claim === '' ? `the node's ${hostPath}` : `the volume ${claim}`;
+        const what = claim === '' ? `${hostPath} on ${tiedNodeOf(workload)}` : `the volume ${claim}`;
         return `${what}, which ${workload.metadata.name} has at ${target}, would be left behind with its data`;
       });
   });
 }
 
-/** Data in the containers of these workloads that hasn't been imported into a volume. */
-function lossesIn(situation: Situation, workloads: readonly KubeObject[]): ContainerPath[] {
-  return situation.inContainers.filter(({ workload: name, path, mayHoldData }) => {
-    const live = workloads.find(({ metadata }) => metadata.name === name),
-      next = workloadsOf(situation.plan).find(({ metadata }) => metadata.name === name);
-    const isSaved = claimsIn(next).some(
-      ({ claim, target }) =>
-        cleanPath(target) === path && !isNew(situation, claim) && !claimsNamedBy(live).includes(claim),
-    );
-    return mayHoldData && live !== undefined && !isSaved;
-  });
+const lossesIn = ({ inContainers }: Situation, workloads: readonly KubeObject[]): ContainerPath[] =>
+  inContainers.filter((each) => each.mayHoldData && workloads.some(({ metadata }) => metadata.name === each.workload));
+
+/** The plan mounts a claim at that path which exists, and which the container doesn't have yet. */
+function hasCopy(situation: Situation, { workload: name, path }: ContainerPath): boolean {
+  const [live, next] = [workloadsIn(situation.installed), workloadsOf(situation.plan)].map((workloads: Workload[]) =>
+    workloads.find(({ metadata }) => metadata.name === name),
+  );
+  return claimsIn(next).some(
+    ({ claim, target }) =>
+      cleanPath(target) === path && !isNew(situation, claim) && !claimsNamedBy(live).includes(claim),
+  );
 }
 
 const howToSave = ({ workload, path }: ContainerPath): string =>
   [
     `services.${workload}: its files in ${path} exist only in its container, which would be replaced.`,
-    'Stop what writes to them, copy them into a volume, and deploy again:',
+    'Stop its clients, have it write everything to disk, copy the files into a volume, and deploy again at once:',
     `  shoal compose cp -a ${workload}:${path}/. - | shoal compose data import ${workload}:${path} -`,
     `If they don't matter, set x-shoal.scratch: [${path}] instead.`,
   ].join('\n    ');

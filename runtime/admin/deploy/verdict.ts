@@ -1,6 +1,11 @@
 // Judges from its objects how far a Deployment's rollout or a Job has got.
 
-import { isFinished, stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import {
+  finishOnSuccessAnnotation,
+  isFinished,
+  isMarked,
+  stoppedReplicasAnnotation,
+} from '../../../cluster/objects/compose-annotations.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
@@ -92,7 +97,9 @@ function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
   const { restartCount = 0, state, lastState } = pod.status?.containerStatuses?.[0] ?? {};
   const exit = exitOf(pod);
   if (exit !== undefined && state?.running === undefined) {
-    if (restartCount + 1 < restartsMax) return { state: 'waiting', text: `${exit}, restarting`, pod };
+    const mayFinish = exit.endsWith(' code 0') && isMarked(pod, finishOnSuccessAnnotation);
+    if (restartCount + 1 < restartsMax)
+      return { state: 'waiting', text: mayFinish ? exit : `${exit}, restarting`, pod };
     const exitedMs = Date.parse((state?.terminated ?? lastState?.terminated)?.finishedAt ?? '');
     const young = neighbours.find(({ status }) => !(exitedMs - Date.parse(status?.startTime ?? '') > neighbourStartMs));
     if (young !== undefined)

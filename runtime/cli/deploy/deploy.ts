@@ -135,6 +135,15 @@ async function rollBack(flags: DeployFlags): Promise<void> {
     );
     refuse(missing.map((claim) => `the volume ${claim} no longer exists; deploy the earlier file instead`));
     refuse(await preflight(locked, plan, facts.installed));
+    for (const { name: service, workload } of plan.units) {
+      const added = claimsNamedBy(findIn(facts.installed, workload)).filter(
+        (claim) => !claimsNamedBy(workload).includes(claim),
+      );
+      if (notesOf(workload) === undefined && added.length > 0)
+        warn(
+          `${service} had no volume ${added.join(', ')} under release 0.4.0; to keep that data, deploy the earlier file instead`,
+        );
+    }
     const options = {
       pushed: new Set<string>(),
       pull: false,

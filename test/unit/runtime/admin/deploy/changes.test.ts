@@ -28,7 +28,7 @@ async function deploy(services, from = { after: [] }, options = {}) {
     installed = from.after;
   const facts = { installed, choice: { className: 'replicated' }, hasComposeFeatures: !asBefore };
   const { plan: whole, refusals } = translate(project, {
-    ...(await surroundingsOf({ directory }, project, facts)),
+    ...(await surroundingsOf({ directory, absolutePaths: () => new Set(['/mnt/media']) }, project, facts)),
     configOf: (name) => ({ volumes: volumesOfImage[services[name].image], ports: [] }),
     dropsUnnamedVolumes: asBefore,
   });
@@ -169,6 +169,18 @@ test("a volume's old writer stops first, unless the file asks for both", async (
   ]);
 });
 
+test("a node's folder stays behind when its service moves", async () => {
+  const on = (node) => ({
+    app: {
+      ...service('plain', folder('/mnt/media')),
+      deploy: { placement: { constraints: [`node.hostname == ${node}`] } },
+    },
+  });
+  const first = await deploy(on('one'));
+  assert.equal((await deploy(on('one'), first)).risks, []);
+  assert.match((await deploy(on('two'), first)).risks.join(), /^\/mnt\/media on one.* left behind/);
+});
+
 test('a renamed service takes over its ports', async () => {
   const web = { ...service('plain'), ports: [{ target: 80, published: '8080' }] };
   const { steps } = await deploy({ site: web }, await deploy({ web }));
@@ -196,11 +208,10 @@ test('data inside a container of release 0.4.0 must be saved before it is replac
   const imported = {
     after: [...old.after, findIn(full.after, { kind: 'PersistentVolumeClaim', metadata: { name: 'db-data' } })],
   };
-  for (const { refusals, risks } of [
-    await deploy(services, imported, found(true)),
-    await deploy(services, old, found(false)),
-  ])
-    assert.equal([refusals, risks], [[], []]);
+  const copied = await deploy(services, imported, found(true)),
+    empty = await deploy(services, old, found(false));
+  assert.equal([copied.refusals, empty.refusals, empty.risks], [[], [], []]);
+  assert.match(copied.risks.join(), 'lose what it has written there since');
   assert.match(
     (await deploy({ web: service('plain') }, old, { ...found(true), prune: true })).risks.join(),
     'only in its container',
