@@ -9,6 +9,7 @@ import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
 import { benchGrowth } from './growth.ts';
 import { benchIdle } from './idle.ts';
+import { benchKills } from './kills.ts';
 import { benchKubernetes } from './kubernetes/compare.ts';
 import { benchLab } from './lab.ts';
 import { benchLarge } from './large.ts';
@@ -50,7 +51,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: kubernetes, seeds, startup, ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: kills, kubernetes, seeds, startup, ${Object.keys(all).join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -58,6 +59,7 @@ async function main(names: readonly string[]): Promise<void> {
   for (const [name, run] of Object.entries(all)) {
     if (wanted.includes(name)) await run();
   }
+  if (names.length === 0) await benchKills([]);
 }
 
 async function runTrial(name: string): Promise<void> {
@@ -72,6 +74,7 @@ if (first === '--role') {
   roles[role]?.();
 }
 else if (first === 'kubernetes') await benchKubernetes(process.argv.slice(3));
+else if (first === 'kills') await benchKills(process.argv.slice(3));
 else if (first === 'seeds') await benchSeeds(process.argv.slice(3));
 else if (first === 'startup') await benchStartup(process.argv.slice(3));
 else await main(process.argv.slice(2));

@@ -65,7 +65,7 @@ async function measure(folders: readonly string[], plans: readonly FaultPlan[]):
 }
 
 /** Returns the worker's CPU time, which the kernel adds to that of our children once it has been reaped. */
-async function stop(worker: Workers.Worker): Promise<number> {
+export async function stop(worker: Workers.Worker): Promise<number> {
   const before = childrenCpuMs(process.pid) ?? 0;
   worker.stop();
   while (childrenCpuMs(process.pid) === before) await sleep(10);
@@ -73,7 +73,7 @@ async function stop(worker: Workers.Worker): Promise<number> {
 }
 
 /** `paths`: where the module has been over time. */
-async function importFrom<Module>(folder: string, ...paths: readonly string[]): Promise<Module> {
+export async function importFrom<Module>(folder: string, ...paths: readonly string[]): Promise<Module> {
   const file = paths.map((path) => join(folder, path)).find(existsSync);
   if (file === undefined) throw new Error(`${folder} is not a checkout of Shoal: it has no ${paths[0]}`);
   return (await import(pathToFileURL(file).href)) as Module;

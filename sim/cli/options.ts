@@ -5,6 +5,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { canaries, isCanary } from '../world/canary.ts';
 import type { Canary } from '../world/canary.ts';
+import { drawFocus } from '../world/faults/focus.ts';
 import { drawPlan, faultClasses } from '../world/faults/plan.ts';
 import type { FaultClass, FaultPlan } from '../world/faults/plan.ts';
 import { userNames } from '../world/faults/users.ts';
@@ -14,7 +15,7 @@ import { BadInput } from '../world/artefact.ts';
 export interface DrawFlags {
   readonly peers: number;
   readonly workerNodes?: number;
-  readonly minutes: number;
+  readonly minutes?: number;
   readonly classes?: readonly FaultClass[];
   readonly users?: 'all' | readonly string[];
   readonly canary?: Canary;
@@ -28,7 +29,7 @@ export function drawFlags(command: Command): Command {
   return command
     .option('--peers <n>', 'number of peers', integer(1, peersMax), 5)
     .option('--worker-nodes <n>', 'how many of the peers are workers (default: some, in one run of four)', integer(0, peersMax))
-    .option('--minutes <n>', 'simulated minutes', minutes, 10)
+    .option('--minutes <n>', 'simulated minutes (default: drawn, or 10 with --classes or --users)', minutes)
     .option('--classes <list>', `inject only these classes of fault: ${faultClasses.join(', ')}`, classes)
     .option('--users <list>', `simulated users to run, or "all": ${userNames.join(', ')}`, users)
     .option('--canary <name>', `inject a defect that the checks must catch: ${Object.keys(canaries).join(', ')}`, canary)
@@ -39,8 +40,9 @@ export const workersOption = ['--workers <n>', 'number of worker processes', int
 
 export function draw(number: number, flags: DrawFlags): FaultPlan {
   const { peers, minutes: length, classes: allowed, users: who } = flags;
+  const focus = allowed === undefined && who === undefined ? drawFocus(number) : { minutes: 10 };
   return drawPlan(number, {
-    peers, minutes: length, workers: workerNodesOf(flags), ...allowed === undefined ? {} : { classes: allowed },
+    ...focus, peers, minutes: length ?? focus.minutes, workers: workerNodesOf(flags), ...allowed === undefined ? {} : { classes: allowed },
     ...who === undefined ? {} : { users: who },
   });
 }
@@ -55,7 +57,8 @@ function workerNodesOf({ peers, workerNodes, mutant }: DrawFlags): number | 'som
 export function drawText(flags: DrawFlags): string {
   const { peers, minutes: length, classes: allowed, users: who, canary: name, mutant } = flags;
   return [
-    `--peers ${peers} --minutes ${length}`, ...flags.workerNodes === undefined ? [] : [`--worker-nodes ${flags.workerNodes}`],
+    `--peers ${peers}`, ...length === undefined ? [] : [`--minutes ${length}`],
+    ...flags.workerNodes === undefined ? [] : [`--worker-nodes ${flags.workerNodes}`],
     ...allowed === undefined ? [] : [`--classes ${allowed.join()}`],
     ...who === undefined ? [] : [`--users ${who === 'all' ? who : who.join()}`],
     ...name === undefined ? [] : [`--canary ${name}`],

@@ -186,7 +186,7 @@ export function marksText(counts: MarkCounts): string {
 }
 
 export function sumsText(
-  { done, failures, simulatedMs, events, undecided, lost }: Omit<SwarmResult, 'marks'>, of: number,
+  { done, failures, simulatedMs, events, excuses, lost }: Omit<SwarmResult, 'marks'>, of: number,
   elapsedMs: number,
 ): string {
   const failed = [...failures.values()].reduce((sum, seeds) => sum + seeds.length, 0);
@@ -198,6 +198,7 @@ export function sumsText(
     `${done}${done < of ? ` of ${of}` : ''} seeds, ${failed} failed, `
     + `${Math.round(simulatedMs / 60_000)} minutes simulated in ${durationText(elapsedMs)} `
     + `(${speed}× real time), ${events} events`,
-    ...undecided > 0 ? [`${undecided} client histories were too long to check for linearizability`] : [],
+    ...Object.entries(excuses).sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).map(([name, seeds]) =>
+      `excused in ${seeds} of ${done} seeds: ${name}`),
   ].join('\n');
 }

@@ -35,7 +35,7 @@ export interface Baseline {
   deletionsMax(stage: number, id: string): number;
   /** Whether the object's content differs between clean runs, as a generated password does. */
   varies(stage: number, key: ObjectKey): boolean;
-  isIgnored(object: KubeObject): boolean;
+  isIgnored(object: KubeObject, field?: string): boolean;
 }
 
 export interface BaselineOptions {

@@ -7,6 +7,7 @@ import type { OperatorFault } from './records.ts';
 import type { Stage } from './stages.ts';
 
 const stage = z.int().min(0);
+const object = z.string().regex(/^[^/]+\/[^/]+\/[^/]*\/[^/]+$/, 'expected GROUP/RESOURCE/NAMESPACE/NAME');
 
 const planSchema = z.strictObject({
   kind: z.literal('OperatorFaultPlan', 'expected a plan that `shoal sim test` has saved'),
@@ -20,7 +21,7 @@ const planSchema = z.strictObject({
         type: z.enum(['crash', 'lost-reply']),
         stage,
         verb: z.enum(['create', 'update', 'delete']),
-        object: z.string().regex(/^[^/]+\/[^/]+\/[^/]*\/[^/]+$/, 'expected GROUP/RESOURCE/NAMESPACE/NAME'),
+        object,
         isStatus: z.boolean(),
         nth: z.int().min(1),
       }),
@@ -32,6 +33,9 @@ const planSchema = z.strictObject({
         isStatus: z.boolean(),
         code: z.literal([409, 429, 500]),
       }),
+      z.strictObject({ type: z.literal('two-instances'), stage }),
+      z.strictObject({ type: z.literal('early-step'), stage, lastStage: stage, nth: z.int().min(1) }),
+      z.strictObject({ type: z.enum(['foreign-deletion', 'foreign-edit']), stage, object }),
       z.strictObject({ type: z.literal('watch-lag'), stage, resource: z.string() }),
       z.strictObject({
         type: z.literal('stale-view'),
@@ -46,6 +50,10 @@ const planSchema = z.strictObject({
     .refine(
       (fault) => !('lastStage' in fault) || fault.lastStage >= fault.stage,
       '"lastStage" must not be before "stage"',
+    )
+    .refine(
+      (fault) => fault.type !== 'early-step' || fault.lastStage === fault.stage + 1,
+      '"lastStage" must follow "stage"',
     ),
 });
 

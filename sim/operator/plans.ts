@@ -5,6 +5,7 @@ import type { ObjectKey } from '../../cluster/ids.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { Baseline } from './baseline.ts';
 import type { OperatorFault, Run, Write } from './records.ts';
+import { editOf, mustRepair } from './tampering.ts';
 
 interface Candidate {
   readonly fault: OperatorFault;
@@ -24,6 +25,8 @@ const criticalFrom = 80;
 export interface Plan {
   readonly fault: OperatorFault;
   readonly isCritical: boolean;
+  /** No earlier plan has a fault of this type. */
+  readonly isFirstOfType: boolean;
 }
 
 export function derivePlans(baseline: Baseline): Plan[] {
@@ -33,12 +36,14 @@ export function derivePlans(baseline: Baseline): Plan[] {
     ...atWrites(baseline, run),
     ...staleViews(baseline, run),
     ...missedStates(run),
+    ...overlaps(baseline, run),
+    ...tamperings(baseline, run),
   ];
   const distinct = new Map(all.sort((a, b) => a.score - b.score).map((each) => [JSON.stringify(each.fault), each]));
   const counts = new Map<string, number>();
   const countOf = (name: string): number => counts.set(name, (counts.get(name) ?? -1) + 1).get(name) ?? 0;
   const byScore = (a: Candidate, b: Candidate): number => b.score - a.score;
-  return [...distinct.values()]
+  const ranked = [...distinct.values()]
     .sort(byScore)
     .map((each) => ({
       ...each,
@@ -47,8 +52,16 @@ export function derivePlans(baseline: Baseline): Plan[] {
     }))
     .sort(byScore)
     .map((each) => ({ ...each, score: each.score - typePenalty * countOf(each.fault.type) }))
-    .sort((a, b) => Number(b.isCritical) - Number(a.isCritical) || byScore(a, b))
-    .map(({ fault, isCritical }) => ({ fault, isCritical }));
+    .sort((a, b) => Number(b.isCritical) - Number(a.isCritical) || byScore(a, b));
+  // A short budget must not leave out a whole type: each is tried once, then once in each stage, and only then again.
+  return ranked
+    .map(({ fault, isCritical }) => {
+      const isFirstOfType = countOf(`any ${fault.type}`) === 0;
+      const isFirstInStage = countOf(`${fault.stage} ${fault.type}`) === 0;
+      return { fault, isCritical, isFirstOfType, round: isFirstOfType ? 0 : isFirstInStage ? 1 : 2 };
+    })
+    .sort((a, b) => a.round - b.round)
+    .map(({ round: _, ...plan }) => plan);
 }
 
 const resourceOf = (key: ObjectKey): string => splitKey(key).resource;
@@ -179,6 +192,35 @@ function* missedStates(run: Run): Generator<Candidate> {
         score,
         family: `missed ${resource}`,
       };
+    }
+  }
+}
+
+/** A second instance, or the user's next step, while the operator is at work. */
+function* overlaps(baseline: Baseline, run: Run): Generator<Candidate> {
+  for (const [stage, writes] of Map.groupBy(run.writes, (write) => write.stage)) {
+    const isRandom = writes.some(({ verb, key }) => verb === 'create' && baseline.idOf(key) !== key);
+    const creates = writes.some(({ verb }) => verb === 'create');
+    yield { fault: { type: 'two-instances', stage }, score: isRandom ? 60 : creates ? 40 : 25, family: 'two' };
+    const next = run.changes.filter((change) => change.stage === stage + 1);
+    // A step can't come early if it needs an object that the operator has yet to make.
+    const isOwn = ({ key }: Write): boolean => writes.some((write) => write.key === key && write.verb === 'create');
+    if (next.length === 0 || next.some(isOwn)) continue;
+    const score = next.some(({ verb }) => verb === 'update') ? 45 : 25;
+    for (const nth of new Set([1, writes.length]))
+      yield { fault: { type: 'early-step', stage, lastStage: stage + 1, nth }, score, family: `early ${stage}` };
+  }
+}
+
+function* tamperings(baseline: Baseline, run: Run): Generator<Candidate> {
+  for (const { stage, verb, key, object } of run.writes) {
+    const state = run.checkpoints[stage]?.state;
+    if (verb !== 'create' || baseline.idOf(key) !== key || state === undefined || get(state, key) === null) continue;
+    if (baseline.isIgnored(object) || object.metadata.namespace === undefined) continue;
+    for (const type of ['foreign-deletion', 'foreign-edit'] as const) {
+      const fault = { type, stage, object: key };
+      if (type === 'foreign-edit' && editOf(object) === null) continue;
+      yield { fault, score: mustRepair(fault, object, run) ? 35 : 10, family: `${type} ${resourceOf(key)}` };
     }
   }
 }

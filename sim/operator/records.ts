@@ -66,10 +66,25 @@ export type OperatorFault =
   /** Its watches of `resource` stall from `stage` through `lastStage`, and then expire. */
   | { readonly type: 'missed-events'; readonly stage: number; readonly lastStage: number; readonly resource: string }
   /** It is not running from `stage` through `lastStage`. */
-  | { readonly type: 'downtime'; readonly stage: number; readonly lastStage: number };
+  | { readonly type: 'downtime'; readonly stage: number; readonly lastStage: number }
+  /** A second instance runs during `stage`. The first write waits for the other instance's, so that they race. */
+  | { readonly type: 'two-instances'; readonly stage: number }
+  /** The step of `lastStage`, the next one, is taken while the `nth` write of `stage` is on its way. */
+  | { readonly type: 'early-step'; readonly stage: number; readonly lastStage: number; readonly nth: number }
+  | Tampering;
+
+/** Once `stage` has settled, someone else deletes or edits the object with this key. */
+export interface Tampering {
+  readonly type: 'foreign-deletion' | 'foreign-edit';
+  readonly stage: number;
+  readonly object: string;
+}
+
+export const isTampering = (fault: OperatorFault | null): fault is Tampering =>
+  fault?.type === 'foreign-deletion' || fault?.type === 'foreign-edit';
 
 export interface Symptom {
-  readonly type: 'end-state' | 'wrong-deletion' | 'never-settles' | 'stuck' | 'exits' | 'expectation';
+  readonly type: 'end-state' | 'wrong-deletion' | 'never-settles' | 'stuck' | 'exits' | 'expectation' | 'regenerated';
   readonly stage: number;
   /** One line, without a full stop. */
   readonly headline: string;
@@ -95,6 +110,8 @@ export interface Run {
   readonly unscriptedExecs: Set<string>;
   /** The messages with which the API refused its requests. */
   readonly refusals: Set<string>;
+  /** What may or may not be a bug, depending on what the operator is meant to do. */
+  readonly notes: Set<string>;
   errors: LoggedErrors;
   /** Null until the fault strikes. `writes` is the number that preceded it. */
   struck: { readonly stage: number; readonly writes: number; readonly state: State } | null;
@@ -114,6 +131,7 @@ export const newRun = (): Run => ({
   longestPauseMs: 0,
   unscriptedExecs: new Set(),
   refusals: new Set(),
+  notes: new Set(),
   errors: { count: 0, last: '' },
   struck: null,
   symptom: null,

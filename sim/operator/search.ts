@@ -5,6 +5,7 @@ import { BadInput } from '../world/artefact.ts';
 import { operatorLimits } from '../serve/limits.ts';
 import { createBaseline } from './baseline.ts';
 import type { Baseline } from './baseline.ts';
+import { leakNotes } from './doubts.ts';
 import { derivePlans } from './plans.ts';
 import type { OperatorFault, Run, Symptom } from './records.ts';
 import { describeFault, storyOf, troubleLines } from './story.ts';
@@ -14,7 +15,7 @@ import { hasWebhook } from './webhooks.ts';
 
 export interface SearchOptions {
   readonly budgetMs: number;
-  /** Whether faults that could expose a wrong deletion or a duplicate are tried even beyond the budget. */
+  /** Whether one fault of each type, and all that could expose a wrong deletion or a duplicate, outlast the budget. */
   readonly triesCritical: boolean;
   /** Runs at a time. */
   readonly parallel: number;
@@ -121,6 +122,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
       known,
       ...more,
     });
+    for (const note of run.notes) if (!notes.includes(note)) notes.push(note);
     if (run.struck === null && run.symptom !== null) unprovoked.push(run.symptom.signature);
     return { ...run, logFile };
   }
@@ -265,24 +267,26 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   const isTroubled = first.refusals.size > 0 || first.errors.count > usualErrorsMax;
   if (isTroubled) notes.push(`Without faults (${first.logFile}):`, ...troubleLines(first).map((line) => `  ${line}`));
   attempts.push({ fault: null, title, outcome: 'passed', ms: performance.now() - startedAt });
+  notes.push(...new Set(leakNotes(first)));
   if (isCleanOnly) return { attempts, findings, notes, isTroubled };
 
   const usual = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
   baseline = usual;
-  // While the operator is down, its webhooks refuse the scenario's steps.
+  // While the operator is down, its webhooks refuse the scenario's steps. A second instance can't have their port.
   const derived = derivePlans(usual).filter(
-    ({ fault }) => fault.type !== 'downtime' || !scenario.manifests.some(hasWebhook),
+    ({ fault }) => !['downtime', 'two-instances'].includes(fault.type) || !scenario.manifests.some(hasWebhook),
   );
-  const plans = options.plan === null ? derived : [{ fault: options.plan, isCritical: true }];
+  const plans = options.plan === null ? derived : [{ fault: options.plan, isCritical: true, isFirstOfType: true }];
   const queue = plans.entries();
 
   async function work(): Promise<void> {
-    for (const [i, { fault, isCritical }] of queue) {
+    for (const [i, { fault, isCritical, isFirstOfType }] of queue) {
       const began = performance.now();
       const described = describeFault(fault, stages, usual);
       const hasFound = findings.some(({ isWaived }) => !isWaived);
       const isLate = began - startedAt > options.budgetMs && (i >= operatorLimits.faultsMin || hasFound);
-      const isOver = (isLate && !(isCritical && options.triesCritical)) || (options.failFast && hasFound);
+      const isOver =
+        (isLate && !((isCritical || isFirstOfType) && options.triesCritical)) || (options.failFast && hasFound);
       const progress = (doing: string): void => options.onProgress(i, plans.length, doing);
       if (!isOver) progress(described);
       const result = isOver ? { outcome: 'not-tried' as const } : await attempt(fault, progress);

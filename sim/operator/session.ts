@@ -2,6 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import type { ResourceName } from '../../cluster/ids.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { get } from '../../cluster/state/query.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
@@ -11,14 +12,16 @@ import type { Cluster } from '../scenario/runner/cluster.ts';
 import { operatorLimits } from '../serve/limits.ts';
 import type { Pace } from '../serve/pace.ts';
 import type { Baseline } from './baseline.ts';
+import { disruptionNote } from './doubts.ts';
 import { createJournal } from './journal.ts';
 import type { Journal } from './journal.ts';
-import { nameOf } from './records.ts';
+import { isTampering, nameOf } from './records.ts';
 import type { OperatorFault, Run, Symptom, Write } from './records.ts';
+import { isCertificateField, regeneratedField } from './secrets.ts';
 import { createSilence } from './silence.ts';
 import type { Silence } from './silence.ts';
 import type { Supervisor } from './supervisor.ts';
-import { exits, lastWords, neverSettles, wrongDeletion } from './symptoms.ts';
+import { exits, lastWords, neverSettles, regenerated, wrongDeletion } from './symptoms.ts';
 import type { Place } from './symptoms.ts';
 import { createTap } from './tap.ts';
 import type { Tap } from './tap.ts';
@@ -48,6 +51,9 @@ export interface Session {
   isConnected(): boolean;
   /** Whether it also watches all that it watched after starting in the clean runs. */
   isUp(): boolean;
+  /** Whether the fault is holding back a write. */
+  isHolding(): boolean;
+  release(): void;
   /** Notes that the fault strikes now. */
   strike(what: string): void;
 }
@@ -61,6 +67,8 @@ export class Failure extends Error {
     this.symptom = symptom;
   }
 }
+
+const bookkeeping: readonly string[] = [resources.leases, resources.events, 'events.k8s.io/events'];
 
 const verbs: Readonly<Record<string, Write['verb']>> = {
   POST: 'create',
@@ -79,6 +87,8 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
   );
   let place: Place = { stage: 0, title: '' },
     symptom: Symptom | null = null;
+  let held: (() => void) | null = null;
+  let sentWrites = 0;
   let isConnected = false,
     hasCrashed = false,
     isLagging = false,
@@ -119,6 +129,15 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
         strike(`refusing its ${fault.verb} of ${resourceName} with ${fault.code}`);
         return fault.code;
       },
+      sends({ resourceName }, send) {
+        if (fault?.stage !== place.stage || bookkeeping.includes(resourceName)) return send();
+        sentWrites += 1;
+        if (fault.type === 'two-instances') release();
+        if (sentWrites !== (fault.type === 'early-step' ? fault.nth : fault.type === 'two-instances' ? 1 : 0))
+          return send();
+        held = send;
+        silence.reset();
+      },
       refused(message) {
         if (run.refusals.size < operatorLimits.refusalsMax)
           run.refusals.add(message.slice(0, operatorLimits.errorCharsMax));
@@ -143,6 +162,13 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
     options.user,
   );
 
+  function release(): void {
+    const send = held;
+    held = null;
+    if (send !== null) silence.reset();
+    send?.();
+  }
+
   function isTrigger({ stage, verb, key, isStatus }: Write): boolean {
     if (fault?.type !== 'crash' && fault?.type !== 'lost-reply') return false;
     const matches =
@@ -156,8 +182,17 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
   function judge(write: Write): Symptom | null {
     const loop = journal.hotLoop();
     if (loop !== null) return neverSettles(place, write, loop.count, loop.ms);
-    if (write.verb !== 'delete' || run.struck === null || baseline === null || baseline.isIgnored(write.object))
-      return null;
+    // Replacing an object is a fair way to repair it.
+    if (run.struck === null || baseline === null || baseline.isIgnored(write.object) || isTampering(fault)) return null;
+    const disruption = disruptionNote(run.writes, baseline.runs);
+    if (disruption !== null) run.notes.add(disruption);
+    const field = regeneratedField(run.writes, baseline.runs);
+    if (field !== null && !baseline.isIgnored(write.object, `data.${field}`)) {
+      const found = regenerated(place, write, field);
+      if (!isCertificateField(field)) return found;
+      run.notes.add(`Note: after a fault, ${found.headline}. That is right if nothing keeps the old one.`);
+    }
+    if (write.verb !== 'delete') return null;
     const id = baseline.idOf(write.key);
     const count = [...journal.checkpoint().deletions].reduce(
       (sum, [key, times]) => sum + (baseline.idOf(key) === id ? times : 0),
@@ -212,6 +247,8 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
     silence,
     restart,
     strike,
+    release,
+    isHolding: () => held !== null,
     isConnected: () => isConnected,
     isUp: () => isConnected && operator.isRunning() && startupWatches.every((resource) => watched.has(resource)),
     beginStage(next, lengthMs) {
@@ -230,6 +267,8 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
         tap.resume('catch-up');
         silence.reset();
       }
+      // With leader election, the other instance never writes.
+      if (fault?.type === 'two-instances' && silence.ms() >= operatorLimits.briefMs) release();
       const status = operator.takeExit();
       if (status !== null) await exited(status);
       if (hasCrashed) {

@@ -7,7 +7,7 @@ import { plural, printable } from '../scenario/output/table.ts';
 import { operatorLimits } from '../serve/limits.ts';
 import type { Baseline } from './baseline.ts';
 import { nameOf } from './records.ts';
-import type { OperatorFault, Run, Write } from './records.ts';
+import type { OperatorFault, Run, Tampering, Write } from './records.ts';
 import type { Stage } from './stages.ts';
 
 /** One line, such as `crash after it deletes StatefulSet db during step 2 (…)`. */
@@ -29,6 +29,13 @@ export function describeFault(fault: OperatorFault, stages: readonly Stage[], ba
       return `restart after ${titleOf(fault.stage)}, seeing ${staleView(fault, titleOf, kindOf)}`;
     case 'missed-events':
       return `no events about ${kindOf(fault.resource)} objects during ${span(fault, titleOf)}`;
+    case 'two-instances':
+      return `two instances during ${titleOf(fault.stage)}`;
+    case 'early-step':
+      return `${titleOf(fault.lastStage)} just before its write ${fault.nth} of ${titleOf(fault.stage)}`;
+    case 'foreign-deletion':
+    case 'foreign-edit':
+      return `${tampering(fault, kindOf)} after ${titleOf(fault.stage)}`;
     default:
       return `down during ${span(fault, titleOf)}`;
   }
@@ -99,9 +106,24 @@ function opening(fault: OperatorFault, trigger: Write | undefined, { titleOf, ki
         `The operator's watch of ${kindOf(fault.resource)} objects stalled during ${span(fault, titleOf)}.`,
         'The watch then expired, so the operator saw only the final state and none of the events that led to it.',
       ];
+    case 'two-instances':
+      return [`Two instances of the operator ran during ${titleOf(fault.stage)}, as they do in a rolling update.`];
+    case 'early-step':
+      return [
+        `During ${titleOf(fault.stage)}, the operator had read its objects and was about to make write ${fault.nth}.`,
+        `Just then the user took ${titleOf(fault.lastStage)}.`,
+      ];
+    case 'foreign-deletion':
+    case 'foreign-edit':
+      return [`After ${titleOf(fault.stage)} had settled, ${tampering(fault, kindOf)}.`];
     default:
       return [`The operator was down during ${span(fault, titleOf)}, and was then restarted.`];
   }
+}
+
+function tampering({ type, object }: Tampering, kindOf: Words['kindOf']): string {
+  const { resource, name } = splitKey(object as ObjectKey);
+  return `someone else ${type === 'foreign-edit' ? 'edited' : 'deleted'} ${kindOf(resource)} ${name}`;
 }
 
 const refusalNames = { 409: 'a conflict', 429: '429 Too Many Requests', 500: 'a server error' };

@@ -13,6 +13,10 @@ const faultNames: Readonly<Record<OperatorFault['type'], string>> = {
   'stale-view': 'stale view after a restart',
   'missed-events': 'missed events',
   downtime: 'downtime',
+  'two-instances': 'two instances',
+  'early-step': 'step during a pass',
+  'foreign-deletion': 'object deleted by others',
+  'foreign-edit': 'object edited by others',
 };
 
 export function untriedText(attempts: readonly Attempt[]): string {

@@ -10,6 +10,9 @@ import type { LoggedErrors } from './output.ts';
 
 export interface Supervisor {
   start(): void;
+  /** Starts a second instance, which is not restarted. It ends with the next `kill`. */
+  startSecond(): void;
+  hasSecond(): boolean;
   /** Kills it at once. Resolves when it is gone and its ports are free. */
   kill(): Promise<void>;
   isRunning(): boolean;
@@ -31,6 +34,8 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
     bytes = 0;
   let program: Program | null = null,
     gone = Promise.resolve();
+  let second: Program | null = null;
+  let secondGone: Promise<unknown> = Promise.resolve();
   let ended: { readonly status: number } | { readonly error: unknown } | null = null;
   const note = (text: string): void => void (log !== null && writeSync(log, `=== shoal: ${text}\n`));
 
@@ -41,10 +46,10 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
     if (bytes > outputBytesMax) note(`the output is cut off after ${outputBytesMax / 2 ** 20} MiB`);
   }
 
-  function kill(): Promise<void> {
-    program?.kill();
+  async function kill(): Promise<void> {
+    for (const each of [program, second]) each?.kill();
     program = null;
-    return gone;
+    await Promise.all([gone, secondGone]);
   }
 
   return {
@@ -64,8 +69,13 @@ export function createSupervisor(spec: ProgramSpec, kubeconfig: string, logFile:
           ended = outcome;
         });
     },
+    startSecond() {
+      second = startProgram(spec, kubeconfig, keep);
+      secondGone = second.exited.catch(() => {}).then(() => (second = null));
+    },
+    hasSecond: () => second !== null,
     isRunning: () => program !== null,
-    isBusy: () => program?.isBusy() ?? false,
+    isBusy: () => [program, second].some((each) => each?.isBusy()),
     takeExit() {
       const outcome = ended;
       ended = null;

@@ -44,6 +44,16 @@ export function wrongDeletion({ stage }: Place, { object }: Write, id: string): 
   };
 }
 
+export function regenerated({ stage }: Place, { key, object }: Write, field: string): Symptom {
+  return {
+    type: 'regenerated',
+    stage,
+    headline: `the operator generates ${field} of ${nameOf(object)} anew`,
+    details: ['Without the fault it keeps the first value, which a pod or a database may be using already.'],
+    signature: `regenerated ${key}`,
+  };
+}
+
 export function neverSettles(
   { stage, title }: Place,
   { verb, object, fields }: Write,

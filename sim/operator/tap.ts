@@ -24,6 +24,8 @@ export interface TapHooks {
   request(target: ResourceRoute | null, read: { readonly isWatch: boolean; readonly allowsStale: boolean }): void;
   /** Called before a write is passed on. Returns how to refuse it, if at all. */
   writes(target: ResourceRoute, method: string): RefusalCode | null;
+  /** Called for a write that is not refused. It goes on when `send` is called. */
+  sends(target: ResourceRoute, send: () => void): void;
   /** The API has refused a request, other than in the usual course of things. */
   refused(message: string): void;
   /** Called before the reply to a write is sent. Returning false drops the reply and resets the connection. */
@@ -84,7 +86,7 @@ export function createTap(cluster: Cluster, hooks: TapHooks, user?: UserInfo): T
       const code = hooks.writes(target, request.method);
       const write = (): void => pass(request, writing(target, request.method, client));
       if (code === 409) return cluster.loop.spawn(touch(request, target).then(write));
-      return code === null ? write() : direct.respond(request.id, problemResponse(refusals[code]));
+      return code === null ? hooks.sends(target, write) : direct.respond(request.id, problemResponse(refusals[code]));
     }
     const to = isWatch ? watching(target.resourceName, client) : client;
     if (allowsStale && stall?.resource === target.resourceName && stall.view) readStale(request, stall.view, to, pass);

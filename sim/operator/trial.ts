@@ -6,7 +6,7 @@ import { contentsOf } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
-import { writeManifest } from '../scenario/runner/apply.ts';
+import { retrying, writeManifest } from '../scenario/runner/apply.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';
 import { watchExpectation } from '../scenario/runner/expectations.ts';
 import { startMeasuring } from '../scenario/runner/measure.ts';
@@ -19,8 +19,8 @@ import { withLiveCluster } from '../serve/live.ts';
 import type { Baseline, Difference } from './baseline.ts';
 import { createPerformer } from './performance.ts';
 import type { Performance } from './performance.ts';
-import { newRun } from './records.ts';
-import type { OperatorFault, Run } from './records.ts';
+import { isTampering, nameOf, newRun } from './records.ts';
+import type { OperatorFault, Run, Tampering } from './records.ts';
 import { createSession, Failure } from './session.ts';
 import type { Session } from './session.ts';
 import type { Stage } from './stages.ts';
@@ -28,6 +28,7 @@ import { createSupervisor } from './supervisor.ts';
 import type { Supervisor } from './supervisor.ts';
 import { endState, neverSettles, stuck, unmet, withWarnings } from './symptoms.ts';
 import type { Place } from './symptoms.ts';
+import { editOf, mustRepair } from './tampering.ts';
 import { isAdmission } from './webhooks.ts';
 
 export interface Bench {
@@ -121,7 +122,7 @@ async function play(context: Play): Promise<void> {
     watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
   );
   const viewSoFar = fault?.type === 'stale-view' ? captureView(cluster, fault) : null;
-  const blind = fault !== null && 'lastStage' in fault ? fault : null;
+  const blind = fault?.type === 'downtime' || fault?.type === 'missed-events' ? fault : null;
   let measured: ReturnType<typeof startMeasuring> | null = null;
 
   for (const [number, stage] of stages.entries()) {
@@ -134,7 +135,26 @@ async function play(context: Play): Promise<void> {
       if (blind.type === 'downtime') await operator.kill();
       else session.tap.stall(blind.resource);
     }
+    if (fault?.type === 'two-instances' && number === fault.stage && !(await startSecond(context, place))) return;
     const performance = perform(stage);
+    if (fault?.type === 'early-step' && number === fault.stage) {
+      const isSilent = (): boolean => session.silence.ms() >= context.trial.settleMs && session.silence.isClusterIdle();
+      await until(context, place, () => session.isHolding() || (session.isConnected() && isSilent()));
+      if (!session.isHolding()) return;
+      session.strike('holding back its write until the next step has been taken');
+      run.checkpoints.push(session.journal.checkpoint());
+      continue;
+    }
+    if (session.isHolding() && fault?.type === 'early-step') {
+      // A deletion may wait for the operator, so its first effect is enough.
+      const hasBegun = (): boolean => run.changes.some((change) => change.stage === number);
+      await until(
+        context,
+        place,
+        () => session.silence.ms() >= (hasBegun() ? operatorLimits.briefMs : context.trial.patienceMs),
+      );
+      session.release();
+    }
     if (blind !== null && number >= blind.stage && number <= blind.lastStage) {
       await until(
         context,
@@ -157,6 +177,9 @@ async function play(context: Play): Promise<void> {
       if (!(await showStaleView(context, place, fault.resource, view?.()))) return;
       await settle(context, place, performance);
     }
+    if (isTampering(fault) && number === fault.stage) return tamper(context, place, performance, fault);
+    // Either instance may hold the lease by now, so the run can't go on with one.
+    if (fault?.type === 'two-instances' && number === fault.stage) return;
     // Until now the operator might not have answered them.
     for (const webhook of number === 0 ? scenario.manifests.filter(isAdmission) : [])
       await writeManifest(cluster, webhook, 'apply');
@@ -170,6 +193,50 @@ async function play(context: Play): Promise<void> {
     .flatMap((judge) => (measures === undefined ? [] : judge(measures)))
     .filter(({ passed }) => !passed);
   if (failed.length > 0) throw new Failure(unmet({ stage: stages.length - 1, title: '' }, failed));
+}
+
+/** False if the second instance can't run beside the first, as with a fixed port. */
+async function startSecond(context: Play, place: Place): Promise<boolean> {
+  const { session, operator, run, trial } = context;
+  session.strike('starting a second instance');
+  operator.startSecond();
+  // At start-up both begin together, because the first would otherwise have finished.
+  if (place.stage > 0)
+    await until(context, place, () => !operator.hasSecond() || session.silence.ms() >= trial.settleMs);
+  if (!operator.hasSecond()) run.struck = null;
+  return operator.hasSecond();
+}
+
+/** Throws `Failure` if the object stays as it is, although the operator is known to want it otherwise. */
+async function tamper(context: Play, place: Place, performance: Performance, fault: Tampering): Promise<void> {
+  const { cluster, session, run, trial } = context;
+  const object = get(cluster.state(), fault.object as ObjectKey);
+  const clean = trial.baseline?.runs[0];
+  const patch = object && fault.type === 'foreign-edit' ? editOf(object)?.patch : null;
+  if (object === null || clean === undefined || patch === undefined) return;
+  const verb = patch === null ? 'delet' : 'edit';
+  session.strike(`${verb}ing ${nameOf(object)}`);
+  await retrying<unknown>(cluster, () =>
+    patch === null ? cluster.client.delete(object) : cluster.client.patch(object, patch),
+  );
+  session.silence.reset();
+  const failureOf = (patienceMs: number): Promise<Failure | null> =>
+    settle({ ...context, trial: { ...trial, patienceMs } }, place, performance).then(
+      () => null,
+      (error: unknown) =>
+        error instanceof Failure && error.symptom.type === 'end-state' ? error : Promise.reject(error),
+    );
+  const failure = await failureOf(trial.patienceMs);
+  if (failure === null) return;
+  if (mustRepair(fault, object, clean)) throw failure;
+  // An operator that repairs it after a restart wants it repaired, and has only missed the change.
+  await session.restart();
+  const { symptom } = failure;
+  if ((await failureOf(trial.settleMs)) === null)
+    throw new Failure({ ...symptom, details: [...symptom.details, 'It repaired this only after a restart.'] });
+  run.notes.add(
+    `Note: the operator leaves ${nameOf(object)} as it is after someone else has ${verb}ed it. That may be intended.`,
+  );
 }
 
 /** Returns a function to call as each stage begins, whose result reads the view as far as it is known. */
@@ -259,7 +326,9 @@ async function settle(context: Play, place: Place, performance: Performance): Pr
 }
 
 /** An operator that never saw a stage has no reason to create what only that stage called for. */
-function isExcused({ trial: { fault, baseline } }: Play, { id, isMissing }: Difference): boolean {
+function isExcused({ trial: { fault, baseline }, run }: Play, { id, isMissing }: Difference): boolean {
+  // A repair may rightly show in other objects, such as in a status.
+  if (isTampering(fault) && run.struck !== null) return id !== fault.object;
   if (!isMissing || fault === null || !('lastStage' in fault) || fault.lastStage === fault.stage) return false;
   return (
     baseline?.runs.some(({ checkpoints, writes }) => {

@@ -33,8 +33,11 @@ const silenceMs = 30_000;
 const windDownMs = 60_000;
 /** Renewing short-lived certificates for longer would use up the leader's budget of orders. */
 const renewingMsMax = 480_000;
+/** A real certificate outlasts any error of a clock by far, so a run with worse clocks has no short-lived ones. */
+const renewingSkewMsMax = 20_000;
 /** A live peer that has not answered by then has forgotten the request. */
 const forgottenMs = 100_000;
+const awaitedMsMax = 300_000;
 
 export interface RunOptions extends WorldOptions {
   /** Judges what has happened by then, if that is before `healMs`, and leaves out the rest. */
@@ -55,14 +58,14 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   const world = createWorld(plan, options);
   const { heap, checker } = world;
   for (const { number } of world.machines) heap.at((number - 1) * startEveryMs, () => world.start(number));
-  world.acme.shortLivedUntilMs = Math.min(plan.healMs, renewingMsMax);
+  world.acme.shortLivedUntilMs = skewMsOf(plan) > renewingSkewMsMax ? 0 : Math.min(plan.healMs, renewingMsMax);
   injectFaults(world);
   scheduleCore(world);
   startRounds(world);
   const audited = startAudits(world), users = startUsers(world);
   const { untilMs = plan.healMs } = options;
   world.run(Math.min(untilMs, plan.healMs));
-  const { settledMs, undecided } = untilMs < plan.healMs ? { settledMs: null, undecided: 0 } : heal(world, audited);
+  const settledMs = untilMs < plan.healMs ? null : heal(world, audited);
   const isWell = settledMs !== null && world.violation() === null && plan.core === undefined;
   const { twin = plan.seed % twinEvery === 0 } = options;
   if (twin && isWell) judgeTwin(world, awaitDesired);
@@ -70,12 +73,18 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
     plan, violation: world.violation(), hash: world.hash(), events: world.events(), simulatedMs: heap.nowMs(),
     settledAfterMs: settledMs === null ? null : settledMs - plan.healMs, entries: checker.history.applied(),
     marks: checker.marks.counts(), messages: world.network.stats().sent, canary: options.canary ?? null,
-    users, undecided, world,
+    users, excuses: world.excused, world,
   };
 }
 
-/** From the last fault to the end. `settledMs`: when all was as desired, null if it never was. */
-function heal(world: World, audited: Audited): { readonly settledMs: number | null; readonly undecided: number } {
+/** How wrong a wall clock can get while certificates are short-lived. */
+const skewMsOf = ({ clocks, faults }: FaultPlan): number => Math.max(
+  ...clocks.map(({ wallSkewMs, driftPpm }) => Math.abs(wallSkewMs) + Math.abs(driftPpm) * renewingMsMax / 1e6),
+  ...faults.map((fault) => (fault.kind === 'clock-jump' ? Math.abs(fault.skewMs) : 0)),
+);
+
+/** From the last fault to the end. Returns when all was as desired, null if it never was. */
+function heal(world: World, audited: Audited): number | null {
   const { heap, checker, plan, acme } = world;
   const boundMs = plan.healMs + plan.boundMs;
   let settledMs = awaitDesired(world, boundMs, viewWithTolerations, plan.core === undefined ? audited : undefined);
@@ -83,19 +92,36 @@ function heal(world: World, audited: Audited): { readonly settledMs: number | nu
   if (settledMs !== null && plan.core !== undefined) {
     settledMs = awaitDesired(world, boundMs + limits.defaultTolerationSeconds * 1000, viewOf, audited);
   }
-  const lastRenewalMs = acme.orders.length === 0 ? 0 : acme.shortLivedUntilMs + acme.lifetimeMs;
+  const lastRenewalMs = acme.orders.length === 0 || acme.shortLivedUntilMs === 0 ? 0 : acme.shortLivedUntilMs + acme.lifetimeMs;
   if (settledMs !== null) awaitSilence(world, Math.max(heap.nowMs() + windDownMs, lastRenewalMs));
   world.run(plan.minutes * 60_000);
+  awaitUsers(world);
   checkAnswered(world);
-  return { settledMs, undecided: checker.clients.finish() };
+  checker.clients.finish();
+  return settledMs;
 }
+
+/** Messages and certificates may come after the cluster has settled. Their users judge how late they are. */
+function awaitUsers(world: World): void {
+  const { heap, awaited } = world, untilMs = heap.nowMs() + awaitedMsMax;
+  while (world.violation() === null) {
+    const missing = firstOf(awaited.toEnd);
+    if (missing === null) return;
+    if (heap.nowMs() >= untilMs) return world.report(missing.oracle, `at the end, ${missing.what}`);
+    world.run(heap.nowMs() + lookEveryMs);
+  }
+}
+
+const firstOf = (looks: readonly Audited[]): Unsettled | null =>
+  looks.reduce<Unsettled | null>((found, look) => found ?? look(), null);
 
 /** Runs until all is as desired, and says when that was; null on a violation, of the bound for one. */
 export function awaitDesired(world: World, untilMs: number, look = viewOf, audited?: Audited): number | null {
   const { heap } = world;
   let missing: Unsettled | null = null;
   while (world.violation() === null && heap.nowMs() < untilMs) {
-    missing = unsettled(look(world)) ?? askedFor(world) ?? audited?.() ?? null;
+    missing = (audited && firstOf(world.awaited.toSettle)) ?? unsettled(look(world)) ?? askedFor(world)
+      ?? audited?.() ?? null;
     if (missing === null) return heap.nowMs();
     world.run(Math.min(untilMs, heap.nowMs() + lookEveryMs));
   }

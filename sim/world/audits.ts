@@ -7,6 +7,7 @@ import { pastViews, viewOfState } from './check/facts/view.ts';
 import type { Committed } from './check/checker.ts';
 import type { Fault, FaultPlan } from './faults/plan.ts';
 import { createAppends } from './appends.ts';
+import { timeCalm } from './calm.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 import { stallsAgents } from './faults/throws.ts';
@@ -16,6 +17,7 @@ export function startAudits(world: World): () => Finding | null {
   const { heap, plan, report, checker } = world,
     { history } = checker,
     { nowMs } = heap;
+  world.replication.calmMs = timeCalm(world, ['agents/replicated', 'controllers/replicated-volumes', 'nodes']);
   const known = new WeakMap<Machine, SimNode>();
   function nodeOf(machine: Machine): SimNode {
     if (!known.has(machine)) known.set(machine, simNode(world, machine));
@@ -27,7 +29,8 @@ export function startAudits(world: World): () => Finding | null {
     report,
     acme: world.acme,
     equipment: world.equipment,
-    isBehind: world.replication.isBehind,
+    excuse: world.excuse,
+    replication: world.replication,
     nowMs,
     nodes: () => world.machines.map(nodeOf),
     ...clocksOf(plan),
@@ -79,8 +82,8 @@ export function startAudits(world: World): () => Finding | null {
     if (commit.changes.length > 0) each((audit) => audit.committed?.(commit));
   });
 
-  /** By machine and audit: the present finding, and since when it has been the same. */
-  let drifts = new Map<string, { readonly what: string; readonly sinceMs: number }>();
+  /** By machine and audit: the present finding, since when it has been the same, and since when its agents have run. */
+  let drifts = new Map<string, { readonly what: string; readonly sinceMs: number; readonly tendedMs: number }>();
   function round(): void {
     each((audit) => audit.everySecond?.());
     const before = drifts;
@@ -88,18 +91,20 @@ export function startAudits(world: World): () => Finding | null {
     for (const machine of world.machines) {
       const { life, name } = machine;
       if (life === null || !nodeOf(machine).isRunning()) continue;
-      if (plan.faults.some((fault) => fault.kind === 'throws' && stallsAgents(fault, machine.number, nowMs())))
-        continue;
       audits.forEach((audit, at) => {
         const drift = audit.drift?.(nodeOf(machine), viewOfState(life.peer.state())),
           key = `${name}/${life.run}/${at}`;
         if (!drift) return;
         const last = before.get(key),
           sinceMs = last?.what === drift.what ? last.sinceMs : nowMs();
-        drifts.set(key, { what: drift.what, sinceMs });
-        if (nowMs() - sinceMs > drift.toleratedMs) {
+        const isStalled = plan.faults.some(
+          (fault) => fault.kind === 'throws' && stallsAgents(fault, audit.agents ?? [], machine.number, nowMs()),
+        );
+        const tendedMs = isStalled ? nowMs() + 1_000 : Math.max(sinceMs, last?.tendedMs ?? 0);
+        drifts.set(key, { what: drift.what, sinceMs, tendedMs });
+        if (nowMs() - tendedMs > drift.toleratedMs) {
           report(drift.oracle, `on ${name}, for ${Math.round(nowMs() - sinceMs)} ms: ${drift.what}`);
-        }
+        } else if (nowMs() - sinceMs > drift.toleratedMs) world.excuse('agent-restarting');
       });
     }
     heap.at(nowMs() + 1_000, round);
@@ -141,6 +146,9 @@ function simNode({ plan, heap, paths, lan, throws }: World, machine: Machine): S
     },
     get lost() {
       return machine.lost;
+    },
+    get isGone() {
+      return machine.lost || machine.replaced;
     },
     view: () => machine.life && viewOfState(machine.life.peer.state()),
     isRunning: () => machine.life?.paused === false && machine.life.peer.phase() === 'running',

@@ -8,21 +8,34 @@ import type { Copy, VolumeRecord } from '../../cluster/objects/replicated-volume
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
+import type { Excuse } from './check/excuses.ts';
+import { isHelperPod } from './check/facts/objects.ts';
+import type { History } from './check/facts/history.ts';
 import type { Report } from './check/oracle.ts';
 import { createReplicationCheck } from './check/storage/replicated.ts';
 import { createVolumeHealthCheck } from './check/storage/volume-health.ts';
+import type { Disks, ReplicationCheck } from './check/storage/replicated.ts';
 import type { StorageFault } from './faults/storage.ts';
 import type { SimHost } from './ports/containers.ts';
 import type { SimScheduler } from './ports/heap.ts';
 import { createSimEngine } from './ports/replicated/engine.ts';
 import type { SimEngine } from './ports/replicated/engine.ts';
 import type { StorageFabric } from './ports/replicated/network.ts';
-import { coldBlock } from './ports/replicated/store.ts';
+import { coldBlock, dataBlocks } from './ports/replicated/store.ts';
 import type { CopyFile } from './ports/replicated/store.ts';
 
-export interface SimReplication {
+interface Home {
+  readonly hostIP: string;
+  readonly host: SimHost;
+  readonly lost: boolean;
+  readonly replaced: boolean;
+}
+
+export interface SimReplication extends Pick<ReplicationCheck, 'synced'>, Pick<Disks, 'filesOf'> {
+  /** For how long no fault has hindered the peers. Without it, no copy counts as having been within reach. */
+  calmMs: () => number;
   /** The engine of a new machine, which replaces any of the same name. */
-  engineFor(name: string, id: PeerId, machine: () => { readonly hostIP: string; readonly host: SimHost }): SimEngine;
+  engineFor(name: string, id: PeerId, machine: () => Home): SimEngine;
   /** Pods write to the volumes that are mounted from now on, until then. They are idle by default. */
   writeUntil(untilMs: number): void;
   acknowledged(volume: string): number;
@@ -38,17 +51,43 @@ export interface ReplicationWorld {
   readonly scheduler: SimScheduler;
   readonly report: Report;
   passes(from: PeerId, to: PeerId): boolean;
-  /** The committed state. */
-  state(): State;
+  readonly excuse: Excuse;
+  history(): History;
 }
 
 const rollbackMs = 7_000;
+/** An absent copy is awaited for 10 s. Before that, its node has to be seen alive. */
+const reachableMs = 20_000;
 
-export function createReplication({ seed, scheduler, report, passes, state }: ReplicationWorld): SimReplication {
+export function createReplication({
+  seed,
+  scheduler,
+  report,
+  excuse,
+  passes,
+  history,
+}: ReplicationWorld): SimReplication {
+  const state = (): State => history().state;
+  /** With those of machines that have been replaced. */
+  const engines = new Map<SimEngine, () => Home>();
+  /** When a fault of the engines, other than a rollback, last began or ended. */
+  let harmedMs = -Infinity;
   const nodes = new Map<string, { readonly id: PeerId; readonly engine: SimEngine }>();
   const fileOf = (volume: string, { node, id }: Copy): CopyFile | undefined =>
     nodes.get(node)?.engine.files.get(`${volume}/${id}`);
-  const check = createReplicationCheck(report, fileOf),
+  const filesOf: Disks['filesOf'] = (volume) =>
+    [...engines].flatMap(([{ name: node, files }, home]) =>
+      [...files].flatMap(([path, file]) =>
+        path.startsWith(`${volume}/`) ? { node, file, isGone: home().lost || home().replaced } : [],
+      ),
+    );
+  const wasReachable = (node: string): boolean =>
+    Math.min(replication.calmMs(), scheduler.nowMs() - harmedMs) > reachableMs &&
+    [...engines].every(
+      ([{ name, faults }, home]) =>
+        Object.values(faults).every((count) => count === 0) && (name !== node || !(home().lost || home().replaced)),
+    );
+  const check = createReplicationCheck(report, { excuse, fileOf, filesOf, wasReachable }),
     random = createRandom(hash32(seed, 0x7265706c));
   const checkHealth = createVolumeHealthCheck(report, (node, ...mount) =>
     nodes.get(node)?.engine.oldestRequest(...mount),
@@ -72,6 +111,7 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
   };
 
   function strike(engine: SimEngine, { harm }: StorageFault): () => void {
+    if (!harm.startsWith('rollback')) harmedMs = scheduler.nowMs();
     switch (harm) {
       case 'store':
       case 'writer':
@@ -102,6 +142,7 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
       default:
         engine.faults[harm] += 1;
         return () => {
+          harmedMs = scheduler.nowMs();
           engine.faults[harm] -= 1;
         };
     }
@@ -110,19 +151,27 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
 
   const checkedRecords = (): readonly VolumeRecord[] => list<VolumeRecord>(state(), volumeRecords).filter(isChecked);
 
-  /** Only where a majority can tell: among three good copies, in a block that none has seen written lately. */
+  /** Only where a majority can tell: among three equal copies, in a block that none has seen written lately. */
   function damage(engine: SimEngine): void {
     for (const record of checkedRecords()) {
       const { name } = record.metadata;
-      const isGood = (copy: Copy): boolean =>
+      const file = engine.stores.get(name)?.file;
+      if (file === undefined || !isOpen(record) || record.copies.length < 3) continue;
+      const isGood = (copy: Copy, block: number): boolean =>
         copy.inSync &&
         copy.role === 'member' &&
-        fileOf(name, copy)?.durable[coldBlock] === 1 &&
-        [...(fabric.host(copy.node)?.stores.get(name)?.marks.values() ?? [])].every((blocks) => !blocks.has(coldBlock));
-      const file = engine.stores.get(name)?.file;
-      if (file === undefined || !isOpen(record) || record.copies.length < 3 || !record.copies.every(isGood)) continue;
+        [fileOf(name, copy)?.durable[block], fileOf(name, copy)?.blocks[block]].every(
+          (each) => each === file.blocks[block],
+        ) &&
+        [...(fabric.host(copy.node)?.stores.get(name)?.marks.values() ?? [])].every((blocks) => !blocks.has(block));
+      const quiet = [...dataBlocks, coldBlock].filter(
+        (block) => (file.blocks[block] ?? 0) > 0 && record.copies.every((copy) => isGood(copy, block)),
+      );
+      const block = quiet[random.below(Math.max(1, quiet.length))];
+      if (block === undefined) continue;
       damages += 1;
-      file.blocks[coldBlock] = file.durable[coldBlock] = -damages;
+      file.blocks[block] = file.durable[block] = -damages;
+      check.damaged(name, block);
     }
   }
 
@@ -140,6 +189,7 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
         if (lostTicks >= 3 && old.tick !== file.tick)
           Object.assign(file, old, { sizeBytes: file.sizeBytes, isRolledBack: true });
       }
+      for (const { metadata } of checkedRecords()) check.rolledBack(metadata.name);
     });
   }
 
@@ -160,7 +210,10 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
     }
   }
 
-  return {
+  const replication: SimReplication = {
+    filesOf,
+    calmMs: () => 0,
+    synced: check.synced,
     acknowledged: check.acknowledged,
     isBehind: (node, volume) => check.isBehind(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     writeUntil(untilMs) {
@@ -174,7 +227,7 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
         runs: (uid) =>
           machine()
             .host.inspect()
-            .containers.some((each) => each.pod.uid === uid && each.state === 'running'),
+            .containers.some((each) => each.pod.uid === uid && each.state === 'running' && !isHelperPod(each.pod.name)),
         pauseMs: () =>
           scheduler.nowMs() >= writeUntilMs
             ? null
@@ -182,9 +235,10 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
               ? random.between(5, 100)
               : random.between(100, 2_000),
         witness: (volume, attachment) => check.witness(name, volume, attachment),
-        deletes: (volume, copy) => check.deletes(state(), name, volume, copy),
+        deletes: (volume, copy, file) => check.deletes(history(), name, volume, copy, file),
       });
       nodes.set(name, { id, engine });
+      engines.set(engine, machine);
       return engine;
     },
     committed(changes) {
@@ -216,4 +270,5 @@ export function createReplication({ seed, scheduler, report, passes, state }: Re
       };
     },
   };
+  return replication;
 }

@@ -168,12 +168,12 @@ function messageText(frame: Uint8Array): string {
 
 /** The verdict, its last line the hash. `elapsedMs`: real time. `again`: the command that runs it again. */
 export function verdictText(result: RunResult, elapsedMs: number, again: string): string {
-  const { violation, events, simulatedMs, settledAfterMs, entries, messages, undecided, hash } = result;
+  const { violation, events, simulatedMs, settledAfterMs, entries, messages, excuses, hash } = result;
   const speed = Math.round(simulatedMs / Math.max(1, elapsedMs));
   const sums =
     `${seconds(simulatedMs)} simulated in ${seconds(elapsedMs)} (${speed}× real time), ${events} events, `
     + `${messages} messages, ${entries} entries`
-    + (undecided === 0 ? '' : `, ${undecided} histories too long to check for linearizability`);
+    + (Object.keys(excuses).length === 0 ? '' : `; excused: ${Object.keys(excuses).sort().join(', ')}`);
   if (violation === null) {
     return `PASS  ${sums}; as desired ${seconds(settledAfterMs ?? 0)} after the last fault\ntrace ${hash}`;
   }

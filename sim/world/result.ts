@@ -1,6 +1,7 @@
 // What a run under a fault plan found.
 
 import type { Canary } from './canary.ts';
+import type { ExcuseCounts } from './check/excuses.ts';
 import type { MarkCounts } from './check/marks.ts';
 import type { Violation } from './check/oracle.ts';
 import type { FaultPlan } from './faults/plan.ts';
@@ -18,8 +19,8 @@ export interface RunResult {
   readonly messages: number;
   /** Rare states that were reached, and how often. */
   readonly marks: MarkCounts;
-  /** Histories of a key that were too long to judge whether one order explains them. */
-  readonly undecided: number;
+  /** What the checks let pass, and how often. */
+  readonly excuses: ExcuseCounts;
   readonly canary: Canary | null;
   /** Who used the cluster, by name. */
   readonly users: readonly string[];

@@ -14,7 +14,7 @@ const measureEveryMs = 10_000;
 
 export function startRounds(world: World): void {
   const { heap, plan, machines, checker: { gossip, containers }, report } = world;
-  const overdue = createOverdueOracle(report, containers, plan.faults, heap.nowMs);
+  const overdue = createOverdueOracle(report, containers, plan.faults, heap.nowMs, world.excuse);
   const names = new Map(machines.map(({ id, name }) => [id, name]));
   const withinMs = convergenceMs(machines.length);
   let starts = 0, quietSinceMs = plan.healMs, converged = false, measuredMs = 0;

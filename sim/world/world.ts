@@ -47,7 +47,10 @@ import type { Witness } from './witness.ts';
 import { createReplication } from './replication.ts';
 import type { SimReplication } from './replication.ts';
 import { createLevelCheck } from './check/log/levels.ts';
-import { isWaived } from './waivers.ts';
+import { waiverOf } from './waivers.ts';
+import { countExcuses } from './check/excuses.ts';
+import type { Excuse, ExcuseCounts } from './check/excuses.ts';
+import type { Unsettled } from './check/convergence.ts';
 import { releases } from './upgrade.ts';
 import { becomeMember, createWorkerCheck } from './workers.ts';
 import type { Worker } from '../../actors/worker/worker.ts';
@@ -101,6 +104,10 @@ export interface World {
   /** Runs until that time, or until an oracle has something to say. */
   run(untilMs: number): void;
   readonly report: Report;
+  readonly excuse: Excuse;
+  readonly excused: ExcuseCounts;
+  /** What users still miss. The cluster has not settled while `toSettle` names something, and a run waits for `toEnd`. */
+  readonly awaited: Readonly<Record<'toSettle' | 'toEnd', (() => Unsettled | null)[]>>;
   violation(): Violation | null;
   events(): number;
   /** 16 hex digits. */
@@ -149,14 +156,16 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   let events = 0, violation: Violation | null = null, founders: readonly LogMember[] | null = null;
   let spoiled = options.canary !== 'spoil-state';
 
+  const { excuse, counts: excused } = countExcuses();
   const report: Report = (oracle, message) => {
-    if (isWaived(oracle, plan, heap.nowMs())) return;
+    const waiver = waiverOf(oracle, plan, heap.nowMs());
+    if (waiver !== null) return excuse(waiver);
     violation ??= { oracle, message, atMs: heap.nowMs(), event: events };
   };
   const once = createOnce(plan.peers);
   const levels = createLevelCheck(report, heap.nowMs);
   const throws = createThrows(plan.seed);
-  const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
+  const replication = createReplication({ seed: plan.seed, scheduler: heap, report, excuse, passes: network.passes, history: () => checker.history });
   const acme = createSimAcme(heap, proxyIn(() => checker.history.state));
   const visits = createSimVisits(heap, () => checker.history.state);
   const equipment = createEquipment(plan, heap, {
@@ -268,6 +277,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
 
   const world: World = {
     plan, heap, network, paths, lan, acme, visits, equipment, replication, throws, checker, trace, machines, machine, apiOf, start, report, inForce,
+    excuse, excused, awaited: { toSettle: [], toEnd: [] },
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);

@@ -9,6 +9,7 @@ import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { checkLinearizable } from '../../sim/world/check/api/linearizability.ts';
 import type { Operation, Timed, Value } from '../../sim/world/check/api/linearizability.ts';
+import { createClientsOracle } from '../../sim/world/check/api/clients.ts';
 import { stage } from './stage.ts';
 
 const at = (calledMs: number, returnedMs: number, operation: Operation): Timed =>
@@ -121,12 +122,31 @@ test('linearizable-history: the oracle is told of operations, and speaks at the 
   const good = stage(), { clients } = good.checker;
   clients.ended(clients.begin(key), create('a'), 'one');
   clients.ended(clients.begin(key), write('b', 'unknown'), 'two');
+  clients.committed([{ key, type: 'MODIFIED', object: { data: { marker: 'b' } } }]);
   clients.ended(clients.begin(key), read('b'), 'one');
   clients.finish();
   assert.equal(good.said, []);
   clients.ended(clients.begin(key), create('c'), 'three');
   clients.finish();
   assert.equal(good.said, ['linearizable-history']);
+});
+
+test('linearizable-history: a stale read is refuted after any number of unanswered writes', () => {
+  const key = objectKey(resources.configMaps, 'default', 'm');
+  const said = [];
+  let now = 0;
+  const clients = createClientsOracle((_, message) => said.push(message), stage().checker.history, () => (now += 1));
+  clients.ended(clients.begin(key), create('a'), 'one');
+  for (let n = 0; n < 200; n += 1) {
+    clients.ended(clients.begin(key), write(`u${n}`, 'unknown'), 'two');
+    if (n % 2 === 0) clients.committed([{ key, type: 'MODIFIED', object: { data: { marker: `u${n}` } } }]);
+  }
+  clients.ended(clients.begin(key), read('u198'), 'one');
+  clients.finish();
+  assert.equal(said, []);
+  clients.ended(clients.begin(key), read('a'), 'one');
+  clients.finish();
+  assert.match(said.join(), /^no order of the 203 operations .* explains {"op":"read","value":"a"}/);
 });
 
 test.run();

@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { draw } from '../../sim/cli/options.ts';
 import { drawPlan } from '../../sim/world/faults/plan.ts';
 import { runPlan } from '../../sim/swarm/run.ts';
 
@@ -22,7 +23,7 @@ for (const { peers, minutes, seeds } of cases) {
 }
 
 test('a seed gives the same trace in a fresh process, another seed another', () => {
-  const here = runPlan(drawPlan(11, { peers: 3, minutes: 1 })).hash;
+  const here = runPlan(draw(11, { peers: 3, minutes: 1 })).hash;
   const there = (seed: number): string => {
     const flags = ['sim/main.ts', '--seed', String(seed), '--peers', '3', '--minutes', '1'];
     const { stdout, status } = spawnSync(process.execPath, flags, { encoding: 'utf8' });

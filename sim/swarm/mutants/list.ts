@@ -7,6 +7,7 @@ import { gossipMutants } from './gossip.ts';
 import { guaranteeMutants } from './guarantees.ts';
 import type { Mutant } from './mutant.ts';
 import { networkMutants } from './network.ts';
+import { outcomeMutants } from './outcomes.ts';
 import { raftMutants } from './raft.ts';
 import { retryMutants } from './retries.ts';
 import { schedulerMutants } from './scheduler.ts';
@@ -17,7 +18,7 @@ import { upgradeMutants } from './upgrade.ts';
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
   ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
-  ...equipmentMutants,
+  ...equipmentMutants, ...outcomeMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

@@ -44,7 +44,8 @@ export const volumeMutants: readonly Mutant[] = [
     name: 'mount-outlives-its-writes',
     area: 'controllers',
     oracle: 'synced-writes-survive',
-    draw,
+    // With three copies, two outvote the primary that has lost a write. Two peers hold only two.
+    draw: { ...storageOnly, peers: 2 },
     what: 'a file system stays mounted although its primary has lost writes that were not flushed',
     edits: [
       {

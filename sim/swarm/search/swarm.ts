@@ -5,6 +5,7 @@
 
 import type { Canary } from '../../world/canary.ts';
 import type { FaultPlan } from '../../world/faults/plan.ts';
+import type { ExcuseCounts, ExcuseName } from '../../world/check/excuses.ts';
 import type { MarkCounts, MarkName } from '../../world/check/marks.ts';
 import { JobLost } from './worker.ts';
 import type { Job, Outcome, Worker } from './worker.ts';
@@ -50,8 +51,8 @@ export interface SwarmResult {
   readonly events: number;
   /** The sums of all runs; what none reached is not there. */
   readonly marks: MarkCounts;
-  /** Histories of clients that were too long to judge. */
-  readonly undecided: number;
+  /** By excuse, the number of seeds that used it. */
+  readonly excuses: ExcuseCounts;
   /** It ended itself, for the last seeds came to nothing. */
   readonly lost: boolean;
 }
@@ -64,14 +65,15 @@ export async function runSwarm(options: SwarmOptions): Promise<SwarmResult> {
   const failures = new Map<string, number[]>();
   const queue = seeds[Symbol.iterator]();
   const marks = new Map<MarkName, number>();
-  let lossesInRow = 0, done = 0, failed = 0, simulatedMs = 0, events = 0, undecided = 0, stopping = false;
+  const excuses: Partial<Record<ExcuseName, number>> = {};
+  let lossesInRow = 0, done = 0, failed = 0, simulatedMs = 0, events = 0, stopping = false;
 
   function take(result: SeedResult): void {
     const { seed, outcome, failure } = result;
     done += 1;
     simulatedMs += outcome?.simulatedMs ?? 0;
     events += outcome?.events ?? 0;
-    undecided += outcome?.undecided ?? 0;
+    for (const name of Object.keys(outcome?.excuses ?? {}) as ExcuseName[]) excuses[name] = (excuses[name] ?? 0) + 1;
     for (const [name, count] of Object.entries(outcome?.marks ?? {}) as [MarkName, number][]) {
       marks.set(name, (marks.get(name) ?? 0) + count);
     }
@@ -110,7 +112,7 @@ export async function runSwarm(options: SwarmOptions): Promise<SwarmResult> {
   await Promise.all(Array.from({ length: Math.max(1, Math.min(workers, of)) }, lane));
   for (const found of failures.values()) found.sort((a, b) => a - b);
   const lost = lossesInRow >= lossesInRowMax;
-  return { done, failures, simulatedMs, events, marks: Object.fromEntries(marks), undecided, lost };
+  return { done, failures, simulatedMs, events, marks: Object.fromEntries(marks), excuses, lost };
 }
 
 async function runSeed(worker: Worker, seed: number, job: Job): Promise<SeedResult> {

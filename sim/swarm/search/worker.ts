@@ -11,6 +11,7 @@ import type { Recording, Window } from './determinism.ts';
 import type { FaultPlan } from '../../world/faults/plan.ts';
 import { mainFile } from '../mutants/launch.ts';
 import type { Launch } from '../mutants/launch.ts';
+import type { ExcuseCounts } from '../../world/check/excuses.ts';
 import type { MarkCounts } from '../../world/check/marks.ts';
 import { runPlan } from '../run.ts';
 
@@ -33,8 +34,7 @@ export interface Outcome {
   readonly users: readonly string[];
   /** Rare states, by how often they were reached. */
   readonly marks: MarkCounts;
-  /** Histories of clients that were too long to judge. */
-  readonly undecided: number;
+  readonly excuses: ExcuseCounts;
 }
 
 export interface Worker {
@@ -151,8 +151,8 @@ function answer({ job, window }: Request): Outcome | Recording {
 
 export function runJob({ plan, ...options }: Job): Outcome {
   const startedMs = performance.now();
-  const { violation, hash, simulatedMs, events, users, marks, undecided } = runPlan(plan, options);
+  const { violation, hash, simulatedMs, events, users, marks, excuses } = runPlan(plan, options);
   return {
-    violation, hash, simulatedMs, events, users, marks, undecided, elapsedMs: performance.now() - startedMs,
+    violation, hash, simulatedMs, events, users, marks, excuses, elapsedMs: performance.now() - startedMs,
   };
 }

@@ -2,29 +2,42 @@
 // cancels some of that. Its class and its claims draw their options, their numbers of copies change, and it salvages
 // volumes from any copy.
 
-import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
 import { copiesAnnotation, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
 import { claimKey } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
-import { isFinished } from '../../../cluster/objects/volume-task.ts';
-import { backupPath } from '../../../cluster/protocol/backups.ts';
+import { isFinished, volumeTasks } from '../../../cluster/objects/volume-task.ts';
+import type { BackupTask, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { allBlocks } from '../../world/ports/replicated/store.ts';
+import type { SimVolumeTasks } from '../../world/ports/volume-tasks.ts';
 import type { World } from '../../world/world.ts';
+import { startBackupTaker } from './backup-taker.ts';
 import type { Call, UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
 import { inProject, maybe, patch, post, remove } from './project.ts';
+import type { Project } from './project.ts';
+import { readBack } from './read-back.ts';
 
 const namespace = 'archived';
 const tasks = `${volumesPath}/tasks`;
-const repository = { location: 'rest:https://backups.example/', password: 'secret', id: 'f00' };
-const snapshot = { id: 'abcdef01', bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
+const repository = { location: 'rest:https://backups.example/', password: 'secret', environment: {}, id: 'f00' };
 
-export function startArchivist(client: UserClient, world: World, options: UserOptions): void {
+export function startArchivist(client: UserClient, world: World, port: SimVolumeTasks, options: UserOptions): void {
   const { random } = client;
   const { history } = world.checker;
+  // An earlier cluster left this snapshot.
+  port.repository.set('abcdef01', { volume: 'earlier', blocks: allBlocks.map((block) => 100 + block) });
+  const snapshots: Snapshot[] = [{ id: 'abcdef01', bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } }];
+  world.checker.onCommit(({ changes }) => {
+    for (const { key, object } of changes) {
+      const { action, phase, saved } = object as BackupTask;
+      const taken = key.startsWith(volumeTasks) && action === 'backup' && phase === 'done' && saved?.snapshot;
+      if (taken && !snapshots.some(({ id }) => id === taken.id)) snapshots.push(taken);
+    }
+  });
   const copies = random.between(1, 5);
   const kind = {
     metadata: { name: namespace },
@@ -45,7 +58,8 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
   });
   const task = (action: string, more: object): Call =>
     post(tasks, { action, claim: `${namespace}/${anyClaim()}`, ...more });
-  const restore = (inPlace: boolean): Call => task('restore', { repository, snapshot, template: template(), inPlace });
+  const restore = (inPlace: boolean): Call =>
+    task('restore', { repository, snapshot: pick(random, snapshots), template: template(), inPlace });
   const labels = { app: 'db' };
   const set = {
     replicas: 2,
@@ -85,27 +99,27 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
     remove(`${tasks}/${allTasks(history.state).find((each) => !isFinished(each))?.metadata.name}`);
 
   world.replication.writeUntil(options.untilMs);
-  inProject(client, options, namespace, 'scratch', ({ path, attempt, repeat }) => {
-    /** Plays a member's part in the cluster's own backup. By the time it reports, another may have taken over. */
-    function takeScheduledBackup(): void {
-      const destination = { key: 'a2V5', repository, directory: null };
-      const isSet = get(history.state, backupRecordKey(null)) !== null;
-      attempt(patch(`${backupPath}/schedule`, isSet ? { now: true } : { destination, times: '@yearly' }), () =>
-        attempt(post(`${backupPath}/runs`, { node: pick(random, world.machines).name }), ({ object: run }) => {
-          const result = { ...run, outcome: pick(random, ['complete', 'incomplete', 'failed']), message: '' };
-          client.later(random.between(0, 40_000), () => attempt(post(`${backupPath}/results`, result), () => {}));
-          client.later(random.between(5_000, 30_000), takeScheduledBackup);
-        }),
-      );
-    }
+  const isRead = readBack(client, world, namespace, () =>
+    snapshots.slice(1).map((snapshot) => {
+      const claim = `restored-${snapshot.id}`;
+      const more = { claim: `${namespace}/${claim}`, repository, snapshot, inPlace: false };
+      const request = task('restore', {
+        ...more,
+        template: { ...template(), className: pick(random, ['local', 'replicated']) },
+      });
+      return { claim, request, blocks: port.repository.get(snapshot.id)?.blocks ?? [] };
+    }),
+  );
+  startBackupTaker(client, world, options, repository);
+  inProject(client, options, namespace, 'scratch', start, isRead);
 
+  function start({ path, attempt, repeat }: Project): void {
     const createSet = (): void =>
-      attempt(post(path('statefulsets', 'apps/v1'), { metadata: { name: 'db' }, spec: set }), takeScheduledBackup);
+      attempt(post(path('statefulsets', 'apps/v1'), { metadata: { name: 'db' }, spec: set }), () => {});
     // The set's pod may find its claim in the middle of a restore.
     attempt(post('/apis/storage.k8s.io/v1/storageclasses', kind), () => attempt(restore(false), createSet));
     repeat(2_000, 10_000, () =>
       pick(random, [
-        () => task('backup', { repository, pauseMsMax: 1_000 }),
         () => task('backup', { repository, pauseMsMax: 1_000 }),
         () => restore(random.chance(1, 2)),
         () => task('move', { className: pick(random, ['replicated', namespace]) }),
@@ -116,5 +130,5 @@ export function startArchivist(client: UserClient, world: World, options: UserOp
         cancel,
       ])(),
     );
-  });
+  }
 }

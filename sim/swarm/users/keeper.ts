@@ -1,6 +1,7 @@
 // A user of replicated volumes: a StatefulSet and a Deployment whose pods write all the time, and are restarted,
 // rolled out and given more space. It also has copies compared.
 
+import { replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
 import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
@@ -8,12 +9,24 @@ import type { World } from '../../world/world.ts';
 import type { UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
 import { inProject, patch, post, remove } from './project.ts';
+import type { Project } from './project.ts';
+import { readBack } from './read-back.ts';
 
 export function startKeeper(client: UserClient, world: World, options: UserOptions): void {
   const { random } = client,
     { plan } = world;
+  const copies = pick(random, [2, 3, 3, 4]);
+  const className = copies === 3 ? 'replicated' : 'kept';
+  const kind = {
+    metadata: { name: 'kept' },
+    provisioner: replicatedProvisioner,
+    volumeBindingMode: 'WaitForFirstConsumer',
+    allowVolumeExpansion: true,
+    reclaimPolicy: 'Retain',
+    parameters: { copies: `${copies}` },
+  };
   const claim = {
-    storageClassName: 'replicated',
+    storageClassName: className,
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: '1Gi' } },
   };
@@ -42,8 +55,13 @@ export function startKeeper(client: UserClient, world: World, options: UserOptio
     plan.core !== undefined || plan.faults.some(({ kind }) => ['replace', 'leave', 'upgrade'].includes(kind));
   let gibibytes = 1;
   world.replication.writeUntil(options.untilMs);
-  inProject(client, options, 'replicated', mayBeLost ? 'scratch' : 'kept', ({ path, attempt, repeat }) => {
-    attempt(post(path('statefulsets', 'apps/v1'), set), () => {});
+  const isRead = readBack(client, world, 'replicated');
+  inProject(client, options, 'replicated', mayBeLost ? 'scratch' : 'kept', start, isRead);
+
+  function start({ path, attempt, repeat }: Project): void {
+    attempt(post('/apis/storage.k8s.io/v1/storageclasses', kind), () =>
+      attempt(post(path('statefulsets', 'apps/v1'), set), () => {}),
+    );
     if (random.chance(1, 2)) {
       attempt(post(path('persistentvolumeclaims'), { metadata: { name: 'files' }, spec: claim }), () =>
         attempt(post(path('deployments', 'apps/v1'), deployment), () => {}),
@@ -66,5 +84,5 @@ export function startKeeper(client: UserClient, world: World, options: UserOptio
           }),
       ])(),
     );
-  });
+  }
 }

@@ -24,6 +24,8 @@ export function inProject(
   name: string,
   lifetime: 'kept' | 'scratch',
   start: (project: Project) => void,
+  /** A scratch namespace stays until this holds. */
+  isDone = (): boolean => true,
 ): void {
   const attempt = attempting(client, options),
     own = `/api/v1/namespaces/${name}`;
@@ -34,9 +36,8 @@ export function inProject(
     `${group === undefined ? '/api/v1' : `/apis/${group}`}/namespaces/${name}/${resource}`;
   const body = { metadata: { name, labels: { [lifetimeLabel]: lifetime } } };
   attempt(post('/api/v1/namespaces', body), () => start({ attempt, path, repeat }));
-  if (lifetime === 'scratch') {
-    client.later(options.untilMs - options.nowMs() + lingerMs, () => insist(client, remove(own)));
-  }
+  const leave = (): void => (isDone() ? insist(client, remove(own)) : client.later(1_000, leave));
+  if (lifetime === 'scratch') client.later(options.untilMs - options.nowMs() + lingerMs, leave);
 }
 
 /** Repeats a call until it is answered, also after the faults. */

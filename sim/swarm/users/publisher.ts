@@ -1,13 +1,36 @@
-// An administrator who turns certificates on, and whose Ingresses ask for them, stop asking, and bring their own.
+// An administrator who turns certificates on, and whose Ingresses ask for them, change their hosts, stop asking, and
+// bring their own. Meanwhile the authority has outages, and DNS loses a name or leads it elsewhere.
 
 import { tlsAcmeAnnotation } from '../../../cluster/objects/acme.ts';
 import { ownCertificate } from '../../world/check/audits/certificates.ts';
+import type { World } from '../../world/world.ts';
 import type { UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
-import { inProject, patch, post, remove } from './project.ts';
+import { inProject, maybe, patch, post, remove, someOf } from './project.ts';
+import { startVisitor } from './visitor.ts';
 
-export function startPublisher(client: UserClient, options: UserOptions): void {
+export function startPublisher(client: UserClient, world: World, options: UserOptions): void {
   const { random } = client;
+  const { acme } = world;
+  const name = (): string => pick(random, ['shop', 'blog', 'wiki']);
+  const rulesOf = (site: string): object[] =>
+    [site, ...someOf(random, [`www.${site}`, `api.${site}`])].map((host) => ({ host: `${host}.example.com` }));
+
+  function disturb(): void {
+    const forMs = Math.min(random.between(2_000, 30_000), options.untilMs - options.nowMs());
+    if (forMs <= 0) return;
+    if (random.chance(2, 3))
+      acme.outage = { type: 'unavailable', detail: 'status 503', ...maybe(random, { retryAfterMs: 20_000 }) };
+    else acme.dns.set(`${name()}.example.com`, pick(random, [null, null, '198.51.100.9']));
+    client.later(forMs, () => {
+      acme.outage = null;
+      acme.dns.clear();
+      client.later(random.between(10_000, 90_000), disturb);
+    });
+  }
+
+  client.later(random.between(5_000, 120_000), disturb);
+  startVisitor(client, world);
   inProject(client, options, 'shoal-ingress', 'kept', ({ attempt, path, repeat }) => {
     const metadata = { name: 'traefik' },
       labels = { app: 'traefik' };
@@ -38,12 +61,13 @@ export function startPublisher(client: UserClient, options: UserOptions): void {
     const setUp = ([call, ...rest]: typeof setup): void => call && attempt(call, () => setUp(rest));
     setUp(setup);
 
-    const ingresses = path('ingresses', 'networking.k8s.io/v1'),
-      name = (): string => pick(random, ['shop', 'blog', 'wiki']);
+    const ingresses = path('ingresses', 'networking.k8s.io/v1');
+    const edit = (site: string): ReturnType<typeof patch> =>
+      patch(`${ingresses}/${site}`, { spec: { rules: rulesOf(site) } });
     const ask = (site: string): ReturnType<typeof post> =>
       post(ingresses, {
         metadata: { name: site, annotations: { [tlsAcmeAnnotation]: 'true' } },
-        spec: { rules: [{ host: `${site}.example.com` }] },
+        spec: { rules: rulesOf(site) },
       });
     const data = { 'tls.crt': ownCertificate, 'tls.key': ownCertificate };
     repeat(2_000, 12_000, () =>
@@ -51,6 +75,7 @@ export function startPublisher(client: UserClient, options: UserOptions): void {
         ask(name()),
         ask(name()),
         ask(name()),
+        edit(name()),
         remove(`${ingresses}/${name()}`),
         post(path('secrets'), { metadata: { name: 'wiki-tls' }, type: 'kubernetes.io/tls', data }),
         patch(path('secrets/wiki-tls'), { data }),

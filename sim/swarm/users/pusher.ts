@@ -1,4 +1,4 @@
-// A user who pushes images that share a layer, tags them once they have a copy, and removes some. Now and then one of
+// A user who pushes images that share a layer, tags them once they have a copy, pins some by digest and removes others. Now and then one of
 // three good copies turns out to be damaged.
 
 import { blobId, digestOfBuilds } from '../../../cluster/objects/stored-images.ts';
@@ -36,10 +36,22 @@ export function startPusher(client: UserClient, world: World, store: SimImageSto
       attempt(tagging, ({ status }) => {
         if (status === 409 && left > 0) return client.later(2_000, () => tag(left - 1));
         if (status === 200) release();
+        if (status === 200 && random.chance(1, 3)) pin(digestOfBuilds([build]));
         next();
       });
     }
     attempt(post(path, { builds: [build], uploadedTo: [machine.name] }), () => tag(taggingsMax));
+  }
+
+  /** Without replicas, so that only the image store is at work. */
+  function pin(digest: string): void {
+    const labels = { app: `pinned-${digest.slice(-8)}` };
+    const template = {
+      metadata: { labels },
+      spec: { containers: [{ name: 'main', image: `example.com/shop@${digest}` }] },
+    };
+    const spec = { replicas: 0, selector: { matchLabels: labels }, template };
+    attempt(post('/apis/apps/v1/namespaces/default/deployments', { metadata: { name: labels.app }, spec }), () => {});
   }
 
   const untag = (): void => attempt({ ...remove(anyRepository()), query: anyTag() }, next);

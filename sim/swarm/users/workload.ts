@@ -190,13 +190,13 @@ export function startUsers(world: World): readonly string[] {
   user('elector', (client) => startElector(client, world, during));
   user('keeper', (client) => startKeeper(client, world, during));
   user('announcer', (client) => startAnnouncer(client, during));
-  user('publisher', (client) => startPublisher(client, during));
+  user('publisher', (client) => startPublisher(client, world, during));
   user('subscriber', (client) => startSubscriber(client, world, during));
   const { csi, devices, images, volumeTasks } = world.equipment;
   if (csi) user('attacher', (client) => startAttacher(client, world, csi, during));
   if (devices) user('gadgeteer', (client) => startGadgeteer(client, world, devices, during));
   if (images) user('pusher', (client) => startPusher(client, world, images, during));
-  if (volumeTasks) user('archivist', (client) => startArchivist(client, world, during));
+  if (volumeTasks) user('archivist', (client) => startArchivist(client, world, volumeTasks, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

@@ -209,6 +209,7 @@ export function createChecker(
     const command = withoutDeltas(held, logged);
     effects.applied(held, history.state, command, applied);
     scheduling.applied(history.state, entry, command, applied);
+    clients.committed(applied.changes);
     quotas.applied(history.state, applied.changes);
     fields.applied(command, applied.changes);
     ownership.applied(history.state, command, applied.changes);

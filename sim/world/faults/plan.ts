@@ -212,6 +212,8 @@ export interface PlanOptions {
   readonly minutes: number;
   /** Classes that may be drawn; all without it. */
   readonly classes?: readonly FaultClass[];
+  /** The run has these classes for sure, with twice as many faults. It spends little time on healing. */
+  readonly stressed?: readonly FaultClass[];
   /** Who uses the cluster; drawn without it. */
   readonly users?: 'all' | readonly string[];
   /** How many of the peers are workers; none without it. `some` draws that, and leaves at least three members. */
@@ -235,23 +237,28 @@ const peersMin: Partial<Readonly<Record<FaultClass, number>>> = {
 };
 /** Faults begin once a cluster can have formed. */
 const quietMs = 4_000;
+/** Most clusters settle and fall silent within this time. A run goes on for as long as its own needs. */
+const healingMs = 45_000;
 
 export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
-  const { peers, minutes, classes: allowed = faultClasses, users = drawUsers(seed) } = options;
+  const { peers, minutes, classes: allowed = faultClasses, users = drawUsers(seed), stressed } = options;
   const workers = options.workers === 'some' ? drawWorkers(seed, peers) : options.workers ?? 0;
   // The release before an upgrade has no workers.
   const classes = faultClasses.filter((each) => allowed.includes(each) && peers - workers >= (peersMin[each] ?? 1) && (workers === 0 || each !== 'upgrade')
-    && createRandom(hash32(seed, hashText(each), 2)).chance(1, rareClasses[each] ?? classOneIn));
-  const healMs = Math.max(quietMs, Math.round(minutes * 60_000 * 0.55));
+    && (stressed?.includes(each) || createRandom(hash32(seed, hashText(each), 2)).chance(1, rareClasses[each] ?? classOneIn)));
+  const healMs = Math.max(quietMs, Math.round(minutes * 60_000 * 0.55), stressed ? Math.round(minutes * 60_000) - healingMs : 0);
   const span = { peers, fromMs: quietMs, healMs };
-  const faults = classes.flatMap((each) => drawClass(seed, each, span));
+  const faults = classes.flatMap((each) => [
+    ...drawClass(seed, each, span),
+    ...stressed?.includes(each) && each !== 'late' ? drawClass(hash32(seed, 2), each, span) : [],
+  ]);
   const stormy = (['runtime', 'containers', 'pressure'] as const).some((each) => classes.includes(each));
   return {
     version: 1, seed, peers, minutes, healMs,
     // Back-off after crashes and failed pulls takes up to five minutes by itself.
     boundMs: stormy ? 480_000 : 150_000,
     classes, ...drawWorld(createRandom(hash32(seed, 0xfa017)), peers, classes.includes('clocks')),
-    ...drawCore(seed, peers, classes), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users, classes.includes('upgrade')), ...workers > 0 && { workers },
+    ...drawCore(seed, peers, classes, stressed ? 5 : 2), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users, classes.includes('upgrade')), ...workers > 0 && { workers },
     faults: faults.sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : 1)),
   };
 }

@@ -1,6 +1,7 @@
 // The fault that makes supervised code throw, as a bug would.
 
 import { agentList } from '../../../actors/agents/list.ts';
+import type { AgentName } from '../../../actors/agents/list.ts';
 import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
 import type { Random } from '../../../cluster/random.ts';
 
@@ -40,13 +41,20 @@ export function drawThrows(random: Random, peer: number): ThrowFault {
   };
 }
 
-/** Whether the fault makes agents of this peer fail, or one of them may still wait for its restart. */
-export function stallsAgents(
-  fault: ThrowFault & { readonly atMs: number; readonly forMs: number },
-  peer: number,
+/** Whether the fault makes this unit fail on some peer, or the unit may still wait for its restart. */
+export function stallsUnit(
+  { unit, atMs, forMs }: ThrowFault & { readonly atMs: number; readonly forMs: number },
+  name: string,
   nowMs: number,
 ): boolean {
-  const { onPeer = peer, unit, atMs, forMs } = fault;
-  if (onPeer !== peer || !('agents/'.startsWith(unit) || unit.startsWith('agents/'))) return false;
+  if (!name.startsWith(unit) && !unit.startsWith(`${name} `)) return false;
   return nowMs >= atMs && nowMs <= atMs + forMs + supervisionLimits.restartMsMax;
 }
+
+/** The same for one of these agents on this peer. The other agents must go on meanwhile. */
+export const stallsAgents = (
+  fault: Parameters<typeof stallsUnit>[0],
+  names: readonly AgentName[],
+  peer: number,
+  nowMs: number,
+): boolean => (fault.onPeer ?? peer) === peer && names.some((name) => stallsUnit(fault, `agents/${name}`, nowMs));

@@ -31,6 +31,7 @@ export interface SimOrder {
   status: OrderStatus | 'invalid';
   key?: string;
   culprits?: readonly string[];
+  isDownloaded?: boolean;
   validity?: { readonly notBeforeMs: number; readonly notAfterMs: number };
 }
 
@@ -106,6 +107,7 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
       return { type: 'order', url: call.url, status: order.status };
     if (order.key !== call.key)
       return { type: 'refused', of: 'request', detail: 'it issued a certificate for another key' };
+    order.isDownloaded = true;
     const chain = `simulated certificate ${orders.indexOf(order)} for ${order.names.join(' ')}`;
     return { type: 'certificate', chain, ...order.validity };
   }

@@ -13,6 +13,8 @@ export interface SimImageStore {
   upload(machine: Host, blobs: readonly string[]): () => void;
   /** The blob turns out to be damaged, and is discarded. */
   damage(machine: Host, blob: string): void;
+  /** `NODE BLOB` for each blob that was damaged. */
+  readonly damaged: Set<string>;
   /** Is told of each blob that a sweep deletes. */
   onDeletion: (node: string, blob: string) => void;
 }
@@ -86,7 +88,9 @@ export function createSimImageStore({ machines, passes }: Surroundings, random: 
         disk.changed();
       };
     },
+    damaged: new Set(),
     damage(machine, blob) {
+      store.damaged.add(`${machine.name} ${blob}`);
       if (diskOf(machine).blobs.delete(blob)) diskOf(machine).changed();
     },
     onDeletion() {},

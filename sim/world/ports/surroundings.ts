@@ -3,6 +3,8 @@
 import type { PeerId } from '../../../cluster/ids.ts';
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { SimEngine } from './replicated/engine.ts';
+import type { SimStorage } from './volumes.ts';
 
 export interface Surroundings {
   /** Whether the time of the faults is over. */
@@ -17,6 +19,8 @@ export interface Surroundings {
 export interface Host {
   readonly name: string;
   readonly id: PeerId;
+  readonly storage: SimStorage;
+  readonly engine: SimEngine;
   /** Null while no peer runs. */
   readonly life: { readonly paused: boolean } | null;
 }

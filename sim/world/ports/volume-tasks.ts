@@ -1,17 +1,30 @@
-// The volume tasks port of the simulator. It moves no data: calls take their time, fail now and then while the faults
-// last, and are shown to a witness, who works out what each volume and snapshot would hold.
+// The volume tasks port of the simulator. It moves blocks between the simulated disks and one repository. Calls take
+// their time, fail now and then while the faults last, and are shown to a witness.
 
 import { assert } from '../../../cluster/assert.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../../cluster/ports/volume-tasks.ts';
 import { hexOf } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
-import type { Process, Surroundings } from './surroundings.ts';
+import type { SimStorage } from './volumes.ts';
+import type { Host, Process, Surroundings } from './surroundings.ts';
 
 export interface SimVolumeTasks {
   open(process: Process): VolumeTasksPort;
+  /** By snapshot id. */
+  readonly repository: Map<string, Contents>;
+  /** By handle: what programs and tasks last wrote to each local volume. */
+  readonly written: Map<string, readonly number[]>;
+  /** False if the volume's directory is missing. */
+  writeLocal(storage: SimStorage, handle: string, blocks: readonly number[]): boolean;
   /** Is told when a call begins. Returns the function to call if it succeeds. */
   witness: (work: Work) => () => void;
+}
+
+export interface Contents {
+  /** The handle of the volume that they were read from. */
+  readonly volume: string;
+  readonly blocks: readonly number[];
 }
 
 export interface Work {
@@ -26,6 +39,10 @@ export interface Work {
 const callMsMax = 6_000;
 const failsOneIn = 8;
 
+/** The blocks of a local volume, which are one file in its directory. Null if the directory is missing. */
+export const readLocal = ({ files }: SimStorage, handle: string): readonly number[] | null =>
+  files.has(`/volumes/${handle}`) ? JSON.parse(files.get(`/volumes/${handle}/blocks`) ?? '[]') : null;
+
 export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random: Random): SimVolumeTasks {
   /** Undefined if the call writes to a mount that has been fenced. */
   function targetOf(call: TaskCall): string | null | undefined {
@@ -36,8 +53,37 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
     return recordOf(state(), volume)?.attachment?.id === attachment ? volume : undefined;
   }
 
+  /** What the call reads. Null if that is missing, and undefined if it reads no volume or snapshot. */
+  function sourceOf({ storage, engine }: Host, call: TaskCall): Contents | null | undefined {
+    if (call.call === 'restore') return tasks.repository.get(call.snapshot.id) ?? null;
+    if (call.call !== 'capture' && call.call !== 'copy') return undefined;
+    const { kind, handle } = call.call === 'copy' ? { kind: 'local', handle: call.handle } : call.source;
+    const blocks = kind === 'local' ? readLocal(storage, handle) : engine.stores.get(handle)?.file.blocks;
+    // Damage that a backup has read is ordinary data from then on.
+    return blocks ? { volume: handle, blocks: blocks.map(Math.abs) } : null;
+  }
+
+  function write({ storage, engine }: Host, call: TaskCall, { blocks }: Contents, done: (ok: boolean) => void): void {
+    if (call.call !== 'restore' && call.call !== 'copy') return done(true);
+    const target = call.call === 'copy' ? call : call.target;
+    if (!('path' in target)) return done(tasks.writeLocal(storage, target.handle, blocks));
+    const fileSystem = engine.mountedAt(target.path);
+    if (fileSystem === undefined) done(false);
+    else fileSystem.fill(blocks, ({ ok }) => done(ok));
+  }
+
   const tasks: SimVolumeTasks = {
-    open({ machine: { name: node }, later, deliver }) {
+    repository: new Map(),
+    written: new Map(),
+    writeLocal({ files }, handle, blocks) {
+      if (!files.has(`/volumes/${handle}`)) return false;
+      files.set(`/volumes/${handle}/blocks`, JSON.stringify(blocks));
+      tasks.written.set(handle, blocks);
+      return true;
+    },
+    open({ machine, later, deliver }) {
+      const { name: node } = machine;
+      let captured: Contents | null = null;
       let pending: string | null = null;
       let snapshot = '';
 
@@ -52,19 +98,30 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
           pending = op;
           if (call.call !== 'upload') snapshot = hexOf(random.u32());
           const target = targetOf(call);
-          if (target === undefined) return reply(op, { ok: false, message: 'input/output error' });
+          const source = sourceOf(machine, call);
+          const fail = (): void => reply(op, { ok: false, message: 'input/output error' });
+          if (target === undefined || source === null) return fail();
+          if (call.call === 'capture') captured = source ?? null;
           const succeeded = tasks.witness({ node, call, target, snapshot });
-          later(random.between(50, callMsMax), () => {
+          later(random.between(50, hasHealed() ? callMsMax / 6 : callMsMax), () => {
             if (pending !== op) return;
             const fails = !hasHealed() && random.chance(1, failsOneIn);
-            if (fails || targetOf(call) === undefined) return reply(op, { ok: false, message: 'input/output error' });
+            if (fails || targetOf(call) === undefined) return fail();
+            if (source === undefined) finish(true);
+            else write(machine, call, source, (ok) => later(0, () => finish(ok)));
+          });
+
+          function finish(ok: boolean): void {
+            if (pending !== op) return;
+            if (!ok) return fail();
+            if (call.call === 'upload' && captured !== null) tasks.repository.set(snapshot, captured);
             succeeded();
             const taken = { id: snapshot, bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
             reply(op, {
               ok: true,
               saved: { repositoryId: 'f00', snapshot: taken, consistency: 'point-in-time', pausedMs: 0 },
             });
-          });
+          }
         },
         end() {
           if (pending !== null) reply(pending, { ok: false, message: 'it was stopped' });

@@ -5,9 +5,10 @@
 
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
 import type { History } from '../facts/history.ts';
 import { checkLinearizable } from './linearizability.ts';
-import type { Operation, Timed } from './linearizability.ts';
+import type { Operation, Timed, Value } from './linearizability.ts';
 import type { Report } from '../oracle.ts';
 
 export interface ClientsOracle {
@@ -23,8 +24,10 @@ export interface ClientsOracle {
   refused(key: ObjectKey, marker: string, who: string): void;
   /** An operation and what its client was told; `unknown` in it: it was not told anything. */
   ended(begun: Begun, operation: Operation, who: string): void;
-  /** At the end of the run. How many keys' operations are too many to say whether an order explains them. */
-  finish(): number;
+  /** These changes have just been committed. */
+  committed(changes: readonly Change[]): void;
+  /** At the end of the run. A history that can't be decided is a violation too. */
+  finish(): void;
 }
 
 export interface Begun { readonly key: ObjectKey; readonly floor: number; readonly calledMs: number }
@@ -35,6 +38,22 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
   const refusals: { readonly key: ObjectKey; readonly marker: string; readonly who: string }[] = [];
 
   const operations = new Map<ObjectKey, Timed[]>();
+
+  /** By key that clients use: each committed value, and when. */
+  const commits = new Map<ObjectKey, { readonly value: Value; readonly atMs: number }[]>();
+
+  /**
+   * The log knows the fate of an unanswered write: it took effect by its commit, or never. Left open, each would double
+   * the search. Deletions carry no value, so one stays open if any was committed after its call.
+   */
+  function settled(key: ObjectKey, one: Timed): readonly Timed[] {
+    const { operation, calledMs, returnedMs } = one;
+    if (returnedMs < Infinity || operation.op === 'read') return [one];
+    const value = operation.op === 'delete' ? null : operation.value;
+    const commit = commits.get(key)?.find((each) => each.value === value && each.atMs >= calledMs);
+    if (commit === undefined) return [];
+    return [value === null ? one : { ...one, operation: { ...operation, answer: 'ok' }, returnedMs: commit.atMs }];
+  }
 
   function seen(key: ObjectKey, revision: number): void {
     floors.set(key, Math.max(revision, floors.get(key) ?? 0));
@@ -64,7 +83,15 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
   }
 
   return {
-    begin: (key) => ({ key, floor: floors.get(key) ?? 0, calledMs: nowMs() }),
+    begin(key) {
+      if (!commits.has(key)) commits.set(key, []);
+      return { key, floor: floors.get(key) ?? 0, calledMs: nowMs() };
+    },
+    committed(changes) {
+      for (const { key, type, object } of changes) {
+        commits.get(key)?.push({ value: type === 'DELETED' ? null : markerOf(object), atMs: nowMs() });
+      }
+    },
     read({ key, floor }, object, who) {
       if (object === null) {
         const wentSince = history.after(key, floor, Infinity).some(({ type }) => type === 'DELETED');
@@ -111,10 +138,11 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
       else list.push(one);
     },
     finish() {
-      let undecided = 0;
       for (const [key, list] of [...operations].sort(([a], [b]) => (a < b ? -1 : 1))) {
-        const { linearizable, stuckAt } = checkLinearizable(list);
-        if (linearizable === null) undecided += 1;
+        const { linearizable, stuckAt } = checkLinearizable(list.flatMap((one) => settled(key, one)));
+        if (linearizable === null) {
+          report('linearizable-history', `the search for an order of the ${list.length} operations on ${key} gave up`);
+        }
         if (linearizable !== false) continue;
         const what = stuckAt === null ? 'their answers'
           : `${JSON.stringify(stuckAt.operation)} of ${stuckAt.who}`;
@@ -122,7 +150,6 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
           `no order of the ${list.length} operations on ${key} explains ${what}`);
       }
       checkRefusals();
-      return undecided;
     },
   };
 }
@@ -133,5 +160,7 @@ const deletedSince = (history: History, key: ObjectKey, revision: number): reado
     .flatMap(({ previous }) => previous?.metadata.resourceVersion ?? []);
 
 const revisionOf = ({ metadata }: KubeObject): number => Number(metadata.resourceVersion);
+
+const markerOf = (object: KubeObject): string => (dataOf(object) as { marker?: string } | null)?.marker ?? '';
 
 const dataOf = (object: KubeObject): unknown => (object as KubeObject & { data?: unknown }).data ?? null;

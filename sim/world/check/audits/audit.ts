@@ -5,6 +5,7 @@
 // - `drift` names a difference between a node and its own state, which is wrong only if it lasts.
 // - `unsettled` names what is missing after the faults end, which is wrong only if it never comes.
 
+import type { AgentName } from '../../../../actors/agents/list.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact, Route, RuntimeCall } from '../../../../cluster/ports.ts';
@@ -20,9 +21,11 @@ import type { SimImageStore } from '../../ports/image-store.ts';
 import type { SimVolumeTasks } from '../../ports/volume-tasks.ts';
 import type { SimPressure } from '../../ports/pressure.ts';
 import type { SimStorage } from '../../ports/volumes.ts';
+import type { Excuse } from '../excuses.ts';
 import type { History } from '../facts/history.ts';
 import type { OracleName, Report } from '../oracle.ts';
 import type { View } from '../facts/view.ts';
+import type { ReplicationCheck } from '../storage/replicated.ts';
 
 export interface Audit {
   committed?(commit: Commit): void;
@@ -35,6 +38,8 @@ export interface Audit {
   everySecond?(): void;
   /** Asked every second about each node whose peer runs. `view` is that peer's state. */
   drift?(node: SimNode, view: View): Drift | null;
+  /** The agents that end a drift. It is excused only while one of these is made to throw. */
+  readonly agents?: readonly AgentName[];
   unsettled?(view: View): Finding | null;
 }
 
@@ -52,14 +57,14 @@ export interface AuditContext {
   readonly plan: FaultPlan;
   readonly history: History;
   readonly report: Report;
+  readonly excuse: Excuse;
   readonly acme: SimAcme;
   readonly equipment: {
     readonly devices: SimDevices | undefined;
     readonly images: SimImageStore | undefined;
     readonly volumeTasks: SimVolumeTasks | undefined;
   };
-  /** Whether the node's copy of a replicated volume lacks a synced write. */
-  isBehind(node: string, volume: string): boolean;
+  readonly replication: Pick<ReplicationCheck, 'synced'> & { isBehind(node: string, volume: string): boolean };
   nowMs(): number;
   nodes(): readonly SimNode[];
   /** The share by which the clocks of this run may be fast or slow. */
@@ -77,6 +82,8 @@ export interface SimNode {
   runOf(pod: { readonly namespace: string; readonly name: string }): number;
   /** It is down or cut off for good. */
   readonly lost: boolean;
+  /** It is lost, or was destroyed with its disks. */
+  readonly isGone: boolean;
   readonly isWorker: boolean;
   readonly host: SimHost;
   readonly storage: SimStorage;

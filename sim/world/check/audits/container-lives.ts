@@ -238,6 +238,7 @@ export function auditContainerLives(context: AuditContext): Audit {
         wrong = pod && container && unjustifiedStop(node, life, pod, container);
       if (wrong) report('stopped-for-cause', `${node.name} stopped ${life.fact.id} of ${nameOf(pod)}, but ${wrong}`);
     },
+    agents: ['kubelet'],
     drift(node, view) {
       // The status reaches the log only with a quorum.
       if (nowMs() < plan.healMs || node.lost || !node.hasLeader()) return null;

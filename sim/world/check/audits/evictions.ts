@@ -54,6 +54,7 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
               : null;
       if (why !== null) report(oracle, `${node.name} removed image ${image.names[0]}, but ${why}`);
     },
+    agents: ['kubelet'],
     drift(node, view) {
       if (nowMs() < plan.healMs || node.lost || !node.hasLeader()) return null;
       const own = view.get<Node>(resources.nodes, '', node.name);

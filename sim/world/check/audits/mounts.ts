@@ -55,6 +55,7 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
         (hasEtcFiles ? wrongEtcFiles(view, node, pod, call.container) : null);
       if (wrong !== null) report(oracle, `on ${node.name}, ${wrong}`);
     },
+    agents: ['kubelet'],
     drift(node, view) {
       if (node.suffered(['runtime', 'hung-volume'], nowMs() - retryMs)) return null;
       const running = new Set(

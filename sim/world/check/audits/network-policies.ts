@@ -29,6 +29,7 @@ interface Connection {
 export function auditNetworkPolicies(): Audit {
   const ifChanged = skipUnchanged();
   return {
+    agents: ['pod-network'],
     drift(node, view) {
       const plan = node.networkPlan();
       const read = [resources.pods, resources.nodes, resources.namespaces, networkPolicies];

@@ -20,6 +20,7 @@ export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
         return other === undefined ? null : `the pods of ${node.name} still can't reach those of ${other.name}`;
       });
     },
+    agents: ['paths', 'services'],
     drift(node, view) {
       if (
         plan.faults.some(

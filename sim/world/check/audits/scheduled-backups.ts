@@ -8,12 +8,18 @@ import type { Node } from '../../../../cluster/objects/types.ts';
 import { conditionOf } from '../facts/objects.ts';
 import type { Audit, AuditContext } from './audit.ts';
 
+const minuteOf = (ms: number): number => Math.floor(ms / 60_000);
+
 export function auditScheduledBackups({ report }: AuditContext): Audit {
   /** Whether the node of the present run has not been Ready at some time since it began. */
   let wasAway = false;
 
   function flawOf({ run, last, completeAtMs }: BackupRecord, before: BackupRecord): string | null {
     const { run: ended } = before;
+    // The simulated schedule names every minute.
+    const isRegular = ended === null && before.requestedAtMs === null && before.failuresInRow === 0;
+    if (isRegular && run !== null && minuteOf(run.startedAtMs) === minuteOf(before.last?.startedAtMs ?? 0))
+      return `${run.node} began a second backup for the same time of the schedule`;
     if (ended === null || ended.id === run?.id)
       return last?.finishedAtMs === before.last?.finishedAtMs ? null : 'a result was recorded, but no run ended';
     if (last?.node !== ended.node || last.startedAtMs !== ended.startedAtMs)

@@ -26,6 +26,7 @@ export function auditServices({ nodes }: AuditContext): Audit {
     view.list<Service>(resources.services).filter((each) => !isLeaving(view, each));
   const ifChanged = skipUnchanged();
   return {
+    agents: ['services', 'paths'],
     drift(node, view) {
       const read = [resources.services, resources.endpointSlices, resources.nodes, resources.namespaces];
       const finding = ifChanged(node, [node.routes(), ...read.map((resource) => view.list(resource))], () =>

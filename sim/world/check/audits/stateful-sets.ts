@@ -2,7 +2,7 @@
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/storage.ts';
-import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
 import { workloads } from '../../../../cluster/objects/workloads.ts';
 import type { ControllerRevision, Revisioned, StatefulSet } from '../../../../cluster/objects/workloads.ts';
 import { isActive, isOver, isReady, isWell } from '../facts/phases.ts';
@@ -103,6 +103,12 @@ function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
   const isSwapped = (task: Task): boolean => 'stopping' in task && claimNames(set, pod).includes(task.claim.name);
   if (isOver(pod) || view.list<Task>(volumeTasks).some((task) => task.phase === 'stopping' && isSwapped(task)))
     return null;
+  // A restore whose node is lost starts again elsewhere. Its pod has never run.
+  const isRestoring = (task: Task): boolean =>
+    task.action === 'restore' && task.phase !== 'done' && claimNames(set, pod).includes(task.claim.name);
+  const node = view.get<Node>(resources.nodes, '', pod.spec.nodeName);
+  const isNodeReady = node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
+  if (pod.status?.phase === 'Pending' && !isNodeReady && view.list<Task>(volumeTasks).some(isRestoring)) return null;
   const { podManagementPolicy, updateStrategy, minReadySeconds, replicas = 1 } = set.spec;
   const pods = podsOwnedBy(view, set),
     wanted = ordinalsOf(set);

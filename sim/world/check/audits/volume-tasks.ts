@@ -5,11 +5,19 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import { taskLabel, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
-import type { SwapTask, Task } from '../../../../cluster/objects/volume-task.ts';
+import type {
+  BackupTask,
+  ClaimReference,
+  RestoreTask,
+  SwapTask,
+  Task,
+} from '../../../../cluster/objects/volume-task.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
 import type { CaptureCall } from '../../../../cluster/ports/volume-tasks.ts';
+import { contentsText, dataBlocks } from '../../ports/replicated/store.ts';
+import { readLocal } from '../../ports/volume-tasks.ts';
 import type { Work } from '../../ports/volume-tasks.ts';
-import { nameOf } from '../facts/objects.ts';
+import { isHelperPod, nameOf } from '../facts/objects.ts';
 import type { View } from '../facts/view.ts';
 import { firstFinding } from './audit.ts';
 import type { Audit, AuditContext } from './audit.ts';
@@ -18,8 +26,17 @@ const oracle = 'data-moves-whole';
 /** The source of a mount of a local or a replicated volume. Both kinds have their PersistentVolume's name in it. */
 const volumeInPath = /^\/(?:volumes|host\/replicated)\/([^/]+)/;
 
-export function auditVolumeTasks({ report, nodes, equipment, isBehind }: AuditContext): Audit {
+export function auditVolumeTasks({ report, nodes, equipment, replication, plan, nowMs }: AuditContext): Audit {
   if (equipment.volumeTasks === undefined) return {};
+  const { repository, written, writeLocal } = equipment.volumeTasks;
+  const contentsOf = (volume: string): string => contentsText(written.get(volume) ?? replication.synced(volume));
+  /** By task uid: the volumes that a backup's claim has had, and whether it held data when the backup was asked for. */
+  const backups = new Map<string, { readonly volumes: Set<string>; readonly hadData: boolean }>();
+  /** By task uid: the snapshot that a restore was asked to bring back. */
+  const asked = new Map<string, string | undefined>();
+  const volumeOf = (view: View, { namespace, name }: ClaimReference): string =>
+    view.get<PersistentVolumeClaim>(storage.claims, namespace, name)?.spec.volumeName ?? '';
+  let localWrites = 0;
   /** By pod uid, the volume that it mounts. Helper pods don't touch theirs, and are left out. */
   const mounted = new Map<string, string>();
   /** By volume, how many containers have started on it. */
@@ -44,7 +61,7 @@ export function auditVolumeTasks({ report, nodes, equipment, isBehind }: AuditCo
 
   function capture({ node, snapshot }: Work, { source }: CaptureCall): () => void {
     if (source.kind === 'replicated') {
-      if (isBehind(node, source.handle)) flaws.set(snapshot, `the copy on ${node} lacked synced writes`);
+      if (replication.isBehind(node, source.handle)) flaws.set(snapshot, `the copy on ${node} lacked synced writes`);
       return () => {};
     }
     const isQuiet = watchWriters(source.handle, source.containers);
@@ -66,15 +83,44 @@ export function auditVolumeTasks({ report, nodes, equipment, isBehind }: AuditCo
     };
   };
 
-  function judgeSwap(view: View, { action, claim: { namespace, name } }: SwapTask): void {
-    const volume = view.get<PersistentVolumeClaim>(storage.claims, namespace, name)?.spec.volumeName ?? '';
-    if (filled.get(volume)?.() !== true)
-      report(oracle, `a ${action} gave claim ${name} volume ${volume}, which lacks some of its data`);
+  function judgeSwap(view: View, { action, claim, source }: SwapTask): void {
+    const volume = volumeOf(view, claim);
+    if (filled.get(volume)?.() !== true || (action === 'move' && contentsOf(volume) !== contentsOf(source)))
+      report(oracle, `a ${action} gave claim ${claim.name} volume ${volume}, which lacks some of its data`);
+  }
+
+  function judgeRestore(view: View, { metadata, claim }: RestoreTask): void {
+    const found = contentsOf(volumeOf(view, claim));
+    const wanted = contentsText(repository.get(asked.get(metadata.uid) ?? '')?.blocks ?? []);
+    if (found !== wanted)
+      report(oracle, `claim ${claim.name} was restored with the blocks ${found}; expected ${wanted}`);
+  }
+
+  function flawOfBackup({ metadata, saved }: BackupTask): string | undefined {
+    const { volumes, hadData } = backups.get(metadata.uid) ?? {};
+    if (!saved?.snapshot) return hadData ? 'it has no snapshot of the data' : undefined;
+    const stored = repository.get(saved.snapshot.id);
+    if (stored === undefined) return 'its snapshot is not in the repository';
+    return volumes?.has(stored.volume) ? flaws.get(saved.snapshot.id) : `it is of another volume, ${stored.volume}`;
   }
 
   return {
+    // The programs on local volumes. They sync each write, and cause no event.
+    everySecond() {
+      if (nowMs() >= plan.healMs) return;
+      for (const node of nodes()) {
+        for (const { pod, state } of node.host.inspect().containers) {
+          const volume = mounted.get(pod.uid) ?? '';
+          const blocks = state === 'running' ? readLocal(node.storage, volume) : null;
+          if (blocks === null) continue;
+          localWrites += 1;
+          const next = Object.assign([], blocks, { [1 + (localWrites % dataBlocks.length)]: 1e6 + localWrites });
+          writeLocal(node.storage, volume, next);
+        }
+      }
+    },
     runtimeCall(_, call) {
-      if (call.call !== 'create-container' || /^shoal-(move|restore)-/.test(call.container.pod.name)) return;
+      if (call.call !== 'create-container' || isHelperPod(call.container.pod.name)) return;
       const volume = call.container.mounts?.flatMap(({ source }) => volumeInPath.exec(source)?.[1] ?? [])[0];
       if (volume !== undefined) mounted.set(call.container.pod.uid, volume);
     },
@@ -87,10 +133,18 @@ export function auditVolumeTasks({ report, nodes, equipment, isBehind }: AuditCo
     },
     committed({ of, view }) {
       for (const { object: task, before } of of<Task>(volumeTasks)) {
+        const { uid } = task.metadata;
+        if (task.action === 'restore' && before === null) asked.set(uid, task.snapshot?.id);
+        if (task.action === 'backup') {
+          const volume = volumeOf(view, task.claim);
+          const begun = backups.get(uid) ?? { volumes: new Set(), hadData: contentsOf(volume) !== contentsText([]) };
+          backups.set(uid, { ...begun, volumes: begun.volumes.add(volume) });
+        }
         if (task.phase !== 'done' || before?.phase === 'done') continue;
         if (task.action === 'move' || task.action === 'replace') judgeSwap(view, task);
+        if (task.action === 'restore') judgeRestore(view, task);
         if (task.action !== 'backup') continue;
-        const flaw = flaws.get(task.saved?.snapshot?.id ?? '');
+        const flaw = flawOfBackup(task);
         if (flaw !== undefined) report(oracle, `the backup of ${task.claim.name} counts as done, although ${flaw}`);
       }
     },

@@ -84,7 +84,10 @@ export function createOwnershipOracle(
       const isTagged = list<ImageTag>(state, imageTags).some(({ digest }) => digest === (before as StoredImage).digest);
       return isTagged ? null : 'it has no tag';
     }
-    if (resource === volumeRecords) return (before as VolumeRecord).copies.length === 0 ? 'its copies are deleted' : null;
+    if (resource === volumeRecords) {
+      const { copies, retained = [] } = before as VolumeRecord;
+      return copies.length + retained.length === 0 ? 'its copies are deleted' : null;
+    }
     if (resource === csiResources.attachments) return 'the simulated driver judges this';
     if (resource === storageNodes) return 'its node reports again if it is there';
     if (resource === resources.leases) {

@@ -138,3 +138,6 @@ export function isInRange(ip: string, cidr: string): boolean {
     size = 2 ** (32 - Number(bits));
   return Math.floor(addressOf(ip) / size) === Math.floor(addressOf(base) / size);
 }
+
+/** These pods only keep a volume mounted for a task. */
+export const isHelperPod = (name: string): boolean => /^shoal-(move|restore)-/.test(name);

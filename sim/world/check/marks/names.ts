@@ -56,6 +56,10 @@ export const marks = {
   'write-refused-without-quorum': 'a peer without a quorum refuses a write with 503',
   'outcome-unknown': 'a client times out without learning the outcome of its write',
   'swap-conflict': `a client's write conflicts with another`,
+  'volume-read-back': 'a claim is mounted and read after the faults',
+  'backup-read-back': 'a backup is restored and read after the faults',
+  'retained-volume-recreated': 'a retained volume is deleted and created again',
+  'damage-repaired': 'a comparison after the faults repairs a damaged block',
   ...stepMarks,
   'step-interrupted': 'a node fails in the middle of a step of a protocol',
 } as const;

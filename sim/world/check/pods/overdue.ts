@@ -10,6 +10,7 @@ import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Fault } from '../../faults/plan.ts';
 import type { ContainersOracle } from './containers.ts';
+import type { Excuse } from '../excuses.ts';
 import type { Report } from '../oracle.ts';
 import { isOver } from '../facts/phases.ts';
 import { stallsAgents } from '../../faults/throws.ts';
@@ -37,21 +38,27 @@ interface Due {
 
 export function createOverdueOracle(
   report: Report, containers: Pick<ContainersOracle, 'live'>, faults: readonly Fault[], nowMs: () => number,
+  excuse: Excuse = () => {},
 ): OverdueOracle {
   const due = new Map<string, Due>();
 
   /** The last time that something kept this machine, or everybody, from doing its work. */
   function disturbed(number: number): boolean {
     const now = nowMs();
-    if (faults.some((fault) => fault.kind === 'throws' && stallsAgents(fault, number, now))) return true;
     return faults.some((fault) => fault.atMs <= now && now < fault.atMs + fault.forMs + settleMs
       && ('peer' in fault ? fault.peer === number : 'peers' in fault ? fault.peers.includes(number) : false));
   }
+
+  const hasNoKubelet = (number: number): boolean =>
+    faults.some((fault) => fault.kind === 'throws' && stallsAgents(fault, ['kubelet'], number, nowMs()));
+  /** By machine: when its kubelet was last down. */
+  const downMs = new Map<number, number>();
 
   return {
     look(machines) {
       const now = nowMs(), tended = new Map(machines.map((each) => [each.name, each]));
       const seen = new Set<string>();
+      for (const { number } of machines) if (hasNoKubelet(number)) downMs.set(number, now);
       for (const { machine, container } of containers.live()) {
         const home = tended.get(machine);
         if (home === undefined) continue;
@@ -63,6 +70,8 @@ export function createOverdueOracle(
         if (known === undefined || known.why !== late.why) due.set(id, { sinceMs: now, untilMs, ...late });
         else if (late.withinMs !== known.withinMs) {
           due.set(id, { ...known, ...late, untilMs: Math.min(known.untilMs, untilMs) });
+        } else if (now > known.untilMs && now <= (downMs.get(home.number) ?? -Infinity) + known.withinMs + 1_000) {
+          excuse('agent-restarting');
         } else if (now > known.untilMs) {
           const { namespace, name } = container.pod, seconds = Math.round((now - known.sinceMs) / 1_000);
           report(late.why === 'unknown' ? 'no-orphans' : 'grace-is-kept',

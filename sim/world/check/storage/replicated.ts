@@ -5,17 +5,27 @@ import { splitKey } from '../../../../cluster/ids.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
 import { recordKey, volumeRecords, voters, writeSet } from '../../../../cluster/objects/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
+import { claimKey, volumeKey } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { DiskWitness } from '../../ports/replicated/file-system.ts';
 import { allBlocks, coldBlock, isDamage } from '../../ports/replicated/store.ts';
 import type { CopyFile } from '../../ports/replicated/store.ts';
+import type { Excuse } from '../excuses.ts';
+import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
 
 export interface ReplicationCheck {
   /** For a front that has just started. */
   witness(node: string, volume: string, attachment: string): DiskWitness;
-  deletes(state: State, node: string, volume: string, copy: string): void;
+  deletes(history: History, node: string, volume: string, copy: string, file: CopyFile): void;
+  /** A fault has just put back some of the volume's files. */
+  rolledBack(volume: string): void;
+  /** A fault has just damaged this block of one copy. */
+  damaged(volume: string, block: number): void;
+  /** By block, the last write that was synced or read. */
+  synced(volume: string): readonly number[];
   overwrites(state: State, volume: string, file: CopyFile, block: number, value: number): void;
   committed(changes: readonly Change[]): void;
   /** How many writes to the volume have been acknowledged. */
@@ -23,10 +33,22 @@ export interface ReplicationCheck {
   isBehind(volume: string, file: CopyFile | undefined): boolean;
 }
 
+export interface Disks {
+  readonly excuse: Excuse;
+  fileOf(volume: string, copy: Copy): CopyFile | undefined;
+  /** Every file of the volume, whatever its record says. A machine that `isGone` never returns. */
+  filesOf(volume: string): readonly { readonly node: string; readonly file: CopyFile; readonly isGone: boolean }[];
+  /** Whether no fault has come between the node and the others for longer than an absent copy is awaited. */
+  wasReachable(node: string): boolean;
+}
+
 /** Writes are numbered in order, so a later write to a block has a higher value. */
 interface Ledger {
-  lastValue: number;
   acknowledged: number;
+  /** The files that had every synced write after the last rollback. */
+  spared: readonly CopyFile[];
+  /** The blocks that have been written since they were last damaged. */
+  readonly rewritten: Set<number>;
   /** By block: the last value that was flushed, or found by a mount. */
   readonly floor: number[];
   /** By block: what has been written since the last mount. A crash may leave any of these above the floor. */
@@ -35,16 +57,24 @@ interface Ledger {
   owner: { readonly witness: DiskWitness; readonly where: string; readonly order: number } | null;
 }
 
+/** A damaged block doesn't count as an old one. */
+const lacks = (found = 0, wanted = 0): boolean => !isDamage(found) && found < wanted;
+
 export function createReplicationCheck(
   report: Report,
-  fileOf: (volume: string, copy: Copy) => CopyFile | undefined,
+  { excuse, fileOf, filesOf, wasReachable }: Disks,
 ): ReplicationCheck {
   const ledgers = new Map<string, Ledger>();
+  /** The copies whose files have existed. Only a fault can take one away unreported. */
+  const created = new Set<string>();
   let fronts = 0;
+  /** Shared by all volumes, so that one's data can't pass for another's. */
+  let lastValue = 1;
 
   function ledgerOf(volume: string): Ledger {
     const ledger = ledgers.get(volume) ?? {
-      lastValue: 1,
+      spared: [],
+      rewritten: new Set(),
       acknowledged: 0,
       floor: allBlocks.map((block) => (block === coldBlock ? -Infinity : 0)),
       written: allBlocks.map(() => new Set<number>()),
@@ -67,11 +97,13 @@ export function createReplicationCheck(
       },
       mounted(blocks) {
         // A mount that a cut has held up may end after its successor's. It has been fenced, so it must not write.
-        if (order < (ledger.owner?.order ?? 0)) return;
+        if (order < (ledger.owner?.order ?? 0)) return excuse('overtaken-mount');
         for (const block of allBlocks) {
           const found = blocks[block] ?? 0,
             floor = ledger.floor[block] ?? 0;
           if (block === coldBlock) continue;
+          if (isDamage(found)) excuse('damage-was-read');
+          if (isDamage(found)) continue;
           if (block === 0 ? found > 0 : found === floor || (found > floor && ledger.written[block]?.has(found)))
             continue;
           report(
@@ -79,18 +111,21 @@ export function createReplicationCheck(
             `${where} found write ${found} in block ${block} of volume ${volume}, but write ${floor} was synced or read there`,
           );
         }
-        // A read can't tell damage, so the cold block is judged only as it is copied.
-        known = blocks.with(coldBlock, -Infinity);
+        // A read can't tell damage, so that is judged only as it is copied, and after the last comparison.
+        known = blocks
+          .map((found, block) => (isDamage(found) ? (ledger.floor[block] ?? 0) : found))
+          .with(coldBlock, -Infinity);
         ledger.floor.splice(0, blocks.length, ...known);
         Object.assign(ledger, {
           written: allBlocks.map(() => new Set<number>()),
           owner: { witness: own, where, order },
         });
       },
-      writes(block) {
-        ledger.lastValue += 1;
-        if (ledger.owner?.witness === own) ledger.written[block]?.add(ledger.lastValue);
-        return ledger.lastValue;
+      writes(block, value = lastValue + 1) {
+        lastValue = Math.max(lastValue, value);
+        ledger.rewritten.add(block);
+        if (ledger.owner?.witness === own) ledger.written[block]?.add(value);
+        return value;
       },
       acknowledged(block, value) {
         known[block] = value;
@@ -118,7 +153,7 @@ export function createReplicationCheck(
       reads() {
         const expected = [...known];
         return (blocks) => {
-          const block = allBlocks.find((each) => (blocks[each] ?? 0) < (expected[each] ?? 0));
+          const block = allBlocks.find((each) => lacks(blocks[each], expected[each]));
           if (block === undefined || ledger.owner?.witness !== own) return;
           report(
             'synced-writes-survive',
@@ -130,23 +165,44 @@ export function createReplicationCheck(
     return own;
   }
 
-  /** If every in-sync copy at hand had been rolled back, nothing could tell, and the volume goes on from what they have. */
+  const isWhole = (volume: string, { blocks }: CopyFile): boolean =>
+    ledgerOf(volume).floor.every((value, block) => !lacks(blocks[block], value));
+
+  function giveUpWrites(volume: string, source: CopyFile | undefined, why: Parameters<Excuse>[0]): void {
+    if (source === undefined) return;
+    if (!isWhole(volume, source)) excuse(why);
+    // What a damaged block should hold is no longer known, so any earlier write may come back to it.
+    ledgerOf(volume).floor.splice(
+      0,
+      coldBlock,
+      ...source.durable.slice(0, coldBlock).map((value) => Math.max(0, value)),
+    );
+  }
+
+  /** A volume may go on from rolled-back copies only if no good one was within reach. */
   function endRollback(record: VolumeRecord): void {
     const { name } = record.metadata;
-    const filesOf = (copies: readonly Copy[]): CopyFile[] => copies.flatMap((copy) => fileOf(name, copy) ?? []);
-    const sources = filesOf(voters(record));
-    if (sources.some(({ isRolledBack }) => isRolledBack) && sources.every(({ isRolledBack }) => isRolledBack)) {
-      const ledger = ledgerOf(name);
-      ledger.floor.splice(0, coldBlock, ...(sources[0]?.durable.slice(0, coldBlock) ?? []));
+    const ledger = ledgerOf(name);
+    const filesFor = (copies: readonly Copy[]): CopyFile[] => copies.flatMap((copy) => fileOf(name, copy) ?? []);
+    const [source, ...others] = filesFor(voters(record));
+    if (source?.isRolledBack === true && others.every(({ isRolledBack }) => isRolledBack)) {
+      const good = filesOf(name).find(({ node, file }) => ledger.spared.includes(file) && wasReachable(node));
+      if (good === undefined || isWhole(name, source)) giveUpWrites(name, source, 'all-copies-rolled-back');
+      else
+        report(
+          'synced-writes-survive',
+          `volume ${name} opened on rolled-back copies, although ${good.node} had a good one`,
+        );
     }
-    for (const file of filesOf(writeSet(record))) file.isRolledBack = false;
+    ledger.spared = [];
+    for (const file of filesFor(writeSet(record))) file.isRolledBack = false;
   }
 
   /** Whoever salvages a copy that isn't in sync gives up the writes that it lacks. */
   function beginSalvage({ metadata: { name }, copies: [source] }: VolumeRecord, before: VolumeRecord): void {
     const old = before.copies.find(({ id }) => id === source?.id);
     if (source?.run !== 'salvaged' || old?.inSync === true) return;
-    ledgerOf(name).floor.splice(0, coldBlock, ...(fileOf(name, source)?.durable.slice(0, coldBlock) ?? []));
+    giveUpWrites(name, fileOf(name, source), 'salvaged-stale-copy');
   }
 
   function checkRecord(record: VolumeRecord, before: VolumeRecord | null): void {
@@ -157,12 +213,17 @@ export function createReplicationCheck(
       } = record,
       { floor } = ledgerOf(name);
     const hasOpened = record.phase === 'open' && before?.phase === 'marking';
+    for (const copy of record.copies) if (fileOf(name, copy) !== undefined) created.add(`${name}/${copy.id}`);
     if (hasOpened) endRollback(before);
     if (before !== null) beginSalvage(record, before);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
+      if (fileOf(name, copy) === undefined && ledgerOf(name).owner !== null) {
+        if (created.has(`${name}/${copy.id}`)) excuse('copy-destroyed');
+        else report('promotes-in-sync-only', `volume ${name} counts on a copy that ${copy.node} has never had`);
+      }
       if (fileOf(name, copy)?.isRolledBack === true) continue;
       const durable = fileOf(name, copy)?.durable,
-        block = allBlocks.find((each) => (durable?.[each] ?? Infinity) < (floor[each] ?? 0));
+        block = allBlocks.find((each) => lacks(durable?.[each] ?? Infinity, floor[each]));
       if (block === undefined) continue;
       report(
         'promotes-in-sync-only',
@@ -172,9 +233,9 @@ export function createReplicationCheck(
     }
     if (!hasOpened) return;
     const members = record.copies.filter(({ role }) => role === 'member');
-    const contents = members
-      .flatMap((copy) => fileOf(name, copy) ?? [])
-      .flatMap(({ blocks, durable }) => [blocks, durable].map((values) => values.slice(0, coldBlock).join()));
+    const all = members.flatMap((copy) => fileOf(name, copy) ?? []).flatMap(({ blocks, durable }) => [blocks, durable]);
+    const sound = allBlocks.filter((block) => block !== coldBlock && !all.some((values) => isDamage(values[block])));
+    const contents = all.map((values) => sound.map((block) => values[block]).join());
     // A single copy is not resynced, and so not flushed either.
     if (members.length > 1 && new Set(contents).size > 1)
       report(
@@ -192,11 +253,18 @@ export function createReplicationCheck(
   return {
     witness,
     acknowledged: (volume) => ledgerOf(volume).acknowledged,
-    isBehind: (volume, file) =>
-      file !== undefined &&
-      !file.isRolledBack &&
-      ledgerOf(volume).floor.some((value, block) => (file.blocks[block] ?? 0) < value),
-    deletes(state, node, volume, id) {
+    isBehind: (volume, file) => file !== undefined && !file.isRolledBack && !isWhole(volume, file),
+    synced: (volume) => [...ledgerOf(volume).floor],
+    damaged: (volume, block) => void ledgerOf(volume).rewritten.delete(block),
+    rolledBack(volume) {
+      ledgerOf(volume).spared = filesOf(volume).flatMap(({ file }) => (isWhole(volume, file) ? file : []));
+    },
+    deletes(history, node, volume, id, file) {
+      const { state } = history;
+      const why = reasonToKeep(history, volume);
+      const isLast = isWhole(volume, file) && !filesOf(volume).some((other) => isWhole(volume, other.file));
+      if (why !== null && isLast && ledgerOf(volume).owner !== null)
+        report('volumes-are-kept', `${node} deleted the last good copy of volume ${volume}, although ${why}`);
       if (get<VolumeRecord>(state, recordKey(volume))?.copies.some((copy) => copy.id === id)) {
         report('volumes-are-kept', `${node} deleted its copy of volume ${volume}, which the cluster still counts on`);
       }
@@ -208,6 +276,7 @@ export function createReplicationCheck(
       const seconder = voters(record).find((copy) => fileOf(volume, copy) !== file && isGood(fileOf(volume, copy)));
       const damaged = voters(record).filter((copy) => isDamage(fileOf(volume, copy)?.blocks[block]));
       if (seconder === undefined || damaged.length > 1) return;
+      if (block !== coldBlock && ledgerOf(volume).rewritten.has(block)) return excuse('damage-among-recent-writes');
       report(
         'good-copies-win',
         `damage to block ${block} of volume ${volume} reached a good copy, although the one on ${seconder.node} agreed with that`,
@@ -220,4 +289,13 @@ export function createReplicationCheck(
       }
     },
   };
+}
+
+/** Why users still expect the volume's data, by its claim and its reclaim policy. */
+export function reasonToKeep(history: Pick<History, 'state' | 'lastVersion'>, name: string): string | null {
+  const volume = history.lastVersion(volumeKey(name), Infinity) as PersistentVolume | null;
+  const { claimRef, persistentVolumeReclaimPolicy } = volume?.spec ?? {};
+  if (persistentVolumeReclaimPolicy === 'Retain') return 'its reclaim policy is Retain';
+  const claim = get(history.state, claimKey(claimRef?.namespace, claimRef?.name ?? ''));
+  return claim !== null && claim.metadata.uid === claimRef?.uid ? `claim ${claim.metadata.name} is bound to it` : null;
 }

@@ -31,6 +31,10 @@ export interface SimEngine extends StorageHost {
   use: VolumeUse;
   /** A pod has been given this directory. */
   given(path: string, pod: string): void;
+  /** The file system that is mounted there. */
+  mountedAt(path: string): FileSystem | undefined;
+  /** Reads the volume, if it is mounted here. Null is an I/O error. */
+  read(volume: string, done: (blocks: readonly number[] | null) => void): void;
   /** Kills that process of one volume, or of all. */
   kill(part: 'store' | 'writer' | 'front', volume?: string): void;
   /** Damages the file systems that are mounted here, which notice at once. */
@@ -50,7 +54,7 @@ export interface EngineOptions {
   /** The time until a program's next writes, or null if programs don't write any more. */
   pauseMs(): number | null;
   witness(volume: string, attachment: string): DiskWitness;
-  deletes(volume: string, copy: string): void;
+  deletes(volume: string, copy: string, file: CopyFile): void;
 }
 
 interface Device {
@@ -158,7 +162,10 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       return store?.copy === call.copy && store.host === options.hostIP() ? ok : openStore(volume, call);
     if (call.call === 'close-store' || call.call === 'delete-copy') {
       if (call.call === 'close-store' || store?.copy === call.copy) stores.delete(volume);
-      if (call.call === 'delete-copy' && files.delete(`${volume}/${call.copy}`)) options.deletes(volume, call.copy);
+      const path = call.call === 'delete-copy' ? `${volume}/${call.copy}` : '';
+      const file = files.get(path);
+      if (call.call === 'delete-copy' && file !== undefined && files.delete(path))
+        options.deletes(volume, call.copy, file);
       return ok;
     }
     if (store === undefined || engine.faults.paused > 0) return failure('the store does not answer');
@@ -279,6 +286,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     given(path, pod) {
       for (const { front, pods } of devices.values()) if (front.path === path) pods.add(pod);
     },
+    mountedAt: (path) => [...devices.values()].find(({ front }) => front.path === path)?.fileSystem,
+    read: (volume, done) => devices.get(volume)?.front.submit({ type: 'read' }, done),
     kill(part, only) {
       for (const volume of engine.volumes().filter((each) => each === (only ?? each))) {
         if (part === 'store') stores.delete(volume);

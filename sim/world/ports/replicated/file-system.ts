@@ -4,14 +4,14 @@
 import type { StorageReply } from '../../../../cluster/ports/replicated-storage.ts';
 import type { Front } from './device.ts';
 import type { StorageFabric } from './network.ts';
-import { coldBlock } from './store.ts';
+import { coldBlock, dataBlocks } from './store.ts';
 
 /** Hears what one attachment asks of its disk and what it is told, in order to judge that. */
 export interface DiskWitness {
   formats(): void;
   mounted(blocks: readonly number[]): void;
-  /** Returns the value to write. */
-  writes(block: number): number;
+  /** Returns the value to write, which is new unless one is given. */
+  writes(block: number, value?: number): number;
   acknowledged(block: number, value: number): void;
   /** Returns the function to call when the flush is acknowledged. */
   flushes(): () => void;
@@ -22,6 +22,8 @@ export interface DiskWitness {
 export interface FileSystem {
   format(reply: Reply): void;
   mount(path: string, reply: Reply): void;
+  /** Writes these values to the program's blocks, and flushes. */
+  fill(blocks: readonly number[], reply: Reply): void;
   /** Waits for the writes under way, and flushes. */
   sync(reply: Reply): void;
 }
@@ -51,9 +53,9 @@ export function createFileSystem(
     });
   }
 
-  function write(block: number): void {
+  function write(block: number, given?: number): void {
     if (busy.has(block)) return;
-    const value = witness.writes(block);
+    const value = witness.writes(block, given);
     busy.add(block);
     front.submit({ type: 'write', block, value }, (answer) => {
       busy.delete(block);
@@ -74,7 +76,17 @@ export function createFileSystem(
     front.submit({ type: 'read' }, (blocks) => blocks !== null && read(blocks));
   }
 
+  function afterWrites(next: () => void): void {
+    if (busy.size === 0) next();
+    else whenIdle.push(next);
+  }
+
   return {
+    fill: (blocks, reply) =>
+      afterWrites(() => {
+        for (const block of dataBlocks) write(block, blocks[block] ?? 0);
+        afterWrites(() => flush(reply));
+      }),
     // Unlike the real engine, it doesn't look for a file system first: the protocol must not rely on that.
     format(reply) {
       witness.formats();
@@ -101,9 +113,6 @@ export function createFileSystem(
             }),
       );
     },
-    sync(reply) {
-      if (busy.size === 0) flush(reply);
-      else whenIdle.push(() => flush(reply));
-    },
+    sync: (reply) => afterWrites(() => flush(reply)),
   };
 }

@@ -11,6 +11,10 @@ export const blockBytes = 8 * 2 ** 20;
 export const allBlocks: readonly number[] = Array.from({ length: blockCount }, (_, block) => block);
 /** Only the format writes it, so that damage to it stays. */
 export const coldBlock = blockCount - 1;
+/** The blocks that programs write. */
+export const dataBlocks: readonly number[] = allBlocks.slice(1, coldBlock);
+/** Equal for volumes with equal files. */
+export const contentsText = (blocks: readonly number[]): string => dataBlocks.map((at) => blocks[at] ?? 0).join();
 /** Damage is negative, and no two cases are alike. */
 export const isDamage = (value: number | undefined): boolean => (value ?? 0) < 0;
 

@@ -17,7 +17,7 @@ const write = (stage, verb, key) => ({
   isStatus: false,
 });
 
-test('after a scale-down and a scale-up, the views that asked for the deletion come first', () => {
+test('after a scale-down and a scale-up, the views that asked for the deletion are the first stale ones', () => {
   const run = {
     ...newRun(),
     changes: [write(1, 'create', database), write(2, 'update', database), write(3, 'update', database)],
@@ -28,8 +28,16 @@ test('after a scale-down and a scale-up, the views that asked for the deletion c
   const view = (viewAfter) => ({
     fault: { type: 'stale-view', stage: 3, resource, viewStage: 2, viewAfter },
     isCritical: true,
+    isFirstOfType: viewAfter === database,
   });
-  assert.equal(plans.slice(0, 2), [view(database), view(claim)], 'the first two faults');
+  assert.equal(plans[0], view(database), 'the first fault');
+  assert.equal(plans.filter(({ fault }) => fault.type === 'stale-view' && fault.stage === 3)[1], view(claim));
+
+  const types = plans.map(({ fault }) => fault.type);
+  const inStages = plans.map(({ fault }) => `${fault.type} ${fault.stage}`);
+  assert.is(new Set(types).size, 7);
+  for (const all of [types, inStages])
+    assert.equal(all.slice(0, new Set(all).size), [...new Set(all)], 'none repeats early');
 });
 
 test.run();

@@ -5,12 +5,11 @@ import * as assert from 'uvu/assert';
 import { createReplicationCheck } from '../../../../sim/world/check/storage/replicated.ts';
 import { allBlocks } from '../../../../sim/world/ports/replicated/store.ts';
 
+const disks = { excuse() {}, fileOf: () => undefined, filesOf: () => [], wasReachable: () => true };
+
 test('an overtaken mount may find old blocks but must not write, and a later one must find the new ones', () => {
   const reports = [];
-  const check = createReplicationCheck(
-    (oracle) => reports.push(oracle),
-    () => undefined,
-  );
+  const check = createReplicationCheck((oracle) => reports.push(oracle), disks);
   const old = allBlocks.map((block) => (block === 0 ? 1 : 0));
   const [overtaken, successor] = [check.witness('a', 'v', '1'), check.witness('b', 'v', '2')];
   successor.mounted(old);
@@ -25,10 +24,7 @@ test('an overtaken mount may find old blocks but must not write, and a later one
 
 test("a mount is judged although its predecessor's ended after its front had started", () => {
   const reports = [];
-  const check = createReplicationCheck(
-    (oracle) => reports.push(oracle),
-    () => undefined,
-  );
+  const check = createReplicationCheck((oracle) => reports.push(oracle), disks);
   const old = allBlocks.map((block) => (block === 0 ? 1 : 0));
   const [predecessor, successor] = [check.witness('a', 'v', '1'), check.witness('b', 'v', '2')];
   predecessor.mounted(old);

@@ -1,0 +1,82 @@
+// `npm run bench kills [CHECKOUT]`: how many mutants default seeds kill per minute of CPU time, beside an older checkout.
+// Each checkout draws its own plans, as `sim swarm --mutant NAME` does, and both meet a sample of the mutants that they share.
+
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type * as Options from '../sim/cli/options.ts';
+import type * as Swarm from '../sim/cli/swarm.ts';
+import type * as Launch from '../sim/swarm/mutants/launch.ts';
+import type * as List from '../sim/swarm/mutants/list.ts';
+import type * as Workers from '../sim/swarm/search/worker.ts';
+import { count, printTable, ratio, sizeFrom } from './figures.ts';
+import { childrenCpuMs, cpuMsOf } from './process.ts';
+import { importFrom, stop } from './seeds.ts';
+
+interface Hunt {
+  readonly isKilled: boolean;
+  readonly seeds: number;
+  readonly cpuMs: number;
+}
+
+export async function benchKills(others: readonly string[]): Promise<void> {
+  if (childrenCpuMs(process.pid) === null)
+    throw new Error('this benchmark reads CPU times from /proc, so it needs Linux');
+  const folders = [...new Set([join(import.meta.dirname, '..'), ...others].map((folder) => resolve(folder)))];
+  const lists = await Promise.all(
+    folders.map((folder) => importFrom<typeof List>(folder, 'sim/swarm/mutants/list.ts')),
+  );
+  const [own = [], ...rest] = lists.map(({ mutants }) => mutants.map(({ name }) => name));
+  const shared = own.filter((name) => rest.every((names) => names.includes(name)));
+  const size = Math.min(shared.length, sizeFrom('SHOAL_BENCH_MUTANTS', 20));
+  const sample = Array.from({ length: size }, (_, at) => shared[Math.floor(((at + 0.5) * shared.length) / size)] ?? '');
+  const limitMs = 1_000 * sizeFrom('SHOAL_BENCH_SECONDS', 120);
+
+  const sides = folders.map((folder) => ({ folder, hunts: [] as Hunt[] }));
+  // The checkouts take turns, so that both meet the same load. Each mutant has seeds of its own.
+  for (const [at, mutant] of sample.entries()) {
+    for (const { folder, hunts } of sides) hunts.push(await hunt(folder, mutant, 1_000 * (at + 1), limitMs));
+    console.log(`${mutant}: ${sides.map(({ hunts }) => huntText(hunts[at] as Hunt)).join('; ')}`);
+  }
+
+  const kills = (hunts: readonly Hunt[]): number => hunts.filter(({ isKilled }) => isKilled).length;
+  const cpuMs = (hunts: readonly Hunt[]): number => hunts.reduce((sum, each) => sum + each.cpuMs, 0);
+  const rate = (hunts: readonly Hunt[] = []): number => (kills(hunts) / cpuMs(hunts)) * 60_000;
+  printTable(
+    `kills: ${size} of ${shared.length} mutants, default seeds, at most ${limitMs / 1_000} s of CPU time each`,
+    ['', 'killed', 'CPU seconds', 'kills/CPU minute', 'ratio'],
+    sides.map(({ folder, hunts }) => [
+      folder,
+      count(kills(hunts)),
+      count(cpuMs(hunts) / 1_000),
+      rate(hunts).toFixed(2),
+      ratio(rate(hunts), rate(sides.at(-1)?.hunts)),
+    ]),
+  );
+}
+
+const huntText = ({ isKilled, seeds, cpuMs }: Hunt): string =>
+  `${isKilled ? 'killed' : 'alive'} after ${seeds} seeds and ${count(cpuMs / 1_000)} s`;
+
+/** Runs seeds until a check fails, or the worker has used `limitMs` of CPU time, even in the middle of a seed. */
+async function hunt(folder: string, mutant: string, firstSeed: number, limitMs: number): Promise<Hunt> {
+  const { draw } = await importFrom<typeof Options>(folder, 'sim/cli/options.ts');
+  const { swarmCommand } = await importFrom<typeof Swarm>(folder, 'sim/cli/swarm.ts');
+  const { launchWith } = await importFrom<typeof Launch>(folder, 'sim/swarm/mutants/launch.ts');
+  const { startWorker } = await importFrom<typeof Workers>(folder, 'sim/swarm/search/worker.ts');
+  const flags = { ...swarmCommand().opts<Options.DrawFlags>(), mutant };
+  const worker = startWorker({ launch: await launchWith(mutant) });
+  const timeUp = Promise.withResolvers<null>();
+  const timer = setInterval(() => (cpuMsOf(childrenOf(process.pid)) ?? 0) > limitMs && timeUp.resolve(null), 200);
+  let seeds = 0;
+  let outcome: Workers.Outcome | null;
+  do {
+    const job = { plan: draw(firstSeed + seeds, flags), canary: null };
+    seeds += 1;
+    outcome = await Promise.race([worker.run(job), timeUp.promise]);
+  } while (outcome?.violation === null);
+  clearInterval(timer);
+  return { isKilled: outcome !== null, seeds, cpuMs: await stop(worker) };
+}
+
+const childrenOf = (pid: number): number[] =>
+  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);

@@ -1,0 +1,198 @@
+// The end of a run for a user with data. Its pods must come back by themselves. Then it stops them, restores each of its
+// backups, mounts every claim anew, and compares what it finds with what was written.
+
+import { resources } from '../../../cluster/objects/objects.ts';
+import { minCopiesAnnotation } from '../../../cluster/objects/replicated-class.ts';
+import { localVolumeOf, storage } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { isFinished, taskLabel } from '../../../cluster/objects/volume-task.ts';
+import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { claimNamesOf } from '../../world/check/audits/claims.ts';
+import type { ExcuseName } from '../../world/check/excuses.ts';
+import { isWell } from '../../world/check/facts/phases.ts';
+import { viewOfState } from '../../world/check/facts/view.ts';
+import { allBlocks, contentsText, isDamage } from '../../world/ports/replicated/store.ts';
+import { readLocal } from '../../world/ports/volume-tasks.ts';
+import type { World } from '../../world/world.ts';
+import { isAnswered } from './client.ts';
+import type { Call, UserClient } from './client.ts';
+import { insist, post, remove } from './project.ts';
+
+const oracle = 'data-reads-back';
+
+export interface Restore {
+  readonly claim: string;
+  readonly request: Call;
+  readonly blocks: readonly number[];
+}
+
+/** Returns a function that tells whether everything has been read. */
+export function readBack(
+  client: UserClient,
+  world: World,
+  namespace: string,
+  restores = (): readonly Restore[] => [],
+): () => boolean {
+  const { replication, equipment, plan } = world;
+  const view = viewOfState(world.checker.history.state);
+  /** A run with upgrades may end below the feature level of restores, votes and retained volumes. */
+  const isCurrent = !plan.faults.some(({ kind }) => kind === 'upgrade');
+  const podsPath = `/api/v1/namespaces/${namespace}/pods`;
+  const pods = (): readonly Pod[] => view.list<Pod>(resources.pods, namespace);
+  const volumeOf = (claim: string): PersistentVolume | null =>
+    view.get(storage.volumes, '', view.get<PersistentVolumeClaim>(storage.claims, namespace, claim)?.spec.volumeName);
+  const isGone = (node: string | undefined): boolean =>
+    !world.machines.some(({ name, lost, replaced }) => name === node && !lost && !replaced);
+
+  /** Whether the plan has taken so much of the claim's volume that it may never work again. */
+  function lossOf(claim: string): ExcuseName | null {
+    const volume = volumeOf(claim);
+    if (volume === null) return null;
+    const local = localVolumeOf(volume);
+    if (local !== null) return isGone(local.node) ? 'local-volume-lost' : null;
+    const files = replication.filesOf(volume.metadata.name);
+    const needed = Number(volume.metadata.annotations?.[minCopiesAnnotation]);
+    const gone = files.filter((file) => file.isGone).length;
+    return gone > 0 && (gone >= needed || files.length - gone < needed) ? 'too-few-copies-left' : null;
+  }
+
+  const hasVolume = (claim: string): boolean => volumeOf(claim) !== null && lossOf(claim) === null;
+  const podsWithData = (): readonly Pod[] => pods().filter((pod) => claimNamesOf(pod).some(hasVolume));
+
+  /** Deletes the claim and its retained volume, and creates both again. */
+  function* recreate(claim: string, { metadata, spec }: PersistentVolume): Generator<string> {
+    const { name, annotations } = metadata;
+    const claims = `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
+    yield* answered(remove(`${claims}/${claim}`));
+    yield* answered(remove(`/api/v1/persistentvolumes/${name}`));
+    yield* until(() =>
+      (view.get(storage.volumes, '', name) ?? view.get(storage.claims, namespace, claim))
+        ? `${name} has not been deleted`
+        : undefined,
+    );
+    for (let seconds = client.random.below(4); seconds > 0; seconds -= 1) yield `${name} is deleted`;
+    const { claimRef: _, ...free } = spec;
+    yield* answered(post('/api/v1/persistentvolumes', { metadata: { name, annotations }, spec: free }));
+    const { storageClassName, accessModes, capacity } = spec;
+    const wanted = { storageClassName, accessModes, volumeName: name, resources: { requests: capacity } };
+    yield* answered(post(claims, { metadata: { name: claim }, spec: wanted }));
+    client.mark('retained-volume-recreated');
+  }
+
+  /** Has the copies compared, if a majority of them can repair a damaged block. */
+  function* repair(volume: string): Generator<string> {
+    const isRepairable = (): boolean => {
+      const files = world.machines.flatMap(({ engine, lost }) => (!lost && engine.stores.get(volume)?.file) || []);
+      const counts = allBlocks.map((block) => files.filter(({ blocks }) => isDamage(blocks[block])).length);
+      return files.length >= 3 && Math.max(...counts) === 1;
+    };
+    if (!isRepairable() || replication.filesOf(volume).some(({ isGone }) => isGone)) return;
+    yield* answered(post(`${volumesPath}/compare`, { volume }));
+    yield* until(() => (isRepairable() ? `a comparison has not repaired the damage to volume ${volume}` : undefined));
+    client.mark('damage-repaired');
+  }
+
+  /** Returns the status of the first real answer. */
+  function* answered(call: Call): Generator<string, number> {
+    let status = null as number | null;
+    const send = (): void =>
+      client.call(call, (result) => (isAnswered(result) ? (status = result.status) : client.later(1_000, send)));
+    send();
+    while (status === null) yield `${call.method} ${call.path} has not been answered`;
+    return status;
+  }
+
+  /** Yields what it is waiting for, and is resumed a second later. */
+  function* steps(): Generator<string> {
+    const unfinished = (): string[] =>
+      allTasks(world.checker.history.state).flatMap((task) =>
+        'claim' in task && task.claim.namespace === namespace && !isFinished(task) && hasVolume(task.claim.name)
+          ? `the ${task.action} of claim ${task.claim.name} is still ${task.phase}`
+          : [],
+      );
+    const unwell = (): string[] =>
+      podsWithData().flatMap((pod) => (isWell(pod) ? [] : `pod ${pod.metadata.name} has not come back`));
+    yield* until(() => [...unfinished(), ...unwell()][0]);
+
+    for (const workload of ['statefulsets/db', 'deployments/files'])
+      insist(client, remove(`/apis/apps/v1/namespaces/${namespace}/${workload}`));
+    yield* until(() => podsWithData().map(({ metadata }) => `pod ${metadata.name} has not stopped`)[0]);
+
+    const expected = new Map<string, readonly number[] | null>();
+    for (const { metadata } of view.list<PersistentVolumeClaim>(storage.claims, namespace)) {
+      const loss = lossOf(metadata.name);
+      if (loss !== null) world.excuse(loss);
+      if (!hasVolume(metadata.name) || metadata.labels?.[taskLabel] !== undefined) continue;
+      const volume = volumeOf(metadata.name);
+      const files = replication.filesOf(volume?.metadata.name ?? '');
+      const isWhole = files.length > 0 && !files.some(({ isGone }) => isGone);
+      if (isWhole && isCurrent && volume?.spec.persistentVolumeReclaimPolicy === 'Retain')
+        yield* recreate(metadata.name, volume);
+      expected.set(metadata.name, null);
+      insist(client, post(podsPath, readerOf(metadata.name)));
+    }
+    for (const { claim, request, blocks } of restores()) {
+      const status = yield* answered(request);
+      if (view.get(storage.claims, namespace, claim) === null) {
+        if (isCurrent) world.report(oracle, `a restore was refused with status ${status}`);
+        continue;
+      }
+      expected.set(claim, blocks);
+      insist(client, post(podsPath, readerOf(claim)));
+    }
+
+    for (const [claim, backup] of expected) {
+      const reader = (): Pod | null => view.get<Pod>(resources.pods, namespace, `read-${claim}`);
+      const isMounted = (pod: Pod | null): boolean => pod !== null && isWell(pod);
+      yield* until(() => (isMounted(reader()) || lossOf(claim) ? undefined : `claim ${claim} can't be mounted`));
+      const name = volumeOf(claim)?.metadata.name ?? '';
+      if (!hasVolume(claim)) continue;
+      if (isCurrent) yield* repair(name);
+      const found = yield* blocksOn(world, reader(), name);
+      const wanted = backup ?? equipment.volumeTasks?.written.get(name) ?? replication.synced(name);
+      if (found.slice(0, -1).some(isDamage)) world.excuse('damage-was-read');
+      const held = contentsText(found.map((value, block) => (isDamage(value) ? (wanted[block] ?? 0) : value)));
+      if (held !== contentsText(wanted))
+        world.report(oracle, `claim ${claim} holds the blocks ${held}; expected ${contentsText(wanted)}`);
+      client.mark(backup === null ? 'volume-read-back' : 'backup-read-back');
+    }
+  }
+
+  const remaining = steps();
+  let missing: string | undefined = 'the faults have not ended';
+  function next(): void {
+    missing = remaining.next().value;
+    if (missing !== undefined) client.later(1_000, next);
+  }
+  client.later(plan.healMs + 5_000 - world.heap.nowMs(), next);
+  world.awaited.toSettle.push(() => (missing === undefined ? null : { oracle, what: missing }));
+  return () => missing === undefined;
+}
+
+function* until(missing: () => string | undefined): Generator<string> {
+  for (let what = missing(); what !== undefined; what = missing()) yield what;
+}
+
+/** Reads a volume as the pod does. */
+function* blocksOn(world: World, pod: Pod | null | undefined, volume: string): Generator<string, readonly number[]> {
+  const home = world.machines.find(({ name }) => name === pod?.spec.nodeName);
+  if (home === undefined) return [];
+  if (world.replication.filesOf(volume).length === 0) return readLocal(home.storage, volume) ?? [];
+  let found = null as readonly number[] | null;
+  while (found === null) {
+    home.engine.read(volume, (blocks) => (found ??= blocks));
+    yield `volume ${volume} can't be read`;
+  }
+  return found;
+}
+
+const readerOf = (claimName: string): object => ({
+  metadata: { name: `read-${claimName}` },
+  spec: {
+    terminationGracePeriodSeconds: 1,
+    volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }],
+    containers: [{ name: 'read', image: 'shoal/keeper:1', volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
+  },
+});

@@ -1,0 +1,36 @@
+// Every case in which a check lets pass what it would otherwise report, with the words of the manual that allow it.
+// Runs count the excuses that they use. One that most seeds use has switched its check off.
+
+const volumes = 'guides/replicated-volumes.md';
+
+/** `page` is below `docs/`, and a test looks for `says` in it. */
+export const excuses = {
+  'all-copies-rolled-back': { page: volumes, says: 'A rollback of all copies that are present when the volume starts' },
+  'salvaged-stale-copy': { page: volumes, says: 'This starts a claim from one copy, also a stale one' },
+  'copy-destroyed': { page: volumes, says: 'Its file is gone, or its disk or daemon has failed' },
+  'too-few-copies-left': { page: volumes, says: 'Writes wait while fewer copies take them' },
+  'damage-was-read': { page: volumes, says: 'Until then the pod or a backup may read it' },
+  'damage-among-recent-writes': { page: volumes, says: 'if a copy fails or joins just then' },
+  'overtaken-mount': {
+    page: 'internals/simulator.md',
+    says: 'may find old blocks, but must get no write acknowledged',
+  },
+  'local-volume-lost': { page: 'guides/storage.md', says: 'Every pod that uses the claim then runs there' },
+  'image-destroyed': { page: 'guides/images.md', says: '`shoal status` lists images that are short of copies' },
+  'order-failed': { page: 'guides/ingress.md', says: 'A failed one is repeated after 15 minutes' },
+  'order-limit': { page: 'guides/ingress.md', says: 'certificates a week for the same hosts' },
+  'agent-restarting': { page: 'operating/health.md', says: 'it restarts one agent or controller' },
+  'other-scheduling-policy': { page: 'guides/scheduling.md', says: 'the fullest node' },
+  'grace-cut-short': { page: 'guides/pods.md', says: 'the node evicts one pod at a time with 1 s of grace' },
+} as const;
+
+export type ExcuseName = keyof typeof excuses;
+export type ExcuseCounts = Readonly<Partial<Record<ExcuseName, number>>>;
+
+/** Call it only where the check would fail without the excuse. */
+export type Excuse = (name: ExcuseName) => void;
+
+export function countExcuses(): { readonly excuse: Excuse; readonly counts: ExcuseCounts } {
+  const counts: Partial<Record<ExcuseName, number>> = {};
+  return { counts, excuse: (name) => void (counts[name] = (counts[name] ?? 0) + 1) };
+}
