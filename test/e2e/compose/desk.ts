@@ -44,7 +44,12 @@ export function needingCompose(test: Register & { skip(name: string): void }): R
   return (name) => test.skip(name);
 }
 
-export function projectFolder(host: Namespace, kubeconfig: string, name: string): ProjectFolder {
+export function projectFolder(
+  host: Namespace,
+  kubeconfig: string,
+  name: string,
+  shoal: readonly string[] = shoalCommand,
+): ProjectFolder {
   const dir = join(host.dir, 'projects', name);
   function tool(command: readonly string[]): Tool {
     const inside = ['env', `--chdir=${dir}`, `KUBECONFIG=${kubeconfig}`, 'NO_COLOR=1', ...command];
@@ -57,7 +62,7 @@ export function projectFolder(host: Namespace, kubeconfig: string, name: string)
   return {
     dir,
     compose: tool(composeCommand ?? []),
-    shoal: tool([...shoalCommand, 'compose']),
+    shoal: tool([...shoal, 'compose']),
     write(files) {
       for (const [path, content] of Object.entries(files)) {
         mkdirSync(dirname(join(dir, path)), { recursive: true });
