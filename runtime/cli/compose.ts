@@ -31,6 +31,7 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     .description("manage a compose project with Docker Compose's commands")
     .option('-f, --file <file>', 'a compose file; repeatable (default: the ones that Docker Compose finds)', repeated)
     .option('-p, --project-name <name>', "the project (default: as in Compose, the folder's name)")
+    .option('--project-directory <folder>', "the folder that relative paths start from (default: the first file's)")
     .option('--profile <name>', 'include the services of this profile; repeatable', repeated)
     .option('--env-file <file>', 'read variables from this file instead of .env; repeatable', repeated)
     .hook('preAction', (parent, command) => {
@@ -101,7 +102,9 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
   };
   for (const [name, each] of Object.entries(lifecycle)) {
     if (name !== 'start')
-      each.option('-t, --timeout <seconds>', 'kill containers sooner than stop_grace_period', number);
+      each
+        .option('-t, --timeout <seconds>', 'kill containers sooner than stop_grace_period', number)
+        .option('-y, --yes', 'go on even if a service of release 0.4.0 has data only in its container');
     each.action(async (names: string[], flags: DownFlags) =>
       (await import('./compose/lifecycle.ts'))[name as keyof typeof lifecycle](names, flags),
     );

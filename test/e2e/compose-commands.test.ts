@@ -121,6 +121,7 @@ withCompose('data moves in from Compose and out again, and an interrupted import
   }
   await interruptedImport('SIGKILL');
   assert.match(await refusal(shoal, 'data', 'export', 'data', 'empty.tar'), 'did not finish');
+  assert.match(await refusal(shoal, 'up', '-d'), /an import into the volume data did not finish[^]*--yes/);
   await shoal.ok('data', 'import', 'data');
   await shoal.ok('up', '-d');
   await shoal.ok('exec', 'db', 'sh', '-c', 'echo shoal >> /data/rows');

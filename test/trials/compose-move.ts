@@ -101,7 +101,11 @@ try {
   await use('v2');
   victim.heal();
   door = first;
-  await until('the host to return', async () => /^(.* Ready .*\n?){3}$/.test(await first.kubectl('get', 'nodes', '--no-headers').catch(() => '')), patienceMs);
+  await until(
+    'the host to return',
+    async () => /^(.* Ready .*\n?){3}$/.test(await first.kubectl('get', 'nodes', '--no-headers').catch(() => '')),
+    patienceMs,
+  );
 
   await type('shoal compose stop');
   await type('shoal compose data export --yes');

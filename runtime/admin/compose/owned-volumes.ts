@@ -2,10 +2,8 @@
 
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { isOurs } from '../deploy/installed.ts';
-import { objectName } from '../deploy/translate/context.ts';
+import { objectName, sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Project } from '../deploy/translate/project.ts';
-
-const sourceAnnotation = 'shoal.dev/compose-source';
 
 /**
  * The volumes that the file declares, unless they are external, and the anonymous ones of the `removed` services.
@@ -15,7 +13,8 @@ export function isOwnedVolume(claim: KubeObject, file: Project | null, removed: 
   if (!isOurs(claim)) return false;
   const { name, annotations } = claim.metadata,
     [kind, source = ''] = annotations?.[sourceAnnotation]?.split(':') ?? [];
-  if (kind === 'anonymous') return file === null || removed.has(objectName(source));
+  if (kind === 'anonymous')
+    return file === null || [source, source.replace(/-replica-\d+$/, '')].some((each) => removed.has(each));
   // Release 0.4.0 recorded no source.
   if (kind === undefined ? name.startsWith('folder-') : kind !== 'volume') return false;
   if (file === null) return true;

@@ -3,17 +3,24 @@
 // A client can attach only to a container that runs, and would miss its first output. So the command waits behind the
 // mover's `gate`, which means that the image's entrypoint has to be spelled out.
 
+import { finishOnSuccessAnnotation } from '../../../cluster/objects/compose-annotations.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { ImageConfig } from '../../../cluster/objects/image-config.ts';
 import { moverImage } from '../../engines/images/archive.ts';
+import { inspectLocal } from '../deploy/images.ts';
 import { podKind } from '../deploy/installed.ts';
 import { managedByLabel, manager } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
-import { docker } from './local-places.ts';
+import { notesOf } from '../deploy/translate/deployed.ts';
 import { oneOffLabel } from './one-off-pod.ts';
 
 export interface RunSettings {
   readonly name: string;
   readonly namespace: string;
+  /** The value of the service's label. */
+  readonly service: string;
+  /** The claims of unnamed volumes. As in Compose, a new container doesn't share those of the service. */
+  readonly privateClaims: readonly string[];
   /** The service's image as the user's Docker names it. */
   readonly localImage: string;
   readonly entrypoint: readonly string[] | undefined;
@@ -27,19 +34,32 @@ export interface RunSettings {
   readonly attach: { readonly tty: boolean } | null;
 }
 
+/** Names the service, so that its NetworkPolicies can let the pod in. Its own label would bring requests too. */
+const runOfLabel = 'shoal.dev/run-of';
+
 /** Kubernetes would expand `$(NAME)` and `$$`. */
 const literal = (word: string): string => word.replaceAll(/\$(?=[$(])/g, '$$$$');
 
-export async function runPodOf(spec: unknown, settings: RunSettings): Promise<Manifest> {
+export async function runPodOf(workload: unknown, settings: RunSettings): Promise<Manifest> {
+  const spec = at(workload, 'spec.template.spec');
   const { name, namespace, entrypoint, attach } = settings;
   const { readinessProbe: _probe, lifecycle: _hooks, ports: _ports, ...own } = fieldsOf(listAt(spec, 'containers')[0]);
+  const { [finishOnSuccessAnnotation]: _finishes, ...annotations } = fieldsOf(
+    at(workload, 'spec.template.metadata.annotations'),
+  );
+  const volumes = listAt(spec, 'volumes').filter(
+    (each) => !settings.privateClaims.includes(textAt(each, 'persistentVolumeClaim.claimName')),
+  );
+  const volumeMounts = listAt(own, 'volumeMounts').filter((mount) =>
+    volumes.some((each) => textAt(each, 'name') === textAt(mount, 'name')),
+  );
   let command = entrypoint?.map(literal) ?? (own['command'] as string[] | undefined),
     args =
       settings.command.length > 0 || entrypoint ? settings.command.map(literal) : (own['args'] as string[] | undefined);
   if (attach !== null && command === undefined) {
-    const config = await configOf([textAt(own, 'image'), settings.localImage]);
-    command = (config.Entrypoint ?? []).map(literal);
-    args ??= config.Cmd?.map(literal);
+    const config = notesOf(workload)?.config ?? (await configOf([textAt(own, 'image'), settings.localImage]));
+    command = config.entrypoint.map(literal);
+    args ??= config.command.map(literal);
   }
   if (command?.length === 0) [command, args] = [args, undefined];
   const [runAsUser, runAsGroup] = settings.user?.split(':').map(Number) ?? [];
@@ -52,6 +72,7 @@ export async function runPodOf(spec: unknown, settings: RunSettings): Promise<Ma
     ...own,
     command,
     args,
+    volumeMounts,
     env: [...listAt(own, 'env'), ...variables],
     workingDir: settings.workdir ?? own['workingDir'],
     securityContext: {
@@ -63,7 +84,7 @@ export async function runPodOf(spec: unknown, settings: RunSettings): Promise<Ma
       stdin: true,
       stdinOnce: true,
       tty: attach.tty,
-      volumeMounts: [...listAt(own, 'volumeMounts'), gateMount],
+      volumeMounts: [...volumeMounts, gateMount],
     }),
   };
   const installer = {
@@ -74,25 +95,32 @@ export async function runPodOf(spec: unknown, settings: RunSettings): Promise<Ma
   };
   return {
     ...podKind,
-    metadata: { name, namespace, labels: { [managedByLabel]: manager, [oneOffLabel]: 'run' } },
+    metadata: {
+      name,
+      namespace,
+      annotations: annotations as Record<string, string>,
+      labels: { [managedByLabel]: manager, [oneOffLabel]: 'run', [runOfLabel]: settings.service },
+    },
     spec: {
       ...fieldsOf(spec),
       // With the service's host name, the command would take itself for the service.
       hostname: undefined,
       restartPolicy: 'Never',
       containers: [container],
+      volumes,
       ...(attach && {
         initContainers: [...listAt(spec, 'initContainers'), installer],
-        volumes: [...listAt(spec, 'volumes'), { name: gateMount.name, emptyDir: {} }],
+        volumes: [...volumes, { name: gateMount.name, emptyDir: {} }],
       }),
     },
   };
 }
 
-async function configOf(images: readonly string[]): Promise<{ Entrypoint?: string[] | null; Cmd?: string[] | null }> {
+/** For a service of release 0.4.0, which noted no configuration. */
+async function configOf(images: readonly string[]): Promise<ImageConfig> {
   for (const image of images) {
-    const text = await docker('image', 'inspect', '--format={{json .Config}}', '--', image).catch(() => null);
-    if (text !== null) return JSON.parse(text);
+    const found = await inspectLocal(image);
+    if (found !== null) return found.config;
   }
   throw new Error(
     `the image's entrypoint is not known here; run \`docker pull ${images.at(-1)}\`, or pass --entrypoint`,

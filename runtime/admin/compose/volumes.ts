@@ -1,5 +1,6 @@
 // The volumes of a project as the file and `shoal deploy` see them: each one's claim, and where Compose keeps it.
 
+import { statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { openCompose } from '../deploy/compose.ts';
@@ -88,5 +89,17 @@ export async function projectVolumes(
   }
   throw new Error(
     `the project has no volume ${asked}; it has ${all.map(({ names }) => names[0]).join(', ') || 'none'}`,
+  );
+}
+
+/** The folders that the file mounts for writing, but that are not among its `volumes`. */
+export function copiedFolders({ file }: LiveProject, volumes: readonly ProjectVolume[]): string[] {
+  const paths = Object.values(file?.services ?? {})
+    .flatMap((service) => service.volumes ?? [])
+    .flatMap(({ type, source, read_only: isReadOnly }) => (type === 'bind' && isReadOnly !== true && source) || []);
+  return [...new Set(paths)].filter(
+    (path) =>
+      !volumes.some(({ home }) => home.type === 'folder' && home.path === path) &&
+      statSync(path, { throwIfNoEntry: false })?.isDirectory() === true,
   );
 }

@@ -5,6 +5,7 @@ import { at, fieldsOf, numberAt, withAt } from '../../../cluster/objects/fields.
 import { claimNamesOf } from '../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { withClaimPlace } from '../../admin/compose/claim-place.ts';
+import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
 import { importAnnotation, mark, unmark } from '../../admin/compose/import-marks.ts';
 import { startServices, stopServices } from '../../admin/compose/lifecycle.ts';
 import { dockerContainers } from '../../admin/compose/local-places.ts';
@@ -15,7 +16,7 @@ import { transfer, UnfinishedCommit } from '../../admin/compose/places.ts';
 import type { Place } from '../../admin/compose/places.ts';
 import { claimsOf, openProject, servicesOf, unfinishedImports } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
-import { projectVolumes } from '../../admin/compose/volumes.ts';
+import { copiedFolders, projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
 import { kinds, podKind } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
@@ -46,7 +47,13 @@ export async function importData(
   const project = await openProject(flags, true),
     containers = await dockerContainers();
   const moves: (Move & { place: Place })[] = [];
-  for (const volume of await projectVolumes(project, flags, name, true)) {
+  const volumes = await projectVolumes(project, flags, name, true);
+  if (name === undefined)
+    for (const path of copiedFolders(project, volumes))
+      progress.note(
+        `${path}: left out, because \`up\` copies its files as configuration; import it by name if a service writes to it`,
+      );
+  for (const volume of volumes) {
     const outside = source === undefined ? homeOf(project, volume, containers) : outsideOf(source, 'read');
     if (outside === null || !(await exists(outside))) {
       const text = `${volume.names[0]}: ${outside === null ? 'Docker has no container with it' : `there is no ${titleOf(outside)}`}`;
@@ -199,6 +206,7 @@ async function moving(
       );
       if (other !== undefined)
         throw new Error(`the pod ${other.metadata.name} uses the volume; stop it, and try again`);
+      await refuseContainerLosses(held, users, 'Then run this command again.');
       isPaused = true;
       await stopServices(held, users, progress);
     }

@@ -3,10 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { claimNamesOf } from '../../../cluster/objects/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
 import { startServices, stopServices, withDependencies } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
-import { claimsOf, openProject, servicesOf } from '../../admin/compose/project.ts';
+import { claimsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { lastDeployed, readHistory, writeHistory } from '../../admin/deploy/history.ts';
 import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
@@ -18,6 +19,7 @@ import { locked } from './terminal.ts';
 export interface StopFlags extends ProjectFlags {
   /** In seconds. */
   readonly timeout?: number;
+  readonly yes?: boolean;
 }
 
 export interface DownFlags extends StopFlags {
@@ -50,10 +52,19 @@ async function changing(
   await locked(project, command, async (held) => work(held, await chosen(held, names)));
 }
 
+async function halt(
+  project: LiveProject,
+  services: readonly LiveService[],
+  flags: DownFlags,
+  report = done,
+): Promise<void> {
+  if (flags.yes !== true && flags.volumes !== true)
+    await refuseContainerLosses(project, services, "If they don't matter, pass --yes.");
+  await stopServices(project, services, { graceSeconds: flags.timeout, done: report });
+}
+
 export const stop = (names: readonly string[], flags: StopFlags): Promise<void> =>
-  changing('stop', names, flags, (project, services) =>
-    stopServices(project, services, { graceSeconds: flags.timeout, done }),
-  );
+  changing('stop', names, flags, (project, services) => halt(project, services, flags));
 
 export const start = (names: readonly string[], flags: ProjectFlags): Promise<void> =>
   changing('start', names, flags, async (project, services) =>
@@ -62,7 +73,8 @@ export const start = (names: readonly string[], flags: ProjectFlags): Promise<vo
 
 export const restart = (names: readonly string[], flags: StopFlags): Promise<void> =>
   changing('restart', names, flags, async (project, services) => {
-    await stopServices(project, services, { graceSeconds: flags.timeout, done });
+    await refuseUnfinishedImports(project, services);
+    await halt(project, services, flags);
     await startServices(project, services, done);
   });
 
@@ -87,7 +99,7 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   const services = all.filter(({ label }) => isRemoved(label)),
     staying = all.filter(({ label }) => !isRemoved(label));
 
-  await stopServices(project, services, { graceSeconds: flags.timeout, done: () => undefined });
+  await halt(project, services, flags, () => undefined);
   if (staying.length === 0) for (const pod of await listOneOffs(client, namespace)) await removePod(client, pod);
   // A rollback may need the Secrets. The next deployment deletes those that nothing names.
   const keepsSecrets = flags.volumes !== true || staying.length > 0;

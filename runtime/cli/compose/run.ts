@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { at } from '../../../cluster/objects/fields.ts';
+import { isFinished } from '../../../cluster/objects/compose-annotations.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { startServices, withDependencies } from '../../admin/compose/lifecycle.ts';
 import { removePod, untilStarted } from '../../admin/compose/one-off-pod.ts';
@@ -15,7 +15,9 @@ import {
 } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { runPodOf } from '../../admin/compose/run-pod.ts';
+import { kinds } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
+import { sourceAnnotation } from '../../admin/deploy/translate/context.ts';
 import { remoteCommand } from '../../client/remote-command.ts';
 import { WrongCall } from '../arguments.ts';
 import { createProgress } from '../progress.ts';
@@ -35,8 +37,8 @@ export async function run(name: string, command: readonly string[], flags: RunFl
     { client, namespace } = project,
     progress = createProgress(process.stderr);
   const [service] = await servicesOf(project, [name]),
-    spec = at(service?.workloads[0], 'spec.template.spec');
-  if (service === undefined || spec === undefined)
+    workload = service?.workloads[0];
+  if (service === undefined || workload === undefined)
     throw new Error(`${name} is not deployed; run \`shoal compose up\` first, with its --profile if it has one`);
   await refuseUnfinishedImports(project, [service]);
   const user = flags.user?.replace(/^root\b/, '0').replace(/:root$/, ':0');
@@ -44,7 +46,12 @@ export async function run(name: string, command: readonly string[], flags: RunFl
     throw new WrongCall('--user takes numbers, such as 1000:1000, or root');
   if (/["'\\]/.test(flags.entrypoint ?? ''))
     throw new WrongCall("--entrypoint can't have quotes; pass its arguments as the command");
-  const manifest = await runPodOf(spec, {
+  const { items: claims } = await client.list(kinds.claim, { namespace });
+  const manifest = await runPodOf(workload, {
+    service: service.label,
+    privateClaims: claims.flatMap(({ metadata }) =>
+      metadata.annotations?.[sourceAnnotation]?.startsWith('anonymous:') ? metadata.name : [],
+    ),
     name: `${service.label}-run-${randomUUID().slice(0, 8)}`,
     namespace,
     localImage: project.file?.services[name]?.image ?? `${project.name}-${name}`,
@@ -58,7 +65,9 @@ export async function run(name: string, command: readonly string[], flags: RunFl
   const needed = flags.deps ? await withDependencies(project, [service]) : [];
   const stopped = needed.filter(
     ({ label, workloads, pods }) =>
-      label !== service.label && workloads[0]?.kind === 'Deployment' && !pods.some(isRunning),
+      label !== service.label &&
+      workloads[0]?.kind === 'Deployment' &&
+      !pods.some((pod) => isRunning(pod) || isFinished(pod)),
   );
   if (stopped.length > 0) await locked(project, 'run', (held) => startServices(held, stopped, progress.done));
 

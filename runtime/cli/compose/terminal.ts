@@ -1,5 +1,6 @@
 // What the compose commands share about the user's terminal: its streams, Ctrl-C, and the project's lock.
 
+import { spawnSync } from 'node:child_process';
 import { withProjectLock } from '../../admin/deploy/lock.ts';
 import type { LiveProject } from '../../admin/compose/project.ts';
 import type { Streams } from '../../client/remote-command.ts';
@@ -18,7 +19,11 @@ export const wantsTerminal = ({ TTY, tty }: StreamFlags): boolean =>
 export async function withStreams<T>(flags: StreamFlags, work: (streams: Streams) => Promise<T>): Promise<T> {
   const { stdin, stdout, stderr } = process,
     terminal = wantsTerminal(flags) ? stdout : undefined;
-  if (terminal) stdin.setRawMode(true);
+  if (terminal) {
+    stdin.setRawMode(true);
+    // Node's raw mode still turns "\n" into "\r\n", which garbles full-screen programs. Leaving it undoes this too.
+    spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
+  }
   try {
     return await work({ stdin: flags.interactive === false ? undefined : stdin, stdout, stderr, terminal });
   } finally {
