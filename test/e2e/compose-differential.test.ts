@@ -1,5 +1,5 @@
 // Docker Compose is the judge: seeded edits of a project must look the same to a user on both. The guide lists the
-// differences that are allowed. SHOAL_COMPOSE_SEEDS=1..30 runs other seeds.
+// differences that are allowed. SHOAL_COMPOSE_SEEDS=1..30 runs other seeds, and plants no faults.
 
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
@@ -50,9 +50,13 @@ needingCompose(test)('seeded edits show no undocumented difference, and planted 
         found.push(...own);
       }
     }
-    const [planted] = await Promise.all([withPlantedFaults(host), ...Array.from({ length: projectsAtOnce }, work)]);
+    const [planted] = await Promise.all([
+      seeds === usualSeeds ? withPlantedFaults(host) : null,
+      ...Array.from({ length: projectsAtOnce }, work),
+    ]);
     assert.ok(seeds.length > 0, 'SHOAL_COMPOSE_SEEDS takes a seed, or a range such as 1..30');
     assert.equal(found, []);
+    if (planted === null) return;
     assert.match(planted.join('\n'), /step 1 .*app0 files:\/cache/);
     assert.match(planted.join('\n'), /step 0 .*app0 env:EMPTY/);
   } finally {
