@@ -18,6 +18,7 @@ import { claimsOf, openProject, servicesOf, unfinishedImports } from '../../admi
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { copiedFolders, projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
+import { namespaceFor, readHistory, writeHistory } from '../../admin/deploy/history.ts';
 import { kinds, podKind } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
@@ -70,6 +71,11 @@ export async function importData(
       existing = await claimNames(held);
     const claimOf = ({ claim: name }: ProjectVolume): Manifest => ({ ...kinds.claim, metadata: { name, namespace } });
     const markAs = (volume: ProjectVolume): Promise<void> => mark(client, claimOf(volume), volume.names[0] ?? '');
+
+    if ((await namespaceFor(client, held.name)) !== namespace)
+      throw new Error(`another project has just taken the namespace ${namespace}; run this again`);
+    // The record keeps a project with a similar name from taking these volumes for its own.
+    await writeHistory(client, namespace, held.name, await readHistory(client, namespace));
 
     // Every question comes before the first change.
     const empty: ProjectVolume[] = [];
