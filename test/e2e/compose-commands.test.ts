@@ -34,7 +34,7 @@ const server = (more: object): object => ({
 async function refusal(tool: Tool, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await tool.run(args);
   assert.is.not(code, 0, `${args.join(' ')} succeeded: ${stdout}${stderr}`);
-  return stderr;
+  return stdout + stderr;
 }
 
 const claims = async (namespace: string): Promise<string> =>

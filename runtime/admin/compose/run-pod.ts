@@ -9,7 +9,7 @@ import type { ImageConfig } from '../../../cluster/objects/image-config.ts';
 import { moverImage } from '../../engines/images/archive.ts';
 import { inspectLocal } from '../deploy/images.ts';
 import { podKind } from '../deploy/installed.ts';
-import { managedByLabel, manager } from '../deploy/translate/context.ts';
+import { managedByLabel, manager, runOfLabel } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { notesOf } from '../deploy/translate/deployed.ts';
 import { oneOffLabel } from './one-off-pod.ts';
@@ -33,9 +33,6 @@ export interface RunSettings {
   readonly workdir: string | undefined;
   readonly attach: { readonly tty: boolean } | null;
 }
-
-/** Names the service, so that its NetworkPolicies can let the pod in. Its own label would bring requests too. */
-const runOfLabel = 'shoal.dev/run-of';
 
 /** Kubernetes would expand `$(NAME)` and `$$`. */
 const literal = (word: string): string => word.replaceAll(/\$(?=[$(])/g, '$$$$');

@@ -87,6 +87,8 @@ export interface ServiceContext extends Findings {
 export const managedByLabel = 'app.kubernetes.io/managed-by';
 export const manager = 'shoal-deploy';
 export const serviceLabel = 'app.kubernetes.io/name';
+/** Names the service on a pod of `shoal compose run`, for NetworkPolicies. `serviceLabel` would bring it requests too. */
+export const runOfLabel = 'shoal.dev/run-of';
 
 /** Leaves room for the suffixes of the objects and pods that are named after it. */
 const nameLengthMax = 48;

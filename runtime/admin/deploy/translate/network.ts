@@ -14,6 +14,7 @@ import {
   metadataOf,
   objectName,
   selectorOf,
+  runOfLabel,
   serviceLabel,
   unlessEmpty,
 } from './context.ts';
@@ -253,10 +254,10 @@ function policyOf(context: ServiceContext, { published, webPort }: Reach): Manif
   const neighbours = all.filter(([, other]) => networksOf(other).some((name) => networksOf(service).includes(name)));
   const isInternal = own.every(({ internal }) => internal === true);
   if (neighbours.length === all.length && !isInternal) return [];
-  const matchExpressions = [
-    { key: serviceLabel, operator: 'In', values: neighbours.map(([name]) => objectName(name)) },
-  ];
-  const peers = [{ podSelector: { matchLabels: { [managedByLabel]: manager }, matchExpressions } }];
+  const values = neighbours.map(([name]) => objectName(name));
+  const peers = [serviceLabel, runOfLabel].map((key) => ({
+    podSelector: { matchLabels: { [managedByLabel]: manager }, matchExpressions: [{ key, operator: 'In', values }] },
+  }));
   const ports = unlessEmpty([
     ...published.map(({ targetPort: port, protocol }) => ({ port, protocol })),
     ...(webPort === undefined ? [] : [{ port: webPortName, protocol: 'TCP' }]),

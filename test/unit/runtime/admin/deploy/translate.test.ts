@@ -110,6 +110,9 @@ test('networks keep services apart', () => {
   const { find } = translated(shop),
     { ingress, egress } = find('NetworkPolicy', 'shop-db').spec;
   assert.equal(ingress[0].from[0].podSelector.matchExpressions[0].values, ['migrate', 'shop-db', 'web']);
+  assert.equal(ingress[0].from[1].podSelector.matchExpressions, [
+    { key: 'shoal.dev/run-of', operator: 'In', values: ['migrate', 'shop-db', 'web'] },
+  ]);
   assert.equal(egress, [{ to: ingress[0].from }], 'an internal network has no way out');
   assert.is(find('NetworkPolicy', 'web'), undefined, 'web shares a network with every service');
 });
