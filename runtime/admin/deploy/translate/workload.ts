@@ -49,10 +49,13 @@ export function unitsOf(context: ServiceContext, claims: readonly Manifest[]): U
   // Without a number in the file, one that was set by hand stays.
   const replicas = deploy?.replicas ?? scale ?? (notesOf(before)?.replicasAreFromFile && 1);
   if (ownVolumes.length === 0) return [unitOf(context, claims, { index: 0, replicas, isAlone: (replicas ?? 1) <= 1 })];
-  const isAlone = ownVolumes.length === 1;
   return ownVolumes.map((own, index) => {
     const service = { ...context.service, volumes: [...volumes, ...own] };
-    const unit = unitOf({ ...context, service }, claims, { index, replicas: replicas === 0 ? 0 : 1, isAlone });
+    const unit = unitOf({ ...context, service }, claims, {
+      index,
+      replicas: replicas === 0 ? 0 : 1,
+      isAlone: index === 0,
+    });
     return index === 0 ? unit : { ...unit, network: [], secrets: [] };
   });
 }
@@ -60,7 +63,7 @@ export function unitsOf(context: ServiceContext, claims: readonly Manifest[]): U
 interface Share {
   readonly index: number;
   readonly replicas: number | undefined;
-  /** The whole service has a single replica. */
+  /** Its pod may have the service's name as its host name. A first replica keeps that, so scaling doesn't restart it. */
   readonly isAlone: boolean;
 }
 

@@ -80,6 +80,8 @@ test("an image's volume is kept, by each replica for itself, unless it is scratc
     first.steps[0].details.join('\n'),
     /limits it to 2Gi.*quorum.*gap in updates[^]*x-shoal.scratch: \[\/data]/,
   );
+  const scaled = await deploy({ db: { ...service('db'), scale: 2 } }, await deploy({ db: service('db') }));
+  assert.equal([scaled.actions, scaled.risks], [['db is unchanged', 'db-replica-2 starts'], []]);
   const edited = { ...service('db', named('parent', '/')), environment: { A: '1' } };
   const second = await deploy({ db: { ...edited, scale: 2 } }, first);
   assert.equal([second.claims, second.risks], [first.claims, []]);
