@@ -7,11 +7,13 @@ import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { at, fieldsOf } from '../../../cluster/objects/fields.ts';
 import type { InspectedImage } from '../../../cluster/objects/image-config.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { kinds, podKind } from './installed.ts';
 import { podsOf } from './stop.ts';
 import { manager } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
+import { containerIn } from './translate/deployed.ts';
 import { hostnameLabel } from './translate/placement.ts';
 import { patienceMs, stuckReasons } from './verdict.ts';
 
@@ -31,8 +33,9 @@ export interface Inspection {
 /** A string says why there is no answer. */
 export async function inspectOnNode(client: Client, inspection: Inspection): Promise<InspectedImage | string> {
   const { namespace, retry, timeoutMs } = inspection;
-  const job = await client.create(jobOf(inspection));
+  const job = jobOf(inspection);
   try {
+    await client.create(job);
     let stuckSinceMs: number | undefined;
     for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(250)) {
       const [pod] = podsOf(job, (await client.list<Pod>(podKind, { namespace })).items);
@@ -51,6 +54,9 @@ export async function inspectOnNode(client: Client, inspection: Inspection): Pro
       if (obstacle !== undefined && performance.now() - (stuckSinceMs ?? 0) >= waitMs) return obstacle;
       if (performance.now() > deadlineMs) return 'no node has pulled it in time';
     }
+  } catch (error) {
+    if (error instanceof ApiError && error.code < 500) return error.message;
+    throw error;
   } finally {
     await client.delete(job).catch(() => undefined);
   }
@@ -63,13 +69,24 @@ function jobOf({ image, namespace, workload, node, pull, timeoutMs }: Inspection
     ...fieldsOf(at(workload, 'spec.template.spec.affinity.nodeAffinity')),
     ...(node !== undefined && { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] }),
   };
+  // A quota or a policy that admits the service's pods must admit this one, which reserves nothing.
+  const container = containerIn(workload),
+    resources = { limits: at(container, 'resources.limits'), requests: { cpu: '0', memory: '0' } };
   const spec = {
     restartPolicy: 'Never',
     automountServiceAccountToken: false,
     terminationGracePeriodSeconds: 0,
     nodeSelector: at(workload, 'spec.template.spec.nodeSelector'),
     affinity: { nodeAffinity },
-    containers: [{ name: 'image', image, imagePullPolicy: pull ? 'Always' : 'IfNotPresent' }],
+    containers: [
+      {
+        name: 'image',
+        image,
+        imagePullPolicy: pull ? 'Always' : 'IfNotPresent',
+        resources,
+        securityContext: at(container, 'securityContext'),
+      },
+    ],
   };
   return {
     ...kinds.job,

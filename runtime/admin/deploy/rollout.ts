@@ -7,7 +7,7 @@ import type { Job } from '../../../cluster/objects/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { isStillRunning } from './changes.ts';
+import { isStillRunning } from './situation.ts';
 import type { Changes } from './changes.ts';
 import { findIn, kinds, podKind, replicaSetKind, withRestart, write } from './installed.ts';
 import type { Manifest } from './translate/context.ts';

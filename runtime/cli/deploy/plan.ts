@@ -2,7 +2,7 @@
 
 import pc from 'picocolors';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import type { Step } from '../../admin/deploy/changes.ts';
+import type { Step } from '../../admin/deploy/steps.ts';
 import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
 import { sourceAnnotation } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';

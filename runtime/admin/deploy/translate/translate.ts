@@ -2,9 +2,8 @@
 
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { claimOf } from './claims.ts';
-import { managedByLabel, manager, objectName, serviceLabel, sourceAnnotation } from './context.ts';
+import { managedByLabel, manager, objectName, serviceLabel } from './context.ts';
 import type { Findings, Manifest, Surroundings } from './context.ts';
-import { dataMountsOf } from './deployed.ts';
 import { checkKeys } from './keys.ts';
 import type { Project } from './project.ts';
 import { withClaims } from './volumes.ts';
@@ -61,19 +60,6 @@ export const objectsOf = ({ claims, units }: Plan): Manifest[] => [
   ...claims,
   ...units.flatMap(({ secrets, network, workload }) => [...secrets, ...network, workload]),
 ];
-
-/** Which data each service sees. `source` is the claim's annotation, and empty for an external volume. */
-export const dataOf = ({ claims, units }: Plan): { service: string; target: string; claim: string; source: string }[] =>
-  units.flatMap(({ name: service, workload }) =>
-    dataMountsOf(workload)
-      .filter(({ claim }) => claim !== '')
-      .map(({ target, claim }) => ({
-        service,
-        target,
-        claim,
-        source: claims.find(({ metadata }) => metadata.name === claim)?.metadata.annotations?.[sourceAnnotation] ?? '',
-      })),
-  );
 
 /** The part of the file that an object comes from. */
 export function originOf({ metadata }: Manifest): string {
