@@ -12,9 +12,11 @@ import type { HostPeer } from './host-cluster.ts';
 
 const usualSeeds = [11, 12],
   edits = 4;
-const [first, last = first] = process.env['SHOAL_COMPOSE_SEEDS']?.split('..').map(Number) ?? [];
 const seeds =
-  first === undefined ? usualSeeds : Array.from({ length: (last ?? 0) - first + 1 }, (_, index) => first + index);
+  process.env['SHOAL_COMPOSE_SEEDS']?.split(',').flatMap((range) => {
+    const [first = NaN, last = first] = range.split('..').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, index) => first + index);
+  }) ?? usualSeeds;
 /** Each project takes two of the thirty networks that Docker can create. */
 const projectsAtOnce = 5;
 
@@ -54,7 +56,7 @@ needingCompose(test)('seeded edits show no undocumented difference, and planted 
       seeds === usualSeeds ? withPlantedFaults(host) : null,
       ...Array.from({ length: projectsAtOnce }, work),
     ]);
-    assert.ok(seeds.length > 0, 'SHOAL_COMPOSE_SEEDS takes a seed, or a range such as 1..30');
+    assert.ok(seeds.length > 0, 'SHOAL_COMPOSE_SEEDS takes seeds and ranges, such as 3,7..30');
     assert.equal(found, []);
     if (planted === null) return;
     assert.match(planted.join('\n'), /step 1 .*app0 files:\/cache/);
