@@ -88,7 +88,7 @@ withCompose('the everyday commands work by the names of services', async () => {
   const runs = (): Promise<string> => shoal.ok('exec', 'db', 'cat', '/data/runs', '/data/kept/a');
   await until('the second run', async () => (await runs()) === 'run\nrun\none', patienceMs);
 
-  await shoal.ok('down');
+  await shoal.ok('down', '-t', '600');
   assert.is(await shoal.ok('ps', '-aq'), '');
   assert.is(await claims('shop'), 'data\nfolder-uploads');
   await shoal.ok('down', '-v');

@@ -58,11 +58,6 @@ export async function stopServices(
 ): Promise<void> {
   const { client } = project,
     after = await dependenciesOf(project);
-  for (const { name, pods } of services) {
-    const own = pods[0]?.spec.terminationGracePeriodSeconds ?? Infinity;
-    if ((graceSeconds ?? 0) > own)
-      throw new Error(`${name} gets ${own} s to stop, which --timeout can only shorten; raise its stop_grace_period`);
-  }
   /** A Job stays, so that it can be started again. */
   async function halt(workload: KubeObject): Promise<void> {
     if (workload.kind === 'Deployment') return stopWorkload(client, workload);

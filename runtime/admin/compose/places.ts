@@ -2,7 +2,7 @@
 // A place gets new files in two steps, so that it keeps its old ones unless the whole source has been read.
 
 import { createReadStream, createWriteStream } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { rename, rm, stat } from 'node:fs/promises';
 import { addAbortSignal, PassThrough } from 'node:stream';
 import type { Transform, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -115,6 +115,24 @@ const compressors: readonly (readonly [RegExp, () => Transform])[] = [
 ];
 
 export const isArchiveName = (path: string): boolean => path === '-' || /\.(tar|tar\.gz|tgz|tar\.zst|tzst)$/.test(path);
+
+/** Rejects a file that doesn't begin as a tar archive does. Pipes pass, because they can be read only once. */
+export async function checkArchive(path: string): Promise<void> {
+  if (path === '-' || !(await stat(path)).isFile()) return;
+  const input = createReadStream(path);
+  let head = Buffer.alloc(0);
+  try {
+    for await (const chunk of await unpacked(input)) if ((head = Buffer.concat([head, chunk])).length >= 512) break;
+    // The checksum counts its own field as spaces. A block of zeros ends an archive, so it is all of an empty one.
+    const sum = head.subarray(0, 512).reduce((total, byte, at) => total + (at >= 148 && at < 156 ? 32 : byte), 0);
+    if (head.length < 512 || (sum !== 8 * 32 && sum !== Number.parseInt(head.toString('latin1', 148, 156), 8)))
+      throw new Error('this is not a tar archive, or it is damaged');
+  } catch (error) {
+    throw new Error(`can't read the archive ${path}: ${(error as Error).message}`);
+  } finally {
+    input.destroy();
+  }
+}
 
 /** `-` is the standard input or output. */
 export function archivePlace(path: string): Place {

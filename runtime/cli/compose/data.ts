@@ -12,7 +12,7 @@ import { dockerContainers } from '../../admin/compose/local-places.ts';
 import { oneOffLabel } from '../../admin/compose/one-off-pod.ts';
 import { create, exists, homeOf, outsideOf, placeOf, refuseWriters, titleOf } from '../../admin/compose/outside.ts';
 import type { Outside } from '../../admin/compose/outside.ts';
-import { transfer, UnfinishedCommit } from '../../admin/compose/places.ts';
+import { checkArchive, transfer, UnfinishedCommit } from '../../admin/compose/places.ts';
 import type { Place } from '../../admin/compose/places.ts';
 import { claimsOf, openProject, servicesOf, unfinishedImports } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
@@ -63,6 +63,7 @@ export async function importData(
       continue;
     }
     if (flags.live !== true) refuseWriters(outside, containers, 'or pass --live to copy files that may be changing');
+    if (outside.type === 'archive') await checkArchive(outside.path);
     moves.push({ volume, outside, place: await placeOf(outside, 'read') });
   }
   if (moves.length === 0) throw new Error('there is nothing to import');

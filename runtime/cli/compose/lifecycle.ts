@@ -60,6 +60,11 @@ async function halt(
 ): Promise<void> {
   if (flags.yes !== true && flags.volumes !== true)
     await refuseContainerLosses(project, services, "If they don't matter, pass --yes.");
+  for (const { name, pods } of services) {
+    const own = pods[0]?.spec.terminationGracePeriodSeconds ?? Infinity;
+    if ((flags.timeout ?? 0) > own)
+      console.error(`warning: ${name} gets only ${own} s to stop; raise its stop_grace_period to give it longer`);
+  }
   await stopServices(project, services, { graceSeconds: flags.timeout, done: report });
 }
 

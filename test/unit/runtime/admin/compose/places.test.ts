@@ -4,11 +4,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nativeFolderPlace } from '../../../../../runtime/admin/compose/local-places.ts';
-import { archivePlace, transfer } from '../../../../../runtime/admin/compose/places.ts';
+import { archivePlace, checkArchive, transfer } from '../../../../../runtime/admin/compose/places.ts';
 import type { Place } from '../../../../../runtime/admin/compose/places.ts';
 import { architecture } from '../../../../../runtime/engines/images/archive.ts';
 import { describeTree, growTree, seededPicker } from '../../../../file-trees.ts';
@@ -39,6 +40,7 @@ onLinux('a tree replaces another, by way of each kind of archive', async () => {
   for (const [seed, ending] of ['tar', 'tgz', 'tar.zst'].entries()) {
     const [source, target, archive] = [tree(seed), tree(seed + 100), join(scratch, `${seed}.${ending}`)];
     await move(folder(source), archivePlace(archive));
+    await checkArchive(archive);
     await move(archivePlace(archive), folder(target));
     assert.equal(describeTree(target), describeTree(source), `seed ${seed}`);
   }
@@ -60,6 +62,7 @@ onLinux('GNU tar reads what the mover writes, and the other way round', async ()
     assert.equal(describeTree(theirs), describeTree(source), `seed ${seed}`);
     const format = seed % 2 === 0 ? 'gnu' : 'posix';
     execFileSync('tar', [`--format=${format}`, '--sparse', '-cf', archive, '-C', source, '.']);
+    await checkArchive(archive);
     await move(archivePlace(archive), folder(ours));
     assert.equal(describeTree(ours), describeTree(source), `seed ${seed}, ${format}`);
   }
@@ -77,6 +80,19 @@ onLinux('a cut or damaged archive is refused, and the old files stay', async () 
     assert.match(await failureOf(move(archivePlace(archive), folder(target))), /ends too early|damaged|is empty/);
     assert.equal(describeTree(target).slice(1), before);
   }
+});
+
+test('a file that is no archive is recognised by its start', async () => {
+  const [path, pick] = [join(scratch, 'junk.tar'), seededPicker(1)];
+  for (const length of [0, 1, 511, 512, 20_000]) {
+    const junk = Buffer.from(Array.from({ length }, () => pick(256)));
+    for (const bytes of [junk, gzipSync(junk)]) {
+      fs.writeFileSync(path, bytes);
+      assert.match(await failureOf(checkArchive(path)), /not a tar archive|is empty/);
+    }
+  }
+  fs.writeFileSync(path, Buffer.alloc(1024));
+  await checkArchive(path);
 });
 
 onLinux('an archive cannot write outside its folder', async () => {
