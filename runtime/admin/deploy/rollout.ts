@@ -44,6 +44,7 @@ interface Task {
   readonly unit: Unit;
   phase: 'pending' | 'seeding' | 'rolling' | 'done';
   needsSeed: boolean;
+  seedFailures: number;
   verdict: Verdict;
   phaseSinceMs: number;
   /** Since when the verdict has had this state, for this pod. */
@@ -51,6 +52,8 @@ interface Task {
 }
 
 const pollMs = 500;
+/** A service that has started on its empty volume never gets the image's files, so one mishap must not decide that. */
+const seedAttemptsMax = 3;
 /** Outlasts an election, or the loss of the peer that was asked. */
 const outageMsMax = 60_000;
 
@@ -62,6 +65,7 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     unit,
     phase: 'pending',
     needsSeed: needsSeed(unit, options.installed),
+    seedFailures: 0,
     verdict: starting,
     phaseSinceMs: 0,
     stateSinceMs: 0,
@@ -152,12 +156,18 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
         task.stateSinceMs = performance.now();
       task.verdict = verdict;
       if (seeding !== undefined && (verdict.state === 'done' || verdict.state === 'failed')) {
-        if (verdict.state === 'failed')
+        const triesAgain =
+          verdict.state === 'failed' && !lacksPrograms(verdict) && ++task.seedFailures < seedAttemptsMax;
+        if (triesAgain)
+          options.warn(
+            `services.${name}.volumes: copying the image's files failed, and is tried again: ${verdict.text}`,
+          );
+        else if (verdict.state === 'failed')
           options.warn(
             `services.${name}.volumes: the image's files were not copied into new volumes, which takes sh and cp: ${verdict.text}`,
           );
         await client.delete(seeding);
-        Object.assign(task, { phase: 'pending', needsSeed: false });
+        Object.assign(task, { phase: 'pending', needsSeed: triesAgain });
         if (mayStart(task)) await enter(task);
       } else if (verdict.state === 'done') {
         task.phase = 'done';
@@ -196,6 +206,8 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     }
   }
 }
+
+const lacksPrograms = ({ text }: Verdict): boolean => /code 127|not found|no such file/i.test(text);
 
 function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Task, timeoutMs: number): boolean {
   const lastedMs = performance.now() - stateSinceMs;

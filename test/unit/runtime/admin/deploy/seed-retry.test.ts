@@ -1,0 +1,52 @@
+// What a rollout does when the Job that copies an image's files into new volumes fails.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { rollOut } from '../../../../../runtime/admin/deploy/rollout.ts';
+
+const job = (name) => ({ apiVersion: 'batch/v1', kind: 'Job', metadata: { name, namespace: 'shop' }, spec: {} });
+
+/** Each Job ends at once: with the next of `failures`, or else with success. */
+async function rollOutWith(failures: object[]) {
+  const started: string[] = [],
+    warnings: string[] = [];
+  let objects = [];
+  const client = {
+    get: async () => null,
+    delete: async () => void (objects = []),
+    list: async ({ kind }) => ({ items: objects.filter((each) => each.kind === kind) }),
+    async apply({ metadata, ...rest }) {
+      const uid = `${started.push(metadata.name)}`,
+        terminated = failures.shift();
+      const conditions = [{ type: terminated ? 'Failed' : 'Complete', status: 'True' }];
+      const pod = {
+        kind: 'Pod',
+        metadata: { name: uid, ownerReferences: [{ kind: 'Job', name: metadata.name, uid, controller: true }] },
+        status: { phase: terminated ? 'Failed' : 'Succeeded', containerStatuses: [{ state: { terminated } }] },
+      };
+      objects = [{ ...rest, metadata: { ...metadata, uid }, status: { conditions } }, pod];
+    },
+  };
+  const seed = { job: job('app-seed'), claims: ['data'] };
+  const units = [{ name: 'app', workload: job('app'), secrets: [], network: [], after: [], seed }];
+  const options = { installed: [], forced: [], stopFirst: new Map(), growing: [], timeoutMs: 60_000 };
+  const reports = { step() {}, done() {}, warn: (text) => warnings.push(text) };
+  assert.is(await rollOut(client, { namespace: 'shop', claims: [], units }, { ...options, ...reports }), null);
+  return { started, gaveUp: warnings.some((text) => text.includes('were not copied')) };
+}
+
+test('a failed copy is tried again before the service starts', async () => {
+  assert.equal(await rollOutWith([{ exitCode: 137 }]), { started: ['app-seed', 'app-seed', 'app'], gaveUp: false });
+});
+
+test('it is tried three times at most', async () => {
+  const started = ['app-seed', 'app-seed', 'app-seed', 'app'];
+  assert.equal(await rollOutWith(Array(3).fill({ exitCode: 1 })), { started, gaveUp: true });
+});
+
+test('an image without sh or cp is not tried again', async () => {
+  for (const end of [{ exitCode: 127 }, { exitCode: 128, message: 'stat /bin/sh: no such file or directory' }])
+    assert.equal(await rollOutWith([end]), { started: ['app-seed', 'app'], gaveUp: true });
+});
+
+test.run();
