@@ -31,7 +31,7 @@ export function floatingAmong<T extends { readonly address: string; readonly lab
   return ({ address, label }, isSingle) => label.endsWith(floatingLabelSuffix) || (isSingle && onLoopback.has(address));
 }
 
-const interfaces = orLastKnown(networkInterfaces);
+const interfaces = orLastKnown(() => networkInterfaces());
 const routes = orLastKnown(() => procTable('route'));
 
 export function labelledAddresses(): LabelledAddress[] {
