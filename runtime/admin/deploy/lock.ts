@@ -100,6 +100,7 @@ export async function withProjectLock<T>(
     await renewal?.catch(() => undefined);
     // If this fails, the lock expires.
     await handTo('').catch(() => undefined);
+    renewedMs = -Infinity;
   }
 }
 

@@ -1,5 +1,6 @@
 // `shoal deploy`: reads the project and decides what to deploy, roll back or print.
 
+import { once } from 'node:events';
 import { stringify } from 'yaml';
 import { createClient } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
@@ -99,6 +100,7 @@ async function changeProject(
   work: (locked: Client) => Promise<Plan>,
 ): Promise<void> {
   if (flags.dryRun === true) return void (await work(client));
+  const ended = new AbortController();
   const plan = await withProjectLock(
     client,
     namespace,
@@ -106,9 +108,13 @@ async function changeProject(
     async (locked) => {
       if ((await namespaceFor(locked, project)) !== namespace)
         throw new Error(`another project has just taken the namespace ${namespace}; run this again`);
-      return work(locked);
+      return Promise.race([work(locked), once(process, 'SIGINT', { signal: ended.signal }).then(() => null)]);
     },
-  );
+  ).finally(() => ended.abort());
+  if (plan === null) {
+    console.error('\nInterrupted. What has begun goes on in the cluster; run the command again to finish.');
+    process.exit(130);
+  }
   for (const line of await addressLines(client, plan)) console.log(line);
   await reportDomains(client, plan);
 }

@@ -21,8 +21,8 @@ export function announceVolumes(newClaims: readonly Manifest[], choice: ClassCho
   }
 }
 
-export function printPlan(namespace: string, steps: readonly Step[], risks: readonly string[]): void {
-  console.log(`Plan for ${namespace}:`);
+export function printPlan(project: string, namespace: string, steps: readonly Step[], risks: readonly string[]): void {
+  console.log(`Plan for ${project}${project === namespace ? '' : `, in the namespace ${namespace}`}:`);
   for (const { workload, action, details } of steps)
     console.log([`  ${pc.bold(workload)} ${action}`, ...details].join('\n      '));
   if (risks.length > 0) console.log(pc.yellow(['This needs your consent:', ...risks].join('\n  ')));

@@ -52,7 +52,7 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
     mounted = plan.units.flatMap(({ workload }) => claimsNamedBy(workload));
   const halfFilled = facts.installed.filter((each) => mounted.includes(each.metadata.name) && unfinishedImportOf(each));
   const risks = [...next.risks, ...changes.risks, ...halfFilled.flatMap((claim) => unfinishedImportOf(claim) ?? [])];
-  printPlan(namespace, changes.steps, risks);
+  printPlan(project.name, namespace, changes.steps, risks);
   refuse(changes.refusals);
   if (flags.dryRun === true) return;
   if (risks.length > 0 && flags.yes !== true) await askConsent();
