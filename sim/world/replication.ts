@@ -39,6 +39,8 @@ export interface SimReplication extends Pick<ReplicationCheck, 'synced'>, Pick<D
   /** Pods write to the volumes that are mounted from now on, until then. They are idle by default. */
   writeUntil(untilMs: number): void;
   acknowledged(volume: string): number;
+  /** Tells the checks that a user has forced the deletion of the volume's last copy. */
+  givenUp(volume: string): void;
   /** Whether the node's copy lacks a synced write, other than by a rollback of its disk. */
   isBehind(node: string, volume: string): boolean;
   committed(changes: readonly Change[]): void;
@@ -215,6 +217,7 @@ export function createReplication({
     calmMs: () => 0,
     synced: check.synced,
     acknowledged: check.acknowledged,
+    givenUp: check.givenUp,
     isBehind: (node, volume) => check.isBehind(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     writeUntil(untilMs) {
       writeUntilMs = untilMs;

@@ -19,7 +19,10 @@ function withVolume(options) {
     awaitLeftovers: (count) =>
       scene.until(`${count} leftovers`, () => (scene.pass(500), leftovers().length === count), 30_000),
     salvage: (fields) => scene.call(1, 'POST', '/shoal/v1/volumes/salvage', { volume, ...fields }),
-    prune: (names, fields) => scene.call(1, 'POST', '/shoal/v1/volumes/prune', { names, ...fields }),
+    prune(names, fields) {
+      if (fields?.force) scene.world.replication.givenUp(scene.volume);
+      return scene.call(1, 'POST', '/shoal/v1/volumes/prune', { names, ...fields });
+    },
     problems: () =>
       scene
         .call(1, 'GET', '/shoal/v1/status')

@@ -22,6 +22,8 @@ export interface ReplicationCheck {
   deletes(history: History, node: string, volume: string, copy: string, file: CopyFile): void;
   /** A fault has just put back some of the volume's files. */
   rolledBack(volume: string): void;
+  /** A user has forced the deletion of the volume's last copy. That excuses one such deletion. */
+  givenUp(volume: string): void;
   /** A fault has just damaged this block of one copy. */
   damaged(volume: string, block: number): void;
   /** By block, the last write that was synced or read. */
@@ -67,6 +69,7 @@ export function createReplicationCheck(
   const ledgers = new Map<string, Ledger>();
   /** The copies whose files have existed. Only a fault can take one away unreported. */
   const created = new Set<string>();
+  const forced = new Set<string>();
   let fronts = 0;
   /** Shared by all volumes, so that one's data can't pass for another's. */
   let lastValue = 1;
@@ -256,6 +259,7 @@ export function createReplicationCheck(
     isBehind: (volume, file) => file !== undefined && !file.isRolledBack && !isWhole(volume, file),
     synced: (volume) => [...ledgerOf(volume).floor],
     damaged: (volume, block) => void ledgerOf(volume).rewritten.delete(block),
+    givenUp: (volume) => void forced.add(volume),
     rolledBack(volume) {
       ledgerOf(volume).spared = filesOf(volume).flatMap(({ file }) => (isWhole(volume, file) ? file : []));
     },
@@ -263,8 +267,10 @@ export function createReplicationCheck(
       const { state } = history;
       const why = reasonToKeep(history, volume);
       const isLast = isWhole(volume, file) && !filesOf(volume).some((other) => isWhole(volume, other.file));
-      if (why !== null && isLast && ledgerOf(volume).owner !== null)
-        report('volumes-are-kept', `${node} deleted the last good copy of volume ${volume}, although ${why}`);
+      if (why !== null && isLast && ledgerOf(volume).owner !== null) {
+        if (forced.delete(volume)) excuse('forced-prune');
+        else report('volumes-are-kept', `${node} deleted the last good copy of volume ${volume}, although ${why}`);
+      }
       if (get<VolumeRecord>(state, recordKey(volume))?.copies.some((copy) => copy.id === id)) {
         report('volumes-are-kept', `${node} deleted its copy of volume ${volume}, which the cluster still counts on`);
       }
