@@ -20,7 +20,7 @@ function withVolume(options) {
       scene.until(`${count} leftovers`, () => (scene.pass(500), leftovers().length === count), 30_000),
     salvage: (fields) => scene.call(1, 'POST', '/shoal/v1/volumes/salvage', { volume, ...fields }),
     prune(names, fields) {
-      if (fields?.force) scene.world.replication.givenUp(scene.volume);
+      if (fields?.force) scene.world.replication.givenUp(volume);
       return scene.call(1, 'POST', '/shoal/v1/volumes/prune', { names, ...fields });
     },
     problems: () =>
