@@ -71,10 +71,14 @@ export async function logs(names: readonly string[], flags: LogsFlags): Promise<
     services = await servicesOf(project, names).catch(() => services);
     const present = new Set(services.flatMap(({ pods }) => pods.map(({ metadata }) => metadata.uid)));
     for (const uid of cursors.keys()) if (!present.has(uid)) cursors.delete(uid);
-    const isOver = services.every(({ pods }) => pods.length > 0 && !pods.some(mayRun)) && cursors.size === present.size;
+    const isOver =
+      services.every(({ pods }) => pods.length > 0 && pods.every(hasEnded)) && cursors.size === present.size;
     if (isOver || Date.now() > (flags.until ?? Infinity)) return;
   }
 }
+
+/** A pod that is being deleted also ends, but another may take its place. */
+const hasEnded = (pod: Pod): boolean => !mayRun(pod) && pod.metadata.deletionTimestamp === undefined;
 
 /** Asks for timestamps in any case: they say where to go on after a restart or a lost connection. */
 async function print(project: LiveProject, pod: Pod, cursor: Cursor, flags: LogsFlags): Promise<void> {
