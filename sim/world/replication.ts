@@ -191,7 +191,7 @@ export function createReplication({
         if (lostTicks >= 3 && old.tick !== file.tick)
           Object.assign(file, old, { sizeBytes: file.sizeBytes, isRolledBack: true });
       }
-      for (const { metadata } of checkedRecords()) check.rolledBack(metadata.name);
+      for (const record of checkedRecords()) check.rolledBack(record);
     });
   }
 

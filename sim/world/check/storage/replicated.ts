@@ -21,7 +21,7 @@ export interface ReplicationCheck {
   witness(node: string, volume: string, attachment: string): DiskWitness;
   deletes(history: History, node: string, volume: string, copy: string, file: CopyFile): void;
   /** A fault has just put back some of the volume's files. */
-  rolledBack(volume: string): void;
+  rolledBack(record: VolumeRecord): void;
   /** A user has forced the deletion of the volume's last copy. That excuses one such deletion. */
   givenUp(volume: string): void;
   /** A fault has just damaged this block of one copy. */
@@ -70,6 +70,8 @@ export function createReplicationCheck(
   /** The copies whose files have existed. Only a fault can take one away unreported. */
   const created = new Set<string>();
   const forced = new Set<string>();
+  /** Epochs whose opening was under way when a rollback cut the power. The next one is judged in their place. */
+  const overtaken = new Set<string>();
   let fronts = 0;
   /** Shared by all volumes, so that one's data can't pass for another's. */
   let lastValue = 1;
@@ -215,7 +217,7 @@ export function createReplicationCheck(
         primary,
       } = record,
       { floor } = ledgerOf(name);
-    const hasOpened = record.phase === 'open' && before?.phase === 'marking';
+    const hasOpened = record.phase === 'open' && before?.phase === 'marking' && !overtaken.has(`${name}/${epoch}`);
     for (const copy of record.copies) if (fileOf(name, copy) !== undefined) created.add(`${name}/${copy.id}`);
     if (hasOpened) endRollback(before);
     if (before !== null) beginSalvage(record, before);
@@ -260,7 +262,8 @@ export function createReplicationCheck(
     synced: (volume) => [...ledgerOf(volume).floor],
     damaged: (volume, block) => void ledgerOf(volume).rewritten.delete(block),
     givenUp: (volume) => void forced.add(volume),
-    rolledBack(volume) {
+    rolledBack({ metadata: { name: volume }, phase, epoch }) {
+      if (phase === 'marking') overtaken.add(`${volume}/${epoch}`);
       ledgerOf(volume).spared = filesOf(volume).flatMap(({ file }) => (isWhole(volume, file) ? file : []));
     },
     deletes(history, node, volume, id, file) {
