@@ -1,6 +1,6 @@
-// This process's file descriptors: how many it may have, and how to get by while it has none left.
+// This process's file descriptors: whether any are left, and how to get by while none is.
 
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
 export function isOutOfDescriptors(error: unknown): boolean {
@@ -30,13 +30,3 @@ export function orLastKnown<T>(read: () => T): () => T {
     return last.value;
   };
 }
-
-/** The soft limit, which `prlimit` can change at any time. Infinity where it is unknown. */
-export const descriptorsMax = orLastKnown((): number => {
-  try {
-    return Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
-  } catch (error) {
-    if (isOutOfDescriptors(error)) throw error;
-    return Infinity;
-  }
-});

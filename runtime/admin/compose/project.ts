@@ -1,6 +1,5 @@
 // Finds a project in the cluster, and its services by the names that the compose file gives them.
 
-import { listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { createClient } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
@@ -16,6 +15,7 @@ import { namespaceFor } from '../deploy/history.ts';
 import { isOurs, kinds, podKind, serviceOf } from '../deploy/installed.ts';
 import { podsOf } from '../deploy/stop.ts';
 import { manager, objectName } from '../deploy/translate/context.ts';
+import { claimsNamedBy } from '../deploy/translate/deployed.ts';
 import type { Project } from '../deploy/translate/project.ts';
 import { unfinishedImportOf } from './import-marks.ts';
 import type { Program } from './programs.ts';
@@ -87,11 +87,6 @@ const isSeed = (workload: KubeObject): boolean =>
 const byAge = ({ metadata: a }: Pod, { metadata: b }: Pod): number =>
   `${a.creationTimestamp} ${a.name}` < `${b.creationTimestamp} ${b.name}` ? -1 : 1;
 
-export const claimsOf = (workload: object): string[] =>
-  listAt(workload, 'spec.template.spec.volumes').flatMap(
-    (each) => textAt(each, 'persistentVolumeClaim.claimName') || [],
-  );
-
 /** One sentence for each of these claims that an import has left unfinished. */
 export async function unfinishedImports(
   { client, namespace }: LiveProject,
@@ -107,7 +102,7 @@ export const isRunning = ({ metadata, status }: Pod): boolean =>
 export async function refuseUnfinishedImports(project: LiveProject, services: readonly LiveService[]): Promise<void> {
   const doubts = await unfinishedImports(
     project,
-    services.flatMap(({ workloads }) => workloads.flatMap(claimsOf)),
+    services.flatMap(({ workloads }) => workloads.flatMap(claimsNamedBy)),
   );
   if (doubts.length > 0) throw new Error(`${doubts.join('\n')}\nTo use the data as it is, run \`shoal compose up\`.`);
 }

@@ -14,7 +14,7 @@ import { create, exists, homeOf, outsideOf, placeOf, refuseWriters, titleOf } fr
 import type { Outside } from '../../admin/compose/outside.ts';
 import { checkArchive, transfer, UnfinishedCommit } from '../../admin/compose/places.ts';
 import type { Place } from '../../admin/compose/places.ts';
-import { claimsOf, openProject, servicesOf, unfinishedImports } from '../../admin/compose/project.ts';
+import { openProject, servicesOf, unfinishedImports } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { copiedFolders, projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
@@ -22,6 +22,7 @@ import { namespaceFor, readHistory, writeHistory } from '../../admin/deploy/hist
 import { kinds, podKind } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
+import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import { WrongCall } from '../arguments.ts';
 import { confirmed } from '../ask.ts';
 import { createProgress } from '../progress.ts';
@@ -196,7 +197,7 @@ async function moving(
     const usesOne = (names: readonly string[]): boolean => names.some((name) => claims.includes(name));
     const users = (await servicesOf(held)).filter(
       ({ workloads, pods }) =>
-        usesOne(workloads.flatMap(claimsOf)) &&
+        usesOne(workloads.flatMap(claimsNamedBy)) &&
         (pods.some(mayRun) || workloads.some((each) => numberAt(each, 'spec.replicas'))),
     );
     let isPaused = false;

@@ -7,12 +7,13 @@ import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
 import { startServices, stopServices, withDependencies } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
-import { claimsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
+import { openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { lastDeployed, readHistory, writeHistory } from '../../admin/deploy/history.ts';
 import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
+import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import { createProgress } from '../progress.ts';
 import { locked } from './terminal.ts';
 
@@ -126,7 +127,7 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   if (flags.volumes !== true) return;
 
   const labels = new Set([...asked, ...services.map(({ label }) => label)]);
-  const theirs = services.flatMap(({ workloads }) => workloads.flatMap(claimsOf));
+  const theirs = services.flatMap(({ workloads }) => workloads.flatMap(claimsNamedBy));
   const claims = installed.filter(
     (each) =>
       each.kind === kinds.claim.kind &&
@@ -146,7 +147,7 @@ async function deleteClaims(
   for (const claim of claims) {
     const { name } = claim.metadata;
     const user =
-      staying.find(({ workloads }) => workloads.flatMap(claimsOf).includes(name))?.name ??
+      staying.find(({ workloads }) => workloads.flatMap(claimsNamedBy).includes(name))?.name ??
       pods.find((pod) => mayRun(pod) && claimNamesOf(pod).includes(name))?.metadata.name;
     if (user !== undefined) {
       console.error(`The volume ${name} stays, because ${user} uses it.`);
