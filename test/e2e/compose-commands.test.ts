@@ -141,4 +141,29 @@ withCompose('data moves in from Compose and out again, and an interrupted import
   assert.is(await compose.ok('exec', '-T', 'db', 'cat', '/data/rows'), 'compose\nshoal');
 });
 
+withCompose(
+  'an external volume is imported and outlives `down -v`, and an image without a shell fills its volume',
+  async () => {
+    const { shoal, write } = await project('bare', {
+      services: { app: { image: 'bare:1', stop_signal: 'SIGKILL', volumes: ['old:/old', 'data:/data'] } },
+      volumes: { old: { external: true, name: 'old_data' }, data: {} },
+    });
+    const dockerfile = `FROM ${busybox} AS full
+    RUN busybox mkdir /data && echo image > /data/file
+    FROM scratch
+    COPY --from=full /bin/busybox /busybox
+    COPY --from=full --chown=7:7 /data /data
+    CMD ["/busybox", "sleep", "9999"]`;
+    await cluster?.peer(1).ok(['env', 'DOCKER_BUILDKIT=0', 'docker', 'build', '-t', 'bare:1', '-'], dockerfile);
+    write({ 'saved/file': 'imported' });
+    assert.match(await refusal(shoal, 'up', '-d'), 'shoal compose data import old');
+    await shoal.ok('data', 'import', 'old', './saved');
+    await shoal.ok('up', '-d');
+    assert.is(await shoal.ok('exec', 'app', '/busybox', 'cat', '/data/file', '/old/file'), 'image\nimported');
+    assert.is(await shoal.ok('exec', 'app', '/busybox', 'stat', '-c%u', '/data/file'), '7');
+    await shoal.ok('-p', 'bare', 'down', '-v');
+    assert.is(await claims('bare'), 'old');
+  },
+);
+
 test.run();

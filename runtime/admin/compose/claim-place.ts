@@ -9,6 +9,7 @@ import { oneOffLabel, removePod, untilStarted } from './one-off-pod.ts';
 import { moverPlace } from './places.ts';
 import type { Place } from './places.ts';
 import { outputOf } from './programs.ts';
+import type { Program } from './programs.ts';
 import { podProgram } from './project.ts';
 import type { LiveProject } from './project.ts';
 
@@ -40,8 +41,15 @@ export async function withClaimPlace<T>(
   await removePod(client, manifest);
   await client.create(manifest);
   try {
-    const program = podProgram(project, await untilStarted(client, manifest, access.signal, access.waiting));
-    const mover: typeof program = (args, streams) => program(['/mover', ...args, '/data'], streams);
+    const pod = await untilStarted(client, manifest, access.signal, access.waiting);
+    // The mover's own failures are exit codes, so a rejection is about the pod or the way to it.
+    const mover: Program = (args, streams) =>
+      podProgram(project, pod)(['/mover', ...args, '/data'], streams).catch((error: Error) => {
+        if (streams.signal?.aborted) throw error;
+        throw new Error(
+          `the copy broke off on the node ${pod.spec.nodeName} (${error.message}); check \`shoal status\`, and run this again`,
+        );
+      });
     // If this command is killed, the pod notices by this stream, tidies up and ends.
     const stdin = setInterval(heartbeatMs, Buffer.of(0), { signal: finished.signal });
     outputOf(mover, ['keep'], { stdin, signal: finished.signal }).catch(() => undefined);

@@ -12,7 +12,7 @@ import { createHttpTransport } from '../../client/transport.ts';
 import { openCompose } from '../deploy/compose.ts';
 import type { ComposeFlags } from '../deploy/compose.ts';
 import { namespaceFor } from '../deploy/history.ts';
-import { isOurs, kinds, podKind, serviceOf } from '../deploy/installed.ts';
+import { kinds, podKind, serviceOf, workloadsIn } from '../deploy/installed.ts';
 import { podsOf } from '../deploy/stop.ts';
 import { manager, objectName } from '../deploy/translate/context.ts';
 import { claimsNamedBy } from '../deploy/translate/deployed.ts';
@@ -62,7 +62,7 @@ export async function servicesOf(project: LiveProject, names: readonly string[] 
     [kinds.deployment, kinds.job].map((kind) => client.list(kind, { namespace })),
   );
   const { items: pods } = await client.list<Pod>(podKind, { namespace });
-  const all = [...(deployments?.items ?? []), ...(jobs?.items ?? [])].filter((each) => isOurs(each) && !isSeed(each));
+  const all = workloadsIn([...(deployments?.items ?? []), ...(jobs?.items ?? [])]);
   const deployed = new Set(all.flatMap((each) => serviceOf(each) ?? [])),
     inFile = Object.keys(file?.services ?? {});
   for (const name of names) {
@@ -80,9 +80,6 @@ export async function servicesOf(project: LiveProject, names: readonly string[] 
     };
   });
 }
-
-const isSeed = (workload: KubeObject): boolean =>
-  workload.kind === 'Job' && workload.metadata.name === `${serviceOf(workload)}-seed`;
 
 const byAge = ({ metadata: a }: Pod, { metadata: b }: Pod): number =>
   `${a.creationTimestamp} ${a.name}` < `${b.creationTimestamp} ${b.name}` ? -1 : 1;

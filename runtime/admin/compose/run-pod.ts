@@ -6,12 +6,12 @@
 import { finishOnSuccessAnnotation } from '../../../cluster/objects/compose-annotations.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { ImageConfig } from '../../../cluster/objects/image-config.ts';
-import { moverImage } from '../../engines/images/archive.ts';
 import { inspectLocal } from '../deploy/images.ts';
 import { podKind } from '../deploy/installed.ts';
 import { managedByLabel, manager, runOfLabel } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { notesOf } from '../deploy/translate/deployed.ts';
+import { moverInstaller, moverMount, moverPath, moverVolume } from '../deploy/translate/mover.ts';
 import { oneOffLabel } from './one-off-pod.ts';
 
 export interface RunSettings {
@@ -64,7 +64,6 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
     const [key = '', value = ''] = text.split(/=(.*)/s);
     return { name: key, value: literal(value) };
   });
-  const gateMount = { name: 'shoal-gate', mountPath: '/.shoal' };
   const container = {
     ...own,
     command,
@@ -77,18 +76,12 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
       ...(runAsUser !== undefined && { runAsUser, runAsGroup }),
     },
     ...(attach && {
-      command: ['/.shoal/mover', 'gate', ...(command ?? [])],
+      command: [moverPath, 'gate', ...(command ?? [])],
       stdin: true,
       stdinOnce: true,
       tty: attach.tty,
-      volumeMounts: [...volumeMounts, gateMount],
+      volumeMounts: [...volumeMounts, moverMount],
     }),
-  };
-  const installer = {
-    name: 'shoal-gate',
-    image: moverImage.name,
-    args: ['install', '/.shoal'],
-    volumeMounts: [gateMount],
   };
   return {
     ...podKind,
@@ -106,8 +99,8 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
       containers: [container],
       volumes,
       ...(attach && {
-        initContainers: [...listAt(spec, 'initContainers'), installer],
-        volumes: [...volumes, { name: gateMount.name, emptyDir: {} }],
+        initContainers: [...listAt(spec, 'initContainers'), moverInstaller],
+        volumes: [...volumes, moverVolume],
       }),
     },
   };

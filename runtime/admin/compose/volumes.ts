@@ -15,7 +15,7 @@ export interface ProjectVolume {
   /** What the user may call it. Messages use the first. */
   readonly names: readonly string[];
   readonly claim: string;
-  /** Undefined for an external volume. */
+  /** Undefined for an external volume that exists. */
   readonly manifest: Manifest | undefined;
   /** The pod spec of a service that mounts it. */
   readonly user: unknown;
@@ -42,7 +42,12 @@ export async function projectVolumes(
   const asVolume = (path: string): boolean =>
     asked !== undefined && [resolve(asked), resolve(compose.directory, asked)].includes(path);
   const request = { compose, project, namespace, asVolume, services: Object.keys(project.services) };
-  const { facts, surroundings } = await lookAround(client, { ...request, timeoutMs: pullMsMax, step: console.error });
+  const { facts, surroundings: seen } = await lookAround(client, {
+    ...request,
+    timeoutMs: pullMsMax,
+    step: console.error,
+  });
+  const surroundings = { ...seen, createsExternal: true };
   const draft = translate({ ...project, name: namespace }, surroundings);
   const refusal = draft.refusals.find((text) => text.startsWith('volumes.'));
   if (refusal !== undefined) throw new Error(refusal);

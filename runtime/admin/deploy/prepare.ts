@@ -1,6 +1,7 @@
 // Turns a project into the objects to write: pins and reads its images, translates it, and has the cluster check that.
 
 import { withAt } from '../../../cluster/objects/fields.ts';
+import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import type { Compose } from './compose.ts';
 import { lastDeployed, readHistory } from './history.ts';
@@ -197,7 +198,7 @@ async function keepingOldPods(
   let { units } = plan;
   for (const { name, workload: old } of translate(project, asBefore).plan.units) {
     const live = old.kind === 'Deployment' ? findIn(workloadsIn(installed), old) : undefined;
-    if (live === undefined || notesOf(live) !== undefined || (await wouldRestart(client, old, live).catch(() => true)))
+    if (live === undefined || notesOf(live) !== undefined || (await wouldRestart(client, old, live).catch(isInvalid)))
       continue;
     const workload = withAt(old, 'metadata.annotations', {});
     units = units.flatMap((unit) => {
@@ -206,6 +207,12 @@ async function keepingOldPods(
     });
   }
   return withUnits(plan, units);
+}
+
+/** A template that the cluster refuses is not the one that runs. Any other error says nothing about it. */
+function isInvalid(error: unknown): true {
+  if (error instanceof ApiError && [400, 422].includes(error.code)) return true;
+  throw error;
 }
 
 export const partOf = (plan: Plan, services: readonly string[]): Plan =>

@@ -13,9 +13,10 @@ import { findIn, kinds, podKind, replicaSetKind, withRestart, write } from './in
 import type { Manifest } from './translate/context.ts';
 import { LockLost } from './lock.ts';
 import { claimsNamedBy } from './translate/deployed.ts';
+import type { Seed } from './translate/seed.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
-import { jobVerdict, patienceMs, rolloutVerdict } from './verdict.ts';
+import { jobVerdict, patienceMs, rolloutVerdict, withOldPods } from './verdict.ts';
 import type { Expectation, Verdict } from './verdict.ts';
 import { startWorkload, stopWorkload } from './stop.ts';
 
@@ -52,7 +53,7 @@ interface Task {
 }
 
 const pollMs = 500;
-/** A service that has started on its empty volume never gets the image's files, so one mishap must not decide that. */
+/** The copy of an image's files is safe to repeat, and may fail for a passing reason, such as a lost node. */
 const seedAttemptsMax = 3;
 /** Outlasts an election, or the loss of the peer that was asked. */
 const outageMsMax = 60_000;
@@ -134,7 +135,7 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
 
   /** A service isn't done until the volumes that it has mounted have their new size. */
   async function withGrowth(verdict: Verdict, { workload }: Unit): Promise<Verdict> {
-    if (verdict.state !== 'done') return verdict;
+    if (verdict.state !== 'done' && verdict.state !== 'stopping') return verdict;
     for (const claim of options.growing.filter(({ metadata }) => claimsNamedBy(workload).includes(metadata.name))) {
       const size = textAt(claim, 'spec.resources.requests.storage');
       if ((compareQuantities(textAt(await client.get(claim), 'status.capacity.storage'), size) ?? -1) < 0)
@@ -143,11 +144,34 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     return verdict;
   }
 
+  /** A service that has started on its empty volume never gets the image's files, so a failed copy fails the service. */
+  async function followSeed(task: Task, { job, needsShell }: Seed): Promise<void> {
+    const { verdict } = task,
+      key = `services.${task.unit.name}.volumes`;
+    if (verdict.state === 'done') task.needsSeed = false;
+    else if (verdict.state !== 'failed') return;
+    else if (needsShell && lacksPrograms(verdict)) {
+      options.warn(
+        `${key}: the image's files were not copied into new volumes, which takes sh and cp: ${verdict.text}`,
+      );
+      task.needsSeed = false;
+    } else if (++task.seedFailures < seedAttemptsMax)
+      options.warn(`${key}: copying the image's files failed, and is tried again: ${verdict.text}`);
+    else {
+      const text = `the image's files could not be copied into its new volumes: ${verdict.text}`;
+      task.verdict = { state: 'failed', text: `${text}\nTo start without them, set volume.nocopy on the mount.` };
+      return;
+    }
+    await client.delete(job);
+    task.phase = 'pending';
+    if (mayStart(task)) await enter(task);
+  }
+
   async function advance(): Promise<Task | undefined> {
     for (const task of inPhase('pending')) if (mayStart(task)) await enter(task);
     const judge = await observe(client, namespace);
     for (const task of inPhase('seeding', 'rolling')) {
-      const { name, seed, workload } = task.unit;
+      const { seed, workload } = task.unit;
       const seeding = task.phase === 'seeding' ? seed?.job : undefined;
       const verdict = seeding
         ? judge(seeding, {})
@@ -155,21 +179,8 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
       if (verdict.state !== task.verdict.state || verdict.pod?.metadata.uid !== task.verdict.pod?.metadata.uid)
         task.stateSinceMs = performance.now();
       task.verdict = verdict;
-      if (seeding !== undefined && (verdict.state === 'done' || verdict.state === 'failed')) {
-        const triesAgain =
-          verdict.state === 'failed' && !lacksPrograms(verdict) && ++task.seedFailures < seedAttemptsMax;
-        if (triesAgain)
-          options.warn(
-            `services.${name}.volumes: copying the image's files failed, and is tried again: ${verdict.text}`,
-          );
-        else if (verdict.state === 'failed')
-          options.warn(
-            `services.${name}.volumes: the image's files were not copied into new volumes, which takes sh and cp: ${verdict.text}`,
-          );
-        await client.delete(seeding);
-        Object.assign(task, { phase: 'pending', needsSeed: triesAgain });
-        if (mayStart(task)) await enter(task);
-      } else if (verdict.state === 'done') {
+      if (seed && seeding) await followSeed(task, seed);
+      else if (verdict.state === 'done' || hasWaitedForOldPod(task, options.timeoutMs)) {
         task.phase = 'done';
         options.done(`${workload.metadata.name}: ${verdict.text}`);
       }
@@ -209,8 +220,15 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
 
 const lacksPrograms = ({ text }: Verdict): boolean => /code 127|not found|no such file/i.test(text);
 
+/** A pod on a lost node never reports its end. That is said, but doesn't fail a service that is ready. */
+function hasWaitedForOldPod({ verdict: { state, pod }, stateSinceMs }: Task, timeoutMs: number): boolean {
+  const graceMs = (pod?.spec.terminationGracePeriodSeconds ?? 0) * 1000;
+  return state === 'stopping' && performance.now() - stateSinceMs > Math.min(timeoutMs, graceMs + patienceMs / 2);
+}
+
 function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Task, timeoutMs: number): boolean {
   const lastedMs = performance.now() - stateSinceMs;
+  if (state === 'stopping') return false;
   if (state === 'failed' || performance.now() - phaseSinceMs > timeoutMs) return true;
   if (state === 'unready') return lastedMs > Math.max(patienceMs, (unit.unhealthyAfterSeconds ?? Infinity) * 1000);
   return state === 'stuck' && lastedMs > patienceMs;
@@ -245,7 +263,8 @@ async function observe(
   return (workload, expected) => {
     const deployment = findIn(deployments.items, workload),
       job = findIn(jobs.items, workload);
-    if (deployment !== undefined) return rolloutVerdict(deployment, sets.items, pods.items, expected);
+    if (deployment !== undefined)
+      return withOldPods(rolloutVerdict(deployment, sets.items, pods.items, expected), deployment, pods.items);
     return job === undefined
       ? { state: 'failed', text: `its ${workload.kind} was deleted meanwhile` }
       : jobVerdict(job, pods.items);

@@ -13,15 +13,16 @@ import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/pod-state.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { serviceOf } from './installed.ts';
+import { mayRun, podsOf } from './stop.ts';
 
 export interface Verdict {
   /**
    * `unready`: a new container runs, but hasn't passed its check. `stuck`: it can't start, which may pass.
-   * `retrying`: it keeps exiting, perhaps until another service is up.
+   * `retrying`: it keeps exiting, perhaps until another service is up. `stopping`: only old pods' ends are missing.
    */
-  readonly state: 'done' | 'waiting' | 'unready' | 'retrying' | 'stuck' | 'failed';
+  readonly state: 'done' | 'waiting' | 'unready' | 'retrying' | 'stopping' | 'stuck' | 'failed';
   readonly text: string;
-  /** The new pod that the text is about. */
+  /** The pod that the text is about. */
   readonly pod?: Pod;
 }
 
@@ -87,6 +88,17 @@ export function rolloutVerdict(
   return worst ?? { state: 'waiting', text: `${fresh.length} of ${wanted} updated` };
 }
 
+/** A Deployment's status leaves out pods that are stopping, but those still run the old code, and may write. */
+export function withOldPods(verdict: Verdict, deployment: Deployment, pods: readonly Pod[]): Verdict {
+  const pod = podsOf(deployment, pods).find((each) => each.metadata.deletionTimestamp !== undefined && mayRun(each));
+  if (verdict.state !== 'done' || pod === undefined) return verdict;
+  return {
+    state: 'stopping',
+    text: `${verdict.text}, but an old pod on ${pod.spec.nodeName} has not stopped yet`,
+    pod,
+  };
+}
+
 const revisionOf = ({ metadata }: KubeObject): string | undefined =>
   metadata.annotations?.['deployment.kubernetes.io/revision'];
 
@@ -118,7 +130,10 @@ function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
 
 function exitOf({ status }: Pod): string | undefined {
   const { state, lastState } = status?.containerStatuses?.[0] ?? {};
-  const end = state?.terminated ?? lastState?.terminated;
+  const failedInit = status?.initContainerStatuses
+    ?.map((each) => each.state?.terminated)
+    .find((each) => each?.exitCode);
+  const end = state?.terminated ?? lastState?.terminated ?? failedInit;
   if (end === undefined) return undefined;
   if (end.reason === 'OOMKilled') return 'it ran out of memory';
   return `it exited with code ${end.exitCode}${end.message ? ` (${end.message.trim()})` : ''}`;

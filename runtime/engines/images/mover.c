@@ -8,7 +8,8 @@
 //     mover tidy DIR       finishes a commit that was interrupted, and removes DIR/.shoal-import
 //     mover hold DIR       is a pod's main process: it tidies and ends on SIGTERM, or after 30 s without a `keep`
 //     mover keep DIR       runs until its input ends
-//     mover install DIR    copies this program into DIR, from where another image's container can run `gate`
+//     mover install DIR    copies this program into DIR, from where another image's container can run `gate` or `seed`
+//     mover seed FROM DIR… for each pair, copies the files of FROM into DIR if DIR is empty; safe to repeat after a kill
 //     mover gate COMMAND…  reads one byte and then becomes COMMAND, so that a client can attach before any output
 //
 // Owners, modes, times, links, holes, ACLs, capabilities and user attributes survive. Sockets are left out.
@@ -26,7 +27,8 @@ enum { READ = 0, WRITE = 1, CLOSE = 3, LSEEK = 8, MMAP = 9, EXECVE = 59, SIGPROC
        FCHMOD = 91, UMASK = 95, SIGTIMEDWAIT = 128, FSTATFS = 138, FSETXATTR = 190, FGETXATTR = 193, FLISTXATTR = 196,
        FREMOVEXATTR = 199, GETDENTS = 217, EXIT_GROUP = 231, OPENAT = 257, MKDIRAT = 258, MKNODAT = 259,
        FCHOWNAT = 260, FSTATAT = 262, UNLINKAT = 263, RENAMEAT = 264, LINKAT = 265, SYMLINKAT = 266, READLINKAT = 267,
-       FCHMODAT = 268, UTIMENSAT = 280, SYNCFS = 306, O_DIRECTORY = 0200000, O_NOFOLLOW = 0400000 };
+       FCHMODAT = 268, UTIMENSAT = 280, SYNCFS = 306, CLONE = 56, WAIT4 = 61, PIPE2 = 293, DUP3 = 292,
+       O_DIRECTORY = 0200000, O_NOFOLLOW = 0400000 };
 struct stat { u64 dev, ino, nlink; u32 mode, uid, gid, pad; u64 rdev; i64 size, blksize, blocks, atime[2], mtime[2], rest[5]; };
 static i64 syscall(i64 n, i64 a, i64 b, i64 c, i64 d, i64 e, i64 f) {
   register i64 r10 __asm__("r10") = d, r8 __asm__("r8") = e, r9 __asm__("r9") = f;
@@ -39,7 +41,8 @@ enum { READ = 63, WRITE = 64, CLOSE = 57, LSEEK = 62, MMAP = 222, EXECVE = 221, 
        FTRUNCATE = 46, FCHMOD = 52, UMASK = 166, SIGTIMEDWAIT = 137, FSTATFS = 44, FSETXATTR = 7, FGETXATTR = 10,
        FLISTXATTR = 13, FREMOVEXATTR = 16, GETDENTS = 61, EXIT_GROUP = 94, OPENAT = 56, MKDIRAT = 34, MKNODAT = 33,
        FCHOWNAT = 54, FSTATAT = 79, UNLINKAT = 35, RENAMEAT = 38, LINKAT = 37, SYMLINKAT = 36, READLINKAT = 78,
-       FCHMODAT = 53, UTIMENSAT = 88, SYNCFS = 267, O_DIRECTORY = 040000, O_NOFOLLOW = 0100000 };
+       FCHMODAT = 53, UTIMENSAT = 88, SYNCFS = 267, CLONE = 220, WAIT4 = 260, PIPE2 = 59, DUP3 = 24,
+       O_DIRECTORY = 040000, O_NOFOLLOW = 0100000 };
 struct stat { u64 dev, ino; u32 mode, nlink, uid, gid; u64 rdev, pad; i64 size, blksize, blocks, atime[2], mtime[2], rest[3]; };
 static i64 syscall(i64 n, i64 a, i64 b, i64 c, i64 d, i64 e, i64 f) {
   register i64 x8 __asm__("x8") = n, x0 __asm__("x0") = a, x1 __asm__("x1") = b, x2 __asm__("x2") = c;
@@ -370,7 +373,7 @@ static void packEntry(int dir, const char *name, struct stat *info) {
   if (file) call(CLOSE, file);
 }
 
-static void pack(void) {
+static void packAll(void) {
   struct stat info;
   must(call(FSTATAT, root, ".", &info, 0));
   addAttributes(root);
@@ -378,6 +381,10 @@ static void pack(void) {
   each(root, packEntry);
   put(0, 1024);
   writeAll(1, buffer, filled);
+}
+
+static void pack(void) {
+  packAll();
   say(2, decimal(streamed)), say(2, "\n");
 }
 
@@ -692,6 +699,46 @@ static void commit(void) {
   tidy();
 }
 
+// ── Seeding
+
+static void countEntry(int dir, const char *name, struct stat *info) {
+  (void)dir, (void)info;
+  entries += !same(name, "lost+found");
+}
+
+static int isEmpty(void) { return entries = 0, each(root, countEntry), !entries; }
+
+// Runs `work` in a child, on the folder `dir`, with one end of `pipe` as its standard input (0) or output (1).
+static void spawn(void (*work)(void), int dir, const int pipe[2], int end) {
+  enum { SIGCHLD = 17 };
+  if (must(call(CLONE, SIGCHLD))) return;
+  must(call(DUP3, pipe[end], end));
+  call(CLOSE, pipe[0]), call(CLOSE, pipe[1]);
+  root = dir;
+  work();
+  call(EXIT_GROUP, 0);
+}
+
+static void seed(const char *from, const char *to) {
+  root = must(call(OPENAT, AT_FDCWD, to, O_DIRECTORY));
+  call(FLOCK, root, LOCK_EX);
+  tidy();
+  int source = call(OPENAT, AT_FDCWD, from, O_DIRECTORY), pipe[2], status, hasFailed = 0;
+  if (source != -ENOENT && source != -ENOTDIR && isEmpty()) {
+    must(call(PIPE2, pipe));
+    spawn(packAll, must(source), pipe, 1), spawn(unpack, root, pipe, 0);
+    call(CLOSE, pipe[0]), call(CLOSE, pipe[1]);
+    while (call(WAIT4, -1, &status) > 0) hasFailed |= status;
+    // A service that shares the volume may be writing already. Without an `old` step, the commit removes nothing.
+    if (!hasFailed && isEmpty()) must(call(MKDIRAT, must(openDir(root, workName)), "trash", 0700));
+    tidy();
+    if (hasFailed) setText(path, from, PATH_MAX), fail("not copied");
+  }
+  call(CLOSE, root);
+}
+
+// ── Running in a pod
+
 // `keep` locks the program's own file, which is how `hold` sees that its client is still there.
 static int openSelf(void) { return must(call(OPENAT, AT_FDCWD, "/proc/self/exe", 0)); }
 
@@ -743,6 +790,11 @@ __attribute__((used)) void start(i64 *stack) {
   };
   char **arguments = (char **)(stack + 1);
   if (stack[0] > 2 && same(arguments[1], "gate")) gate(arguments + 2, arguments + stack[0] + 1);
+  if (stack[0] > 2 && stack[0] % 2 == 0 && same(arguments[1], "seed")) {
+    call(UMASK, 0);
+    for (char **pair = arguments + 2; *pair; pair += 2) seed(pair[0], pair[1]);
+    call(EXIT_GROUP, 0);
+  }
   for (u64 i = 0; stack[0] == 3 && i < sizeof commands / sizeof *commands; i++) {
     if (!same(arguments[1], commands[i].name)) continue;
     call(UMASK, 0);
@@ -752,5 +804,5 @@ __attribute__((used)) void start(i64 *stack) {
     commands[i].run();
     call(EXIT_GROUP, 0);
   }
-  fail("usage: mover measure|pack|unpack|commit|tidy|hold|keep|install DIR, or mover gate COMMAND...");
+  fail("usage: mover measure|pack|unpack|commit|tidy|hold|keep|install DIR, mover seed FROM DIR..., or mover gate COMMAND...");
 }

@@ -72,7 +72,9 @@ async function upWithCompose(compose: Tool, { interruption }: Step): Promise<voi
 
 async function upWithShoal(shoal: Tool, { interruption }: Step): Promise<void> {
   if (interruption !== undefined) await interrupt(shoal, [...up, '--yes'], interruption.outputs, interruption.signal);
-  await shoal.ok(...up, '--yes');
+  const { code, stdout, stderr } = await shoal.run([...up, '--yes']);
+  if (code !== 0) throw new Error(`up exited with ${code}: ${stdout}${stderr}`);
+  for (const line of `${stdout}${stderr}`.match(/.*tried again.*/g) ?? []) console.log(line);
 }
 
 /** Returns the differences that the guide doesn't allow. */

@@ -30,7 +30,7 @@ export function claimOf(
     if (existing === undefined)
       findings.refuse(
         'external',
-        `create the PersistentVolumeClaim "${name}" in the namespace ${namespace}, or remove this key`,
+        `bring it with \`shoal compose data import ${volume}\`, create the PersistentVolumeClaim "${name}" in the namespace ${namespace}, or remove this key`,
       );
     return null;
   }

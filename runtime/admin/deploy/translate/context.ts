@@ -13,6 +13,8 @@ export type Manifest = ObjectInput & { readonly metadata: { readonly name: strin
 
 /** What the translation knows beyond the project. */
 export interface Surroundings {
+  /** An external volume that the cluster lacks gets a claim, for an import to fill. */
+  readonly createsExternal?: boolean;
   /** The image that a service's pods run. */
   imageOf(service: string): string;
   /** The project's folder. */
@@ -58,7 +60,7 @@ export interface ExistingClaim {
   readonly pathHash?: string | undefined;
 }
 
-/** Which data a claim holds: `volume:DOCKER_NAME`, `folder:RELATIVE_PATH` or `anonymous:WORKLOAD:PATH`. */
+/** Which data a claim holds: `volume:` or `external:DOCKER_NAME`, `folder:RELATIVE_PATH`, `anonymous:WORKLOAD:PATH`. */
 export const sourceAnnotation = 'shoal.dev/compose-source';
 /** A hash of a folder's absolute path, by which it is found again when the compose file has moved. */
 export const pathAnnotation = 'shoal.dev/compose-path';

@@ -1,44 +1,53 @@
 // Docker fills an empty volume with what the image has at its mount point, including the owner. A Job does that here.
-// An init container would keep an image that has no shell from ever starting.
 
 import { claimName } from './claims.ts';
 import { hashOf, metadataOf } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { notesAnnotation } from './deployed.ts';
 import { claimVolumesOf, isNamed, volumeMountOf } from './mounts.ts';
+import { moverInstaller, moverMount, moverPath, moverVolume } from './mover.ts';
 import { placementOf } from './placement.ts';
 
 export interface Seed {
   readonly job: Manifest;
   readonly claims: readonly string[];
+  readonly needsShell: boolean;
 }
 
 const root = '/shoal-volumes';
-const script = `i=0
-for path; do
-  if [ -d "$path" ] && files=$(ls -A ${root}/$i) && [ -z "$files" ]; then cp -a "$path/." ${root}/$i || exit; fi
-  i=$((i + 1))
+/** For nodes of release 0.4.0, which lack the mover. The marker tells an interrupted copy from a volume in use. */
+const script = `while [ $# -gt 0 ]; do
+  if [ -d "$1" ] && files=$(ls -A "$2") && [ -z "$files" -o -e "$2/.shoal-seed" ]; then
+    : >"$2/.shoal-seed" && cp -a "$1/." "$2" && rm "$2/.shoal-seed" || exit
+  fi
+  shift 2
 done`;
 
 export function seedOf(context: ServiceContext, workload: string): Seed | undefined {
   const { name, project, service, surroundings } = context;
   const mounts = (service.volumes ?? []).filter((mount) => isNamed(mount) && mount.volume?.nocopy !== true);
   if (mounts.length === 0) return undefined;
+  const needsShell = surroundings.hasComposeFeatures !== true;
+  const program = needsShell ? ['/bin/sh', '-c', script] : [moverPath],
+    pairs = mounts.flatMap(({ target }, index) => [target, `${root}/${index}`]);
   const container = {
     name: 'seed',
     image: surroundings.imageOf(name),
-    command: ['/bin/sh', '-c', script, 'seed', ...mounts.map(({ target }) => target)].map((word) =>
-      word.replaceAll('$', '$$$$'),
-    ),
+    command: [...program, 'seed', ...pairs].map((word) => word.replaceAll('$', '$$$$')),
     securityContext: { runAsUser: 0 },
-    volumeMounts: mounts.map((mount, index) => volumeMountOf({ ...mount, target: `${root}/${index}` })),
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: [
+      ...mounts.map((mount, index) => volumeMountOf({ ...mount, target: `${root}/${index}` })),
+      moverMount,
+    ],
   };
   const spec = {
     restartPolicy: 'Never',
     automountServiceAccountToken: false,
     ...placementOf(context),
+    initContainers: needsShell ? undefined : [moverInstaller],
     containers: [container],
-    volumes: claimVolumesOf(context),
+    volumes: [...claimVolumesOf(context), moverVolume],
   };
   return {
     job: {
@@ -52,5 +61,6 @@ export function seedOf(context: ServiceContext, workload: string): Seed | undefi
       spec: { backoffLimit: 0, template: { spec } },
     },
     claims: mounts.map(({ source = '' }) => claimName(project, source)),
+    needsShell,
   };
 }

@@ -51,8 +51,10 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
     const declared = project.volumes?.[key] ?? {},
       { external, name = external ? key : `${project.name}_${key}` } = declared;
     const source = `volume:${name}`,
-      own = claimsOf(source),
+      own = [...claimsOf(source), ...claimsOf(`external:${name}`)],
       usual = objectName(key);
+    if (external && surroundings.createsExternal && !claims.has(name) && own.length === 0)
+      return declare(key, undefined, { ...declared, external: false, source: `external:${name}` });
     if (external) return declare(key, claims.has(name) ? name : (own[0] ?? name), declared);
     return declare(key, own.includes(usual) || isAdoptable(usual) ? usual : own[0], { ...declared, source });
   }

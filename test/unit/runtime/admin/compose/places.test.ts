@@ -11,7 +11,8 @@ import * as assert from 'uvu/assert';
 import { nativeFolderPlace } from '../../../../../runtime/admin/compose/local-places.ts';
 import { archivePlace, checkArchive, transfer } from '../../../../../runtime/admin/compose/places.ts';
 import type { Place } from '../../../../../runtime/admin/compose/places.ts';
-import { architecture } from '../../../../../runtime/engines/images/archive.ts';
+import { architecture, tinyBytes } from '../../../../../runtime/engines/images/archive.ts';
+import { moverProgram } from '../../../../../runtime/engines/images/mover.ts';
 import { describeTree, growTree, seededPicker } from '../../../../file-trees.ts';
 
 const test = suite('places');
@@ -148,6 +149,33 @@ onLinux('a commit that was cut short at any step is finished', async () => {
     const found = fs.readdirSync(path).map((name) => `${name} ${fs.readFileSync(join(path, name))}`);
     assert.equal(found.sort(), ['a new', 'c new']);
   }
+});
+
+function seedWith(limit: string, ...pairs: string[]): number | null {
+  const program = join(newFolder(), 'mover');
+  fs.writeFileSync(program, tinyBytes(architecture(), moverProgram), { mode: 0o755 });
+  return spawnSync('sh', ['-c', `ulimit -c 0; ulimit -f ${limit}; exec "$@"`, 'sh', program, 'seed', ...pairs]).status;
+}
+
+onLinux('seeding fills only empty folders, also one that a killed copy has left', () => {
+  const [image, empty, used, killed, unmatched] = [tree(40), newFolder(), tree(41), newFolder(), newFolder()];
+  const before = describeTree(used);
+  fs.mkdirSync(join(killed, '.shoal-import/new/half'), { recursive: true });
+  assert.is(
+    seedWith('unlimited', image, empty, image, used, join(image, 'missing'), unmatched, image, killed, used, empty),
+    0,
+  );
+  assert.equal(describeTree(empty), describeTree(image));
+  assert.equal(describeTree(killed), describeTree(image));
+  assert.equal(describeTree(used), before);
+  assert.equal(fs.readdirSync(unmatched), []);
+});
+
+onLinux('seeding that fails halfway leaves the folder empty', () => {
+  const [image, volume] = [tree(42), newFolder()];
+  fs.writeFileSync(join(image, 'large'), Buffer.alloc(2 ** 20, 1));
+  assert.is(seedWith('8', image, volume), 1);
+  assert.equal(fs.readdirSync(volume), []);
 });
 
 test.run();

@@ -10,7 +10,7 @@ import { pin } from '../../../../../runtime/admin/deploy/images.ts';
 import { leftoversOf, unusedClaims } from '../../../../../runtime/admin/deploy/leftovers.ts';
 import { readLocal } from '../../../../../runtime/admin/deploy/local-files.ts';
 import { selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
-import { rolloutVerdict } from '../../../../../runtime/admin/deploy/verdict.ts';
+import { rolloutVerdict, withOldPods } from '../../../../../runtime/admin/deploy/verdict.ts';
 
 test('an image is pinned to what the user means by its name', async () => {
   const warnings = [];
@@ -193,6 +193,21 @@ test('local files are read within bounds, and those of the machine are not', () 
   } finally {
     rmSync(dir, { recursive: true });
   }
+});
+
+test('a rollout is not done while an old pod of its Deployment still runs', () => {
+  const stateWith = (set, phase) => {
+    const ownerReferences = [{ kind: 'ReplicaSet', name: set, controller: true }];
+    const pod = {
+      metadata: { deletionTimestamp: '2026-01-01T00:00:00Z', ownerReferences },
+      spec: {},
+      status: { phase },
+    };
+    return withOldPods({ state: 'done', text: '' }, { kind: 'Deployment', metadata: { name: 'web' } }, [pod]).state;
+  };
+  assert.is(stateWith('web-1', 'Running'), 'stopping');
+  assert.is(stateWith('web-1', 'Failed'), 'done');
+  assert.is(stateWith('web-admin-1', 'Running'), 'done');
 });
 
 test.run();

@@ -7,7 +7,7 @@ import { rollOut } from '../../../../../runtime/admin/deploy/rollout.ts';
 const job = (name) => ({ apiVersion: 'batch/v1', kind: 'Job', metadata: { name, namespace: 'shop' }, spec: {} });
 
 /** Each Job ends at once: with the next of `failures`, or else with success. */
-async function rollOutWith(failures: object[]) {
+async function rollOutWith(failures: object[], needsShell = false) {
   const started: string[] = [],
     warnings: string[] = [];
   let objects = [];
@@ -27,11 +27,12 @@ async function rollOutWith(failures: object[]) {
       objects = [{ ...rest, metadata: { ...metadata, uid }, status: { conditions } }, pod];
     },
   };
-  const seed = { job: job('app-seed'), claims: ['data'] };
+  const seed = { job: job('app-seed'), claims: ['data'], needsShell };
   const units = [{ name: 'app', workload: job('app'), secrets: [], network: [], after: [], seed }];
   const options = { installed: [], forced: [], stopFirst: new Map(), growing: [], timeoutMs: 60_000 };
   const reports = { step() {}, done() {}, warn: (text) => warnings.push(text) };
-  assert.is(await rollOut(client, { namespace: 'shop', claims: [], units }, { ...options, ...reports }), null);
+  const failure = await rollOut(client, { namespace: 'shop', claims: [], units }, { ...options, ...reports });
+  if (failure !== null) return { started, failure: failure.verdict.text };
   return { started, gaveUp: warnings.some((text) => text.includes('were not copied')) };
 }
 
@@ -39,14 +40,15 @@ test('a failed copy is tried again before the service starts', async () => {
   assert.equal(await rollOutWith([{ exitCode: 137 }]), { started: ['app-seed', 'app-seed', 'app'], gaveUp: false });
 });
 
-test('it is tried three times at most', async () => {
-  const started = ['app-seed', 'app-seed', 'app-seed', 'app'];
-  assert.equal(await rollOutWith(Array(3).fill({ exitCode: 1 })), { started, gaveUp: true });
+test('after three failures the deployment fails, and the service has not started', async () => {
+  const { started, failure } = await rollOutWith(Array(3).fill({ exitCode: 1, message: 'No such file' }));
+  assert.equal(started, ['app-seed', 'app-seed', 'app-seed']);
+  assert.match(failure, /could not be copied.*No such file[^]*nocopy/);
 });
 
-test('an image without sh or cp is not tried again', async () => {
+test('on nodes without the mover, an image without sh or cp is not tried again', async () => {
   for (const end of [{ exitCode: 127 }, { exitCode: 128, message: 'stat /bin/sh: no such file or directory' }])
-    assert.equal(await rollOutWith([end]), { started: ['app-seed', 'app'], gaveUp: true });
+    assert.equal(await rollOutWith([end], true), { started: ['app-seed', 'app'], gaveUp: true });
 });
 
 test.run();
