@@ -17,8 +17,8 @@ const seeds =
     const [first = NaN, last = first] = range.split('..').map(Number);
     return Array.from({ length: last - first + 1 }, (_, index) => first + index);
   }) ?? usualSeeds;
-/** Each project takes two of the thirty networks that Docker can create. */
-const projectsAtOnce = 5;
+/** These keep two cores busy. */
+const projectsAtOnce = 3;
 
 function withPlantedFaults(host: HostPeer): Promise<string[]> {
   const steps = stepsOf(0, 0).map((step) => ({

@@ -147,8 +147,14 @@ export function recordList(
     const listed = containers.some((each) => each.id === fact.id);
     if (!listed && seenMs < askedMs) containerGone(context, fact.id, time);
   }
-  for (const sandbox of sandboxes) recordSandbox(context, sandbox, time);
+  for (const sandbox of sandboxes) if (!mayPredateStart(context, sandbox, askedMs)) recordSandbox(context, sandbox, time);
   for (const container of containers) recordContainer(context, container, time);
+}
+
+/** A list that overlaps a sandbox's creation may have seen it before its start. If it has died, the next list says so. */
+function mayPredateStart({ sandboxes, creatingSandbox }: PodContext, { id, running }: SandboxFact, askedMs: number): boolean {
+  const known = sandboxes.find(({ fact }) => fact.id === id);
+  return !running && (known === undefined ? creatingSandbox : known.seenMs >= askedMs);
 }
 
 /** Of each container the newest two are remembered, and what the runtime still has. */
