@@ -1,9 +1,13 @@
 // Runs a claim's own check on its restored files, in a pod that has no network, no credentials and no other volume.
 //
 // Whoever may annotate a claim chooses the command, so its pod gets nothing of the application's but its image, its user
-// and its plain variables.
+// and its plain variables. The pod is in kube-system, because it mounts the files from the host. In all else it must
+// meet the Pod Security level of the claim's namespace.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Subject } from '../../../cluster/api/admission/podsecurity/checks.ts';
+import { detailsOf, findings, policyOf, textOf } from '../../../cluster/api/admission/podsecurity/levels.ts';
+import type { LevelVersion } from '../../../cluster/api/admission/podsecurity/levels.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { drillLimits } from '../../../cluster/limits/drills.ts';
 import {
@@ -29,6 +33,8 @@ export interface Command {
   /** Undefined if the claim names none, and no pod used it at the time of the backup. */
   readonly image: string | undefined;
   readonly application: Application | undefined;
+  /** What the claim's namespace enforces now. */
+  readonly security: LevelVersion;
 }
 
 /** The container that had the claim mounted. */
@@ -43,13 +49,14 @@ const collection = (resource: string): string => `/api/v1/namespaces/${namespace
 /** On the pod and its pull secrets. */
 const label = 'shoal.dev/drill';
 /** The pod can't start for these reasons, which say nothing about the backup. */
-const imageErrors = ['ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
+const startErrors = ['CreateContainerConfigError', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
 
 /** The command is that of the live claim, so a new one can be tried at once. The application is that of the backup. */
 export function commandOf(live: State, saved: State, claim: ClaimReference): Command | null {
   const annotations = get(live, claimKey(claim.namespace, claim.name))?.metadata.annotations ?? {};
   const text = annotations[drillCommandAnnotation]?.trim();
-  if (!text) return null;
+  const home = get(live, objectKey(resources.namespaces, '', claim.namespace));
+  if (!text || home === null) return null;
   const [application] = list<Pod>(saved, resources.pods, claim.namespace)
     .toSorted((a, b) => Number(isActive(b)) - Number(isActive(a)))
     .flatMap((pod) => {
@@ -64,7 +71,12 @@ export function commandOf(live: State, saved: State, claim: ClaimReference): Com
         }))
         .filter(({ mounts }) => mounts.length > 0);
     });
-  return { text, image: annotations[drillImageAnnotation] || application?.container.image, application };
+  return {
+    text,
+    image: annotations[drillImageAnnotation] || application?.container.image,
+    application,
+    security: policyOf(home).enforce,
+  };
 }
 
 /** Rejects if the command fails. Resolves to null if it succeeds, or to why it could not be run. */
@@ -87,13 +99,9 @@ export async function runCommand(
   }
 }
 
-async function createPod(
-  member: Member,
-  client: Client,
-  { text, image, application }: Command,
-  directory: string,
-): Promise<Pod> {
-  const { pod, container, mounts = [{ mountPath: '/data', subPath: undefined }] } = application ?? {};
+async function createPod(member: Member, client: Client, command: Command, directory: string): Promise<Pod> {
+  const spec = commandSpec(command);
+  const { image, application: { pod, container } = {} } = command;
   const metadata = { generateName: 'drill-', labels: { [label]: 'true' } };
   const imagePullSecrets = [];
   for (const { name = '' } of (image === container?.image && pod?.spec.imagePullSecrets) || []) {
@@ -109,45 +117,54 @@ async function createPod(
     });
     imagePullSecrets.push({ name: copy.metadata.name });
   }
-  const { runAsUser, runAsGroup, fsGroup, supplementalGroups } = {
+  const volumes = [{ name: 'data', hostPath: { path: directory, type: 'Directory' } }];
+  return client.json<Pod>('POST', collection('pods'), {
+    metadata: { ...metadata, annotations: { [offlineAnnotation]: 'true' } },
+    spec: { ...spec, nodeName: member.name, imagePullSecrets, volumes },
+  });
+}
+
+/** Throws if the claim's namespace would not allow such a pod. */
+export function commandSpec({ text, image, application, security }: Command): object {
+  const { pod, container, mounts = [{ mountPath: '/data', subPath: undefined }] } = application ?? {};
+  const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups } = {
     ...pod?.spec.securityContext,
     ...container?.securityContext,
   };
+  const isRestricted = security.level === 'restricted';
   const memory = container?.resources?.limits?.['memory'] ?? drillLimits.commandMemoryDefault;
-  return client.json<Pod>('POST', collection('pods'), {
-    metadata: { ...metadata, annotations: { [offlineAnnotation]: 'true' } },
-    spec: {
-      nodeName: member.name,
-      tolerations: [{ operator: 'Exists', effect: 'NoSchedule' }],
-      restartPolicy: 'Never',
-      activeDeadlineSeconds: drillLimits.commandTimeoutMs / 1_000,
-      terminationGracePeriodSeconds: 1,
-      automountServiceAccountToken: false,
-      enableServiceLinks: false,
-      imagePullSecrets,
-      securityContext: {
-        runAsUser,
-        runAsGroup,
-        fsGroup,
-        supplementalGroups,
-        seccompProfile: { type: 'RuntimeDefault' },
-      },
-      containers: [
-        {
-          name: 'check',
-          image,
-          imagePullPolicy: 'IfNotPresent',
-          // Kubernetes would expand `$(NAME)`, and reduce `$$` to `$`.
-          command: ['sh', '-ec', text.replaceAll('$', () => '$$')],
-          env: container?.env?.filter(({ valueFrom }) => valueFrom === undefined),
-          resources: { requests: { cpu: '0', memory: '0' }, limits: { cpu: '1', memory } },
-          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['MKNOD'] } },
-          volumeMounts: mounts.map(({ mountPath, subPath }) => ({ name: 'data', mountPath, subPath })),
-        },
-      ],
-      volumes: [{ name: 'data', hostPath: { path: directory, type: 'Directory' } }],
+  const spec = {
+    tolerations: [{ operator: 'Exists', effect: 'NoSchedule' }],
+    restartPolicy: 'Never',
+    activeDeadlineSeconds: drillLimits.commandTimeoutMs / 1_000,
+    terminationGracePeriodSeconds: 1,
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    securityContext: {
+      runAsUser,
+      runAsGroup,
+      runAsNonRoot: isRestricted || runAsNonRoot,
+      fsGroup,
+      supplementalGroups,
+      seccompProfile: { type: 'RuntimeDefault' },
     },
-  });
+    containers: [
+      {
+        name: 'check',
+        image,
+        imagePullPolicy: 'IfNotPresent',
+        // Kubernetes would expand `$(NAME)`, and reduce `$$` to `$`.
+        command: ['sh', '-ec', text.replaceAll('$', () => '$$')],
+        env: container?.env?.filter(({ valueFrom }) => valueFrom === undefined),
+        resources: { requests: { cpu: '0', memory: '0' }, limits: { cpu: '1', memory } },
+        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [isRestricted ? 'ALL' : 'MKNOD'] } },
+        volumeMounts: mounts.map(({ mountPath, subPath }) => ({ name: 'data', mountPath, subPath })),
+      },
+    ],
+  };
+  const found = findings(security, { metadata: {}, spec } as Subject);
+  if (found.length > 0) throw new Error(`it would violate PodSecurity "${textOf(security)}": ${detailsOf(found)}`);
+  return spec;
 }
 
 async function awaitPod(member: Member, client: Client, name: string, signal: AbortSignal): Promise<string | null> {
@@ -160,7 +177,7 @@ async function awaitPod(member: Member, client: Client, name: string, signal: Ab
     if (phase === 'Succeeded') return null;
     const isLate = performance.now() > endMs;
     if (terminated === undefined && running === undefined) {
-      if (isLate || phase === 'Failed' || imageErrors.includes(waiting?.reason ?? ''))
+      if (isLate || phase === 'Failed' || startErrors.includes(waiting?.reason ?? ''))
         return `its pod did not start: ${waiting?.message ?? message ?? waiting?.reason ?? phase}`;
     } else if (isLate || phase === 'Failed') {
       const log = await client.send('GET', `${collection('pods')}/${name}/log?tailLines=10`).catch(() => null);

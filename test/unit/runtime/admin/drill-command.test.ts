@@ -1,0 +1,38 @@
+// A drill's command gets no more than its claim's namespace allows.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { commandOf, commandSpec } from '../../../../runtime/admin/backup/drill-command.ts';
+import { createCluster } from '../../actors/leader/controllers/workload-world.ts';
+
+/** The application was started before the namespace got its level. */
+function specUnder(level, runAsUser) {
+  const cluster = createCluster(1);
+  const annotations = { 'shoal.dev/drill-command': 'true' };
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const pod = {
+    securityContext: { runAsUser },
+    containers: [{ name: 'db', image: 'db', volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
+    volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
+  };
+  cluster.create(
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data', annotations }, spec: claim },
+    { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'db' }, spec: pod },
+  );
+  const metadata = { name: 'default', labels: { 'pod-security.kubernetes.io/enforce': level } };
+  assert.match(cluster.request('PUT', '/api/v1/namespaces/default', { metadata }), /^200/);
+  const { state } = cluster.world;
+  return commandSpec(commandOf(state, state, { namespace: 'default', name: 'data' }));
+}
+
+test('under baseline, it may be root', () => {
+  assert.is(specUnder('baseline', 0).securityContext.runAsUser, 0);
+});
+
+test('under restricted, it has no capabilities and is never root', () => {
+  const { securityContext, containers } = specUnder('restricted', undefined);
+  assert.equal([securityContext.runAsNonRoot, containers[0].securityContext.capabilities], [true, { drop: ['ALL'] }]);
+  assert.throws(() => specUnder('restricted', 0), /would violate PodSecurity "restricted:latest": runAsUser=0/);
+});
+
+test.run();
