@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { volumeProblems } from '../../actors/member/status/volume-problems.ts';
 import { volumeHealth } from '../../cluster/state/replicated-volumes.ts';
+import { observer } from '../../sim/scenario/runner/cluster.ts';
 import { database, sets } from './replicated.ts';
 import { accepted } from './world.ts';
 
@@ -117,6 +118,31 @@ test('after a recovery, the copy that is left is not used until its owner accept
   assert.equal(scene.running(), []);
   assert.match(post(scene, 3, 'salvage', { node: 'peer-3', id: '' }).object.loss, 'may lack writes that only peer-');
   scene.writes(60_000);
+});
+
+test('a recovery that loses synced writes mounts nothing unasked, even if one copy is enough', () => {
+  const scene = database({ node: 1 });
+  const { world } = scene;
+  scene.healthy();
+  scene.strike({ kind: 'partition', a: [3], b: [1, 2], direction: 'both', forMs: 30_000 });
+  scene.writes();
+  scene.pass(10_000);
+  scene.strike({ kind: 'power', peers: [1, 2], forMs: 3_600_000 });
+  scene.pass(30_000);
+  // Committed entries are lost too, so the checks of the log end here. Those of the disks go on.
+  const { history } = world.checker;
+  Object.assign(
+    world.checker,
+    observer(() => {}),
+    { history },
+  );
+  accepted(scene.call(3, 'POST', '/shoal/v1/recover', {}), 202);
+  scene.pass(10_000);
+  const metadata = { annotations: { 'shoal.dev/min-copies': '1' } };
+  accepted(scene.call(3, 'PATCH', `/api/v1/persistentvolumes/${scene.record().metadata.name}`, { metadata }), 200);
+  scene.pass(90_000);
+  accepted(post(scene, 3, 'salvage', { node: 'peer-3', id: '' }), 200);
+  assert.throws(() => scene.pass(60_000), /synced-writes-survive: .* on peer-3 found write/);
 });
 
 test.run();
