@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requireSoundPacks } from '../../runtime/storage/tasks/restic.ts';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { createVolumeTasks } from '../../runtime/storage/tasks.ts';
 import { foreignPath } from '../../runtime/storage/tasks/foreign-source.ts';
@@ -150,6 +151,10 @@ needingRestic('a backup sends again what the repository has lost', () =>
       return (await call({ call: 'upload', claim: 'default/data' })).saved.snapshot;
     }
     await backUp();
+    await requireSoundPacks(repository);
+    const damage = 'f=$(ls -S data/*/* | head -n 1); chmod u+w $f; printf damage 1<>$f; printf %.16s $f';
+    const pack = execFileSync('sh', ['-ec', damage], { cwd: repository.location, encoding: 'utf8' });
+    assert.match(await requireSoundPacks(repository).then(String, String), `Move ${pack}* out`);
     execFileSync('find', [join(repository.location, 'data'), '-type', 'f', '-delete']);
     assert.ok((await call({ call: 'check', repository, repairs: true, blobs: [], tags: [] })).ok);
     const snapshot = await backUp();

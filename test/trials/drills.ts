@@ -2,8 +2,8 @@
 // snapshot, a wrong password, a database that doesn't start and a damaged file system. Needs root, Docker, QEMU, restic and PostgreSQL.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
 import { drillScratch } from '../../runtime/host/data-layout.ts';
@@ -18,7 +18,7 @@ const receiverScript = `require('node:http').createServer(async (request, respon
   console.log(await require('node:stream/consumers').text(request));
   response.end();
 }).listen(8080, () => console.log('{}'))`;
-const check = `[ ! -e /sys/class/net/eth0 ]
+const check = `[ ! -e /sys/class/net/eth0 ]; grep -q '^CapBnd:.0*$' /proc/self/status
   rm -f $PGDATA/postmaster.pid; pg_ctl -w -o "-k /tmp" start
   [ "$(psql -h /tmp -U postgres -Atc 'select count(*) from orders')" = 1000 ]`;
 
@@ -49,12 +49,15 @@ try {
   await passes();
 
   const [pack] = globSync(join(repository, 'data/*/*')).sort((a, b) => statSync(b).size - statSync(a).size);
-  await whileChanged(
-    pack,
-    (bytes) => bytes.fill(0, 1_000, 1_100),
-    () => fails('a damaged pack', /verification failed|ciphertext/),
-  );
-  const [{ id }] = JSON.parse(restic(key, 'snapshots', '--json', '--tag', 'default/data-db-0'));
+  writeFileSync(pack, readFileSync(pack).fill(0, 1_000, 1_100));
+  await fails('a damaged pack', /verification failed|ciphertext/);
+  const { code, stdout, stderr } = await shoal('backup', 'schedule', '--now');
+  assert(code === 1 && (stdout + stderr).includes(basename(pack).slice(0, 8)), `a backup rests on it: ${stdout}`);
+  rmSync(pack);
+  await shoalOk('backup', 'schedule', '--now');
+  await passes();
+
+  const { id } = JSON.parse(restic(key, 'snapshots', '--json', '--tag', 'default/data-db-0')).at(-1);
   const snapshot = join(repository, 'snapshots', id);
   execFileSync('mv', [snapshot, `${repository}.snapshot`]);
   await fails('a missing snapshot', /no longer has its snapshot/);
@@ -114,14 +117,6 @@ async function fails(fault, cause) {
   console.log(`For ${fault}, the receiver got: ${message}`);
 }
 
-async function whileChanged(path, change, work) {
-  const original = readFileSync(path);
-  writeFileSync(path, change(Buffer.from(original)));
-  await work();
-  writeFileSync(path, original);
-  await passes();
-}
-
 /** PostgreSQL runs from an image of this machine's programs, because a drill's pod gets no other volume. */
 async function deploy() {
   const programs = ['postgres', 'initdb', 'pg_ctl', 'psql'].map((name) => join(postgresBin, name));
@@ -146,6 +141,7 @@ async function deploy() {
   await eventually('the database', () =>
     inDatabase("psql -h /tmp -U postgres -c 'create table orders as select generate_series(1, 1000) id'"),
   );
+  await first.kubectl('label', 'namespace', 'default', 'pod-security.kubernetes.io/enforce=restricted');
   await first.kubectl('annotate', 'pvc', 'data-db-0', `shoal.dev/drill-command=${check}`);
   await shoalOk('notify', `http://${router.ip}:8080/`);
   await first.ok([...shoalCommand, 'backup', 'keygen', key]);

@@ -120,7 +120,7 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
       (error: Error) => fail(`can't use the repository: ${error.message}`),
     );
   }
-  for (const planned of wanted) {
+  async function tryClaim(planned: PlannedClaim): Promise<void> {
     const { claim } = planned;
     await saveClaim(planned).catch(async ({ message }: Error) => {
       const left = options.claims === undefined ? await claimsToSave(client, await fetchPlan(client)) : wanted;
@@ -128,6 +128,14 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
       failed.push({ claim, reason: message });
       fail(`can't back up claim ${claim}: ${message}`);
     });
+  }
+  for (const planned of wanted) await tryClaim(planned);
+  // After a restore in place meanwhile, some snapshots would be of the old volumes and some of the new.
+  for (const planned of (await fetchPlan(client)).claims ?? []) {
+    const index = claims.findIndex((each) => claimText(each) === planned.claim && each.volume !== planned.volume);
+    if (index === -1 || planned.fate !== 'saved') continue;
+    claims.splice(index, 1);
+    await tryClaim(planned);
   }
   // Last, and from a new plan, because the state that follows must not name a newer image.
   const latest = await fetchPlan(client);

@@ -14,7 +14,12 @@ import type { State } from '../../../cluster/state/state.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
-import { forgetSnapshots, unlockRepository } from '../../storage/tasks/restic.ts';
+import {
+  forgetSnapshots,
+  requireSoundPacks,
+  tellsOfDamagedPack,
+  unlockRepository,
+} from '../../storage/tasks/restic.ts';
 import { notesOf, notesWithoutRepository, saveContents } from './contents.ts';
 import { backupDirectory, stampOf } from './directory.ts';
 import type { Member } from './duty.ts';
@@ -80,9 +85,11 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
   }
   await directory?.prepare();
   if (repository !== null) await unlockRepository(repository, signal).catch(goOnWithoutRepository);
-  const contents =
-    repository === null ? undefined : await saveContents(client, { repository, pauseMsMax, tags, signal });
-  missing.push(...(contents?.missing ?? []));
+  if (repository !== null && isDamageKnown(job.state()))
+    await requireSoundPacks(repository, signal).catch(({ message }: Error) => missing.push(message));
+  const saved = repository === null ? undefined : await saveContents(client, { repository, pauseMsMax, tags, signal });
+  missing.push(...(saved?.missing ?? []));
+  const contents = saved && missing.length > 0 ? { ...saved, missing: [...missing] } : saved;
   const notes = schedule.repository === null ? await notesWithoutRepository(client) : notesOf(contents);
   async function writeState(path: string): Promise<void> {
     await writeBackup(path, Buffer.from(schedule.key, 'base64'), () => client.stream(backupPath), contents);
@@ -103,6 +110,14 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
   };
 }
 
+/** A drill has met a damaged pack, and no backup has found the repository sound since. */
+function isDamageKnown(state: State): boolean {
+  const drill = drillsOf(state)?.last;
+  const completeAtMs = get<BackupRecord>(state, backupRecordKey(null))?.completeAtMs ?? 0;
+  if (!drill || completeAtMs > drill.finishedAtMs) return false;
+  return [drill.failure, ...drill.parts.map(({ message }) => message)].some(tellsOfDamagedPack);
+}
+
 async function prune(repository: Repository, { schedule, scheduleId, startedAtMs, signal, state }: Job): Promise<void> {
   // A drill reads without a lock. The next backup prunes for this one.
   if (Date.now() < (drillsOf(state())?.run?.startedAtMs ?? -Infinity) + drillLimits.overdueMs) return;
@@ -110,7 +125,7 @@ async function prune(repository: Repository, { schedule, scheduleId, startedAtMs
     (backup) => backup.schedule === scheduleId && backup.name <= stampOf(startedAtMs),
   );
   const inUse = allTasks(state()).flatMap((task) =>
-    task.action === 'restore' && !isFinished(task) ? (task.snapshot?.id ?? []) : [],
+    'snapshot' in task && !isFinished(task) ? (task.snapshot?.id ?? []) : [],
   );
   await forgetSnapshots(repository, expiredSnapshots(own, schedule.keep, inUse), signal);
 }

@@ -85,6 +85,18 @@ export async function dropLostPacks(repository: Repository, signal?: AbortSignal
   });
 }
 
+export const tellsOfDamagedPack = (failure: string): boolean => /ciphertext verification|decrypting blob/.test(failure);
+
+/** Reads the whole repository. A backup would reuse the data of a damaged pack without reading it. */
+export async function requireSoundPacks(repository: Repository, signal?: AbortSignal): Promise<void> {
+  const check = script('restic --no-cache --no-lock check --quiet --read-data 2>&1 || true');
+  const output = await run(repository, check, { signal, outputCharsMax: listingCharsMax });
+  const packs = new Set(output.match(/(?<=does not match, want )\w{8}|(?<=^pack )\w{8}(?=\w* contains \d+ errors)/gm));
+  if (packs.size === 0) return;
+  const files = [...packs].slice(0, 10).map((id) => `data/${id.slice(0, 2)}/${id}*`);
+  throw new Error(`it may rest on damaged data. Move ${files.join(', ')} out of the repository, and back up again`);
+}
+
 /** Files, directories and links. */
 export async function countFiles(repository: Repository, snapshot: string): Promise<number> {
   const stats = await run(repository, restic('--no-lock', 'stats', '--json', snapshot), {});

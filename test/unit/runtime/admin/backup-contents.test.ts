@@ -72,4 +72,16 @@ test('every claim is listed, and one that no backup can save does not fail it', 
   assert.equal(contents.missing, ["can't back up claim default/a: no"]);
 });
 
+test('a claim that gets another volume during the backup is saved again', async () => {
+  const claims = ['a', 'b'].map((name) => ({ claim: `default/${name}`, fate: 'saved', volume: `old-${name}` }));
+  function switchAtSecond({ claim }) {
+    if (claim === 'default/b') for (const each of claims) each.volume = each.volume.replace('old', 'new');
+  }
+  const contents = await save(switchAtSecond, { claims });
+  assert.equal(
+    contents.claims.map(({ volume }) => volume),
+    ['new-a', 'new-b'],
+  );
+});
+
 test.run();
