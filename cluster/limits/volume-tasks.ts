@@ -3,6 +3,8 @@
 export const volumeTaskLimits = {
   /** Tasks in the state at once: more than one for each claim of a large cluster. */
   tasksMax: 4_096,
+  /** Claims that switch together. Each takes five of a command's 1,024 operations, and their pods take some more. */
+  groupSizeMax: 100,
   /** Default of `--max-pause`. A liveness probe with Kubernetes' defaults tolerates this long. */
   pauseMsDefault: 20_000,
   /** One step of a task. A week is enough for a terabyte at 2 MB/s. */

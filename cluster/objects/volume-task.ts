@@ -6,6 +6,7 @@ import type { ObjectKey } from '../ids.ts';
 import { newborn } from './objects.ts';
 import type { Birth } from './objects.ts';
 import type { FilesystemLayout } from './replicated-volume.ts';
+import type { PersistentVolumeClaim } from './storage.ts';
 import { rfc3339 } from './time.ts';
 import type { KubeObject } from './types.ts';
 import type { VolumeSettings } from './volume-settings.ts';
@@ -27,10 +28,11 @@ export const restoredAnnotation = 'shoal.dev/restored-at';
  *     quiesce:                 running → holding → releasing → done
  *     restore, check, images:  running → done
  *     move:                    preparing → stopping → running → copied → done
- *     replace:                 preparing → stopping → done
+ *     replace:                 preparing → stopping → holding → done
  *
  * The node takes a task out of `running`, `uploading` and `releasing`, and the leader out of the others. A restore
  * never fails. A backup that needs no quiescing skips `preparing`, and a quiesce task without hooks doesn't hold.
+ * Only a replace of a group holds, until its client opens the claims.
  */
 export type TaskPhase =
   | 'preparing'
@@ -140,7 +142,22 @@ export interface ReplaceTask extends Swap {
   readonly snapshot?: Snapshot | null;
   /** Null until the claim has been closed. */
   readonly stopping: readonly string[] | null;
+  readonly group?: RestoreGroup;
+  /** In a group, a claim that doesn't exist. The swap creates it, and `source` is empty. */
+  readonly absent?: { readonly claim: PersistentVolumeClaim; readonly reclaimPolicy: VolumeSettings['reclaimPolicy'] };
 }
+
+/** The claims of one namespace, which get their new volumes in one command or not at all. From feature level 5. */
+export interface RestoreGroup {
+  readonly id: string;
+  readonly size: number;
+  /** Names the backup to users, and tells a repeated request from another restore. */
+  readonly backup: string;
+  /** The client sets this once the volumes are filled, so that no pod stops if it has gone away meanwhile. */
+  readonly maySwitch: boolean;
+}
+
+export type GroupedTask = ReplaceTask & { readonly group: RestoreGroup };
 
 /** `check` proves that the node can write to the repository. `images` sends it files of the node's image store. */
 export interface RepositoryTask extends TaskBase {

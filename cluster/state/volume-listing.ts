@@ -108,3 +108,11 @@ export interface RestoreRequest {
   readonly volume?: VolumeSettings;
   readonly dryRun?: boolean;
 }
+
+/** Is answered with one of the group's tasks. `POST /switch` and `POST /open` then take the group's `id`. */
+export interface GroupRequest {
+  readonly action: 'restore-group';
+  readonly backup: string;
+  readonly restores: readonly RestoreRequest[];
+  readonly dryRun?: boolean;
+}

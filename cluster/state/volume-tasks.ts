@@ -8,12 +8,16 @@ import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/stor
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
 import type { Node, Pod } from '../objects/types.ts';
 import { claimText, isFinished, isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
-import type { ClaimReference, SwapTask, Task, VolumeTask } from '../objects/volume-task.ts';
+import type { ClaimReference, GroupedTask, SwapTask, Task, VolumeTask } from '../objects/volume-task.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 
 /** Those that concern a claim. */
 export const allTasks = (state: State): readonly VolumeTask[] => list<Task>(state, volumeTasks).filter(isOfClaim);
+
+/** The unfinished tasks of restores that switch several claims together. */
+export const groupedTasks = (state: State): readonly GroupedTask[] =>
+  allTasks(state).filter((task): task is GroupedTask => 'group' in task && !isFinished(task));
 
 /** Null if the claim is gone, even if another has its name. */
 export function claimOfTask(
@@ -50,6 +54,11 @@ export function isNodeReady(state: State, name: string | null): boolean {
   const node = get<Node>(state, objectKey(resources.nodes, '', name ?? ''));
   return node !== null && isReadyNode(node);
 }
+
+/** Where local claims go whose own node can't take them. They may share a pod, so all get the same answer. */
+export const substituteAmong = (nodes: readonly Node[]): string | undefined =>
+  nodes.find((node) => isReadyNode(node) && node.spec?.unschedulable !== true && !node.spec?.taints?.length)?.metadata
+    .name;
 
 /** No pod may mount the claim, because it is about to get another volume. */
 export const isClosedForMove = (state: State, claim: PersistentVolumeClaim): boolean =>

@@ -1,6 +1,7 @@
 // `shoal restore --namespace`: brings one namespace back into the running cluster, through its API. Every step can be
 // repeated, so running the command again finishes a restore that was interrupted.
 
+import { basename } from 'node:path';
 import { objectKey } from '../../cluster/ids.ts';
 import { isReadyNode } from '../../cluster/objects/conditions.ts';
 import { nameError } from '../../cluster/objects/names.ts';
@@ -10,11 +11,18 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/obje
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import type { KubeObject, Node } from '../../cluster/objects/types.ts';
 import { claimText } from '../../cluster/objects/volume-task.ts';
+import { switchClaims } from './namespace-switch.ts';
 import { get, list } from '../../cluster/state/query.ts';
 import { identityOf } from '../../cluster/state/restore.ts';
-import type { TaskSummary } from '../../cluster/state/volume-listing.ts';
-import { boundVolumeOf } from '../../cluster/state/volume-tasks.ts';
-import { namespaceObjects, needsClaims, suspendedKey, withoutAddresses } from '../admin/backup/namespace-objects.ts';
+import type { GroupRequest, RestoreRequest, TaskSummary } from '../../cluster/state/volume-listing.ts';
+import { boundVolumeOf, substituteAmong } from '../../cluster/state/volume-tasks.ts';
+import {
+  namespaceObjects,
+  needsClaims,
+  restoringAnnotation,
+  suspendedKey,
+  withoutAddresses,
+} from '../admin/backup/namespace-objects.ts';
 import type { RestoredObject } from '../admin/backup/namespace-objects.ts';
 import { openBackup } from '../admin/backup/open.ts';
 import type { OpenedBackup, SourceFlags } from '../admin/backup/open.ts';
@@ -22,6 +30,7 @@ import { fetchIdentity } from '../admin/backup/origin.ts';
 import { isForeign, ownAnnotations } from '../admin/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
+import { patient } from '../client/volume-tasks.ts';
 import { WrongCall } from './arguments.ts';
 import { agreed } from './ask.ts';
 import {
@@ -50,45 +59,25 @@ interface Restore {
   readonly allowsEmpty: boolean;
 }
 
-/** On a namespace that a restore has created and not yet finished. It names the backup. */
-const restoringAnnotation = 'shoal.dev/restoring';
-
 export async function restoreNamespace(file: string | undefined, flags: NamespaceRestoreFlags): Promise<void> {
-  const restore = await begin(file, flags);
+  await restoreInto(await begin(file, flags), flags.yes === true);
+}
+
+export async function restoreInto(restore: Restore, isAgreed: boolean): Promise<void> {
   const { client, opened, source, target } = restore;
   const { objects, leftOut } = namespaceObjects(opened.backup.state, source, target);
   const claims = list<PersistentVolumeClaim>(opened.backup.state, storage.claims, source).filter(
     (claim) => controllerOf(claim)?.kind !== 'Pod',
   );
   const failures: string[] = [];
-  const attempt = <T>({ kind, metadata }: KubeObject, work: Promise<T>): Promise<T | null> =>
-    work.catch(({ message }: Error) => (failures.push(`${kind} ${metadata.name}: ${message}`), null));
-  const uids = new Map<string, string>();
-  async function putAll(some: readonly RestoredObject[]): Promise<void> {
-    for (const each of some) {
-      const stored = await attempt(each.saved, put(client, each));
-      if (stored !== null) uids.set(each.saved.metadata.uid, stored.metadata.uid);
-    }
-  }
-
-  await putAll(objects.filter((each) => !needsClaims(each)));
-  const tasks = new Map<PersistentVolumeClaim, TaskSummary | null>();
-  const lacking: string[] = [];
-  for (const claim of claims) {
-    const before = failures.length;
-    tasks.set(claim, await attempt(claim, restoreClaim(restore, claim)));
-    if (failures.length > before) lacking.push(claim.metadata.name);
-  }
-  for (const [claim, task] of tasks) if (task !== null) await attempt(claim, follow(client, task));
-  const held = objects.filter(({ saved }) => lacking.some((claim) => isMadeBy(saved, claim)));
-  for (const { saved } of held) failures.push(`StatefulSet ${saved.metadata.name}: it would start on an empty claim`);
-  await putAll(objects.filter((each) => needsClaims(each) && !held.includes(each)));
-  const claimsPath = `/api/v1/namespaces/${target}/persistentvolumeclaims`;
-  for (const { saved, path } of objects)
-    if (uids.has(saved.metadata.uid)) await attempt(saved, giveOwners(client, path, saved, uids, true));
-  for (const claim of claims)
-    if (!lacking.includes(claim.metadata.name))
-      await attempt(claim, giveOwners(client, claimsPath, claim, uids, false));
+  const group = restore.isOwn ? null : await planInPlace(restore, objects, claims);
+  if (!restore.isOwn && !isAgreed)
+    await agreed(
+      target,
+      `The objects and claims in ${target} will be set back to that. The present volumes are kept. `,
+    );
+  const putObjects = (): Promise<KubeObject[]> => putBack(restore, objects, claims, failures);
+  await (group === null ? putObjects() : switchClaims(client, group, putObjects));
 
   if (leftOut.length > 0) console.log(`Left out, because they would act as the original: ${leftOut.join(', ')}.`);
   if (failures.length > 0)
@@ -107,7 +96,74 @@ export async function restoreNamespace(file: string | undefined, flags: Namespac
     );
 }
 
-/** Makes every check, asks if anything would be replaced, and creates the namespace. */
+/** Changes nothing, and throws if a part of the namespace could not be set back. Null if no claim gets other data. */
+async function planInPlace(
+  restore: Restore,
+  objects: readonly RestoredObject[],
+  claims: readonly PersistentVolumeClaim[],
+): Promise<GroupRequest | null> {
+  const { client, opened, target } = restore;
+  const failures: string[] = [];
+  const restores: RestoreRequest[] = [];
+  for (const old of claims) {
+    const plan = await attempt(failures, old, planClaim(restore, old));
+    if (plan?.request) restores.push(plan.request);
+    else if (plan?.exists)
+      console.log(`Claim ${target}/${old.metadata.name} keeps its present data, because ${plan.why}.`);
+  }
+  for (const each of objects) await attempt(failures, each.saved, put(client, each, true));
+  if (failures.length > 0)
+    throw new Error(`nothing was changed, because these can't be set back:\n- ${failures.join('\n- ')}`);
+  if (restores.length === 0) return null;
+  const backup = `${basename(opened.title)} (revision ${opened.backup.state.revision})`;
+  const request = { action: 'restore-group', backup, restores } as const;
+  await client.json('POST', tasksPath, { ...request, dryRun: true });
+  return request;
+}
+
+const attempt = <T>(failures: string[], { kind, metadata }: KubeObject, work: Promise<T>): Promise<T | null> =>
+  work.catch(({ message }: Error) => (failures.push(`${kind} ${metadata.name}: ${message}`), null));
+
+/** Stores the objects, and creates the claims that are missing. Returns the objects that it has stored. */
+async function putBack(
+  restore: Restore,
+  objects: readonly RestoredObject[],
+  claims: readonly PersistentVolumeClaim[],
+  failures: string[],
+): Promise<KubeObject[]> {
+  const { client, target } = restore;
+  /** By their uids in the backup. */
+  const stored = new Map<string, KubeObject>();
+  async function putAll(some: readonly RestoredObject[]): Promise<void> {
+    for (const each of some) {
+      const object = await attempt(failures, each.saved, put(client, each));
+      if (object !== null) stored.set(each.saved.metadata.uid, object);
+    }
+  }
+
+  await putAll(objects.filter((each) => !needsClaims(each)));
+  const tasks = new Map<PersistentVolumeClaim, TaskSummary | null>();
+  const lacking: string[] = [];
+  for (const claim of claims) {
+    const before = failures.length;
+    tasks.set(claim, await attempt(failures, claim, createClaim(restore, claim)));
+    if (failures.length > before) lacking.push(claim.metadata.name);
+  }
+  for (const [claim, task] of tasks) if (task !== null) await attempt(failures, claim, follow(client, task));
+  const held = objects.filter(({ saved }) => lacking.some((claim) => isMadeBy(saved, claim)));
+  for (const { saved } of held) failures.push(`StatefulSet ${saved.metadata.name}: it would start on an empty claim`);
+  await putAll(objects.filter((each) => needsClaims(each) && !held.includes(each)));
+  for (const { saved, path } of objects)
+    if (stored.has(saved.metadata.uid)) await attempt(failures, saved, giveOwners(client, path, saved, stored, true));
+  for (const claim of claims)
+    if (!lacking.includes(claim.metadata.name))
+      await attempt(failures, claim, giveOwners(client, claimsIn(target), claim, stored, false));
+  return [...stored.values()];
+}
+
+const claimsIn = (namespace: string): string => `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
+
+/** Opens the backup, and creates the namespace if it is missing. */
 async function begin(file: string | undefined, flags: NamespaceRestoreFlags): Promise<Restore> {
   const { namespace: source, as: target = source } = flags;
   for (const name of [source, target]) {
@@ -135,11 +191,6 @@ async function begin(file: string | undefined, flags: NamespaceRestoreFlags): Pr
   if (present?.metadata.deletionTimestamp !== undefined)
     throw new Error(`namespace ${target} is being deleted; wait until it is gone`);
   if (!isOwn && source !== target) throw new Error(`namespace ${target} already exists; choose another name for --as`);
-  if (!isOwn && flags.yes !== true)
-    await agreed(
-      target,
-      `The objects and claims in ${target} will be set back to that. The present volumes are kept. `,
-    );
   if (present === null) {
     const { labels, annotations } = saved.metadata;
     await client.json('POST', '/api/v1/namespaces', {
@@ -150,7 +201,7 @@ async function begin(file: string | undefined, flags: NamespaceRestoreFlags): Pr
       },
     });
   }
-  return { client, opened, source, target, isOwn, allowsEmpty: flags.allowEmptyVolumes === true };
+  return { client: patient(client), opened, source, target, isOwn, allowsEmpty: flags.allowEmptyVolumes === true };
 }
 
 async function find<T extends KubeObject>(client: Client, path: string): Promise<T | null> {
@@ -161,8 +212,11 @@ async function find<T extends KubeObject>(client: Client, path: string): Promise
 const pathOf = (collection: string, { metadata }: KubeObject): string =>
   `${collection}/${encodeURIComponent(metadata.name)}`;
 
-/** Creates or replaces the object. A Service keeps its addresses unless another has taken them. */
-async function put(client: Client, { object, path }: RestoredObject): Promise<KubeObject> {
+/**
+ * Creates or replaces the object. A Service keeps its addresses unless another has taken them.
+ * A dry run tries only a replacement, since a new object may need others that don't exist yet.
+ */
+async function put(client: Client, { object, path }: RestoredObject, isDryRun = false): Promise<KubeObject> {
   const isService = object.apiVersion === 'v1' && object.kind === 'Service';
   const unplaced = isService ? withoutAddresses(object) : object;
   let failure: unknown;
@@ -170,11 +224,14 @@ async function put(client: Client, { object, path }: RestoredObject): Promise<Ku
   for (const candidate of [object, unplaced, unplaced]) {
     try {
       const present = await find(client, pathOf(path, object));
-      if (present === null) return await client.json<KubeObject>('POST', path, candidate);
+      if (present === null) return isDryRun ? object : await client.json<KubeObject>('POST', path, candidate);
       // Their specs can't change, and they may have begun.
       if (path.endsWith('/pods') || path.endsWith('/jobs')) return present;
       const metadata = { ...present.metadata, ...object.metadata };
-      return await client.json<KubeObject>('PUT', pathOf(path, object), { ...candidate, metadata });
+      return await client.json<KubeObject>('PUT', `${pathOf(path, object)}${isDryRun ? '?dryRun=All' : ''}`, {
+        ...candidate,
+        metadata,
+      });
     } catch (error) {
       failure = error;
     }
@@ -187,12 +244,12 @@ async function giveOwners(
   client: Client,
   path: string,
   saved: KubeObject,
-  uids: ReadonlyMap<string, string>,
+  stored: ReadonlyMap<string, KubeObject>,
   withManagers: boolean,
 ): Promise<void> {
   const { ownerReferences = [], managedFields } = saved.metadata;
   const owners = ownerReferences.flatMap((owner) =>
-    uids.has(owner.uid) ? { ...owner, uid: uids.get(owner.uid) } : [],
+    stored.has(owner.uid) ? { ...owner, uid: stored.get(owner.uid)?.metadata.uid } : [],
   );
   const metadata = {
     ...(owners.length > 0 && { ownerReferences: owners }),
@@ -206,15 +263,40 @@ const isMadeBy = (set: KubeObject, claim: string): boolean =>
   set.kind === 'StatefulSet' && claim.replace(/-\d+$/, '').endsWith(`-${set.metadata.name}`);
 
 /** Returns the task that fills the claim, if there is one. */
-async function restoreClaim(restore: Restore, old: PersistentVolumeClaim): Promise<TaskSummary | null> {
-  const { client, opened, source, target } = restore;
+async function createClaim(restore: Restore, old: PersistentVolumeClaim): Promise<TaskSummary | null> {
+  const { client, target } = restore;
   const { name, labels } = old.metadata;
   const claim = `${target}/${name}`;
   const begun = await begunRestore(client, claim);
-  if (begun !== undefined) return begun;
-  const path = `/api/v1/namespaces/${target}/persistentvolumeclaims`;
-  const exists = (await find(client, pathOf(path, old))) !== null;
-  if (exists && restore.isOwn) return null;
+  if (begun?.action === 'restore') return begun;
+  if ((await find(client, pathOf(claimsIn(target), old))) !== null) return null;
+  const { request, isKept } = await planClaim(restore, old);
+  if (request) return client.json<TaskSummary>('POST', tasksPath, request);
+  const volumeName = isKept ? old.spec.volumeName : undefined;
+  if (isKept)
+    await client.json('PATCH', `/api/v1/persistentvolumes/${volumeName}`, {
+      spec: { claimRef: { uid: null, resourceVersion: null } },
+    });
+  const metadata = { name, labels, annotations: ownAnnotations(old) };
+  await client.json('POST', claimsIn(target), { metadata, spec: { ...old.spec, volumeName } });
+  console.log(`Claim ${claim} ${isKept ? 'is bound to its old volume again' : 'starts empty'}.`);
+  return null;
+}
+
+interface ClaimPlan {
+  readonly exists: boolean;
+  /** Its old volume was retained. */
+  readonly isKept: boolean;
+  readonly request?: RestoreRequest;
+  /** Why there is no request. */
+  readonly why?: string;
+}
+
+async function planClaim(restore: Restore, old: PersistentVolumeClaim): Promise<ClaimPlan> {
+  const { client, opened, source, target } = restore;
+  const { name, labels } = old.metadata;
+  const claim = `${target}/${name}`;
+  const exists = (await find(client, pathOf(claimsIn(target), old))) !== null;
   const volume = boundVolumeOf(opened.backup.state, old);
   const volumePath = `/api/v1/persistentvolumes/${volume?.metadata.name}`;
   const kept = volume === null || source !== target ? null : await find<PersistentVolume>(client, volumePath);
@@ -229,21 +311,16 @@ async function restoreClaim(restore: Restore, old: PersistentVolumeClaim): Promi
     const annotations = { ...ownAnnotations(old), ...(node !== undefined && { [selectedNodeAnnotation]: node }) };
     const placed = { ...request, template: { ...request.template, labels: labels ?? {}, annotations } };
     if (!exists) await requireAdmission(client, placed);
-    return client.json<TaskSummary>('POST', tasksPath, placed);
+    return { exists, isKept, request: placed };
   }
-  if (exists) {
-    console.log(
-      `Claim ${claim} keeps its present data, ${isSaved ? "because its volume is not one of Shoal's" : "because the backup doesn't hold its contents"}.`,
+  const why = isSaved ? "its volume is not one of Shoal's" : "the backup doesn't hold its contents";
+  if (restore.allowsEmpty) return { exists, isKept, why };
+  if (volume !== null && !exists && !isKept) throw new Error(`${why}; pass --allow-empty-volumes to create it empty`);
+  if (opened.backup.contents?.failed?.some((each) => each.claim === `${source}/${name}`))
+    throw new Error(
+      'this backup failed to save it; use another, or pass --allow-empty-volumes to keep its present data',
     );
-    return null;
-  }
-  if (volume !== null && !isKept && !restore.allowsEmpty)
-    throw new Error("the backup doesn't hold its contents; pass --allow-empty-volumes to create it empty");
-  if (isKept) await client.json('PATCH', volumePath, { spec: { claimRef: { uid: null, resourceVersion: null } } });
-  const spec = { ...old.spec, volumeName: isKept ? old.spec.volumeName : undefined };
-  await client.json('POST', path, { metadata: { name, labels, annotations: ownAnnotations(old) }, spec });
-  console.log(`Claim ${claim} ${isKept ? 'is bound to its old volume again' : 'starts empty'}.`);
-  return null;
+  return { exists, isKept, why };
 }
 
 /** Local claims that shared a node may share a pod, so they go to one node again: the old one if it can take them. */
@@ -252,6 +329,5 @@ async function homeFor(client: Client, volume: PersistentVolume | null): Promise
   if (old === undefined) return undefined;
   const { items } = await client.json<{ items: Node[] }>('GET', '/api/v1/nodes');
   const usable = items.filter((node) => isReadyNode(node) && node.spec?.unschedulable !== true);
-  const node = usable.find(({ metadata }) => metadata.name === old) ?? usable.find(({ spec }) => !spec?.taints?.length);
-  return node?.metadata.name;
+  return usable.some(({ metadata }) => metadata.name === old) ? old : substituteAmong(items);
 }

@@ -39,6 +39,10 @@ export async function restore(given: string, flags: VolumeRestoreFlags): Promise
   const claim = qualified(flags.as ?? source, source.split('/')[0] ?? '');
   const begun = await begunRestore(client, claim);
   if (flags.cancel === true) return cancel(client, claim, begun);
+  if (begun !== undefined && 'group' in begun)
+    throw new Error(
+      `${claim} is being restored with its namespace; run that \`shoal restore\` again to finish, or pass --cancel`,
+    );
   if (begun !== undefined) console.log(`${claim} is already being restored.`);
   const task = begun ?? (await begin(client, source, claim, flags));
   console.log('The restore goes on if you interrupt this command. Run it again to follow it.');
@@ -54,10 +58,12 @@ export async function follow(client: Client, task: TaskSummary): Promise<void> {
   if (task.action !== 'replace') return followNew(client, task);
   await followInPlace(client, task);
   console.log(
-    `Restored ${claimText(task.claim)}. Its old volume is kept until you run:\n\n` +
-      `  kubectl patch pv ${task.source} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`,
+    `Restored ${claimText(task.claim)}. Its old volume is kept until you run:\n\n${deletionAdvice([task.source])}`,
   );
 }
+
+export const deletionAdvice = (volumes: readonly string[]): string =>
+  `  kubectl patch pv ${volumes.join(' ')} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`;
 
 function qualified(claim: string, namespace: string): string {
   if (!/^([a-z\d-]+\/)?[a-z\d.-]+$/.test(claim))
@@ -147,11 +153,16 @@ export async function requireAdmission(client: Client, { claim, template }: Rest
 async function cancel(client: Client, claim: string, task: TaskSummary | undefined): Promise<void> {
   if (task === undefined) return console.log(`${claim} is not being restored.`);
   const { phase } = await client.json<TaskSummary>('DELETE', taskPath(task));
-  console.log(phase === 'done' ? 'Too late: the restore has finished.' : `Cancelled. ${claim} keeps its volume.`);
+  if (phase === 'done') console.log('Too late: the restore has finished.');
+  else if (phase === 'holding')
+    console.log(
+      "Too late: the namespace's claims have switched. Their pods now start, but its objects may not all be set back.",
+    );
+  else console.log(`Cancelled. ${'group' in task ? `Each claim in ${task.claim.namespace}` : claim} keeps its volume.`);
 }
 
 /** Fails with the first failure of the download that happens from now on, although its node goes on trying. */
-function downloadWatch(claim: string, advice: string): (found: VolumeList) => TaskSummary | undefined {
+export function downloadWatch(claim: string, advice: string): (found: VolumeList) => TaskSummary | undefined {
   let firstSeen: TaskSummary | undefined;
   return ({ tasks }) => {
     const task = tasks.find(

@@ -11,7 +11,7 @@ import type {
   TaskSummary,
   VolumeList,
 } from '../../cluster/state/volume-listing.ts';
-import type { Client } from './requests.ts';
+import type { Answer, Client } from './requests.ts';
 
 export const taskPath = ({ metadata }: Pick<TaskSummary, 'metadata'>): string =>
   `${volumesPath}/tasks/${metadata.name}`;
@@ -43,6 +43,27 @@ export async function poll<Found, T>(fetch: () => Promise<Found>, pick: (found: 
     const picked = pick(answer.found);
     if (picked !== undefined) return picked;
   }
+}
+
+/** For requests that are safe to repeat: waits out an election, or the loss of the member that it talks to. */
+export function patient(client: Client): Client {
+  const errorOf = ({ body }: Answer): Error => new Error((JSON.parse(body) as Error).message);
+  async function attempt(...request: Parameters<Client['send']>): Promise<Answer> {
+    const answer = await client.send(...request);
+    if ([429, 503, 504].includes(answer.status)) throw errorOf(answer);
+    return answer;
+  }
+  const send: Client['send'] = (...request) =>
+    poll(
+      () => attempt(...request),
+      (answer) => answer,
+    );
+  async function json<T>(...request: Parameters<Client['send']>): Promise<T> {
+    const answer = await send(...request);
+    if (answer.status >= 400) throw errorOf(answer);
+    return JSON.parse(answer.body) as T;
+  }
+  return { ...client, send, json };
 }
 
 export interface TaskWatch {

@@ -4,38 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { get, list } from '../../cluster/state/query.ts';
 import { allTasks } from '../../cluster/state/volume-tasks.ts';
+import { fileTools, repository, snapshot, tasks, template } from './file-tools.ts';
 import { claims, claimSpec, sets, workload } from './replicated.ts';
 import { accepted, calmPlan, createScene, isReady } from './world.ts';
-
-const tasks = '/shoal/v1/volumes/tasks';
-const repository = { location: '/repository', password: 'secret' };
-const snapshot = { id: 'abcdef01', bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
-const saved = { repositoryId: 'f00', snapshot, consistency: 'point-in-time', pausedMs: 0 };
-const template = { className: 'local', size: '1Gi', accessModes: ['ReadWriteOnce'], labels: {}, annotations: {} };
-
-/** A call takes two seconds. The real port makes a new session wait until the one that was ended has stopped. */
-function fileTools() {
-  const tools = { calls: [], failure: null, filled: new Set() };
-  tools.open = (node, schedule, deliver) => {
-    let pending = null;
-    return {
-      call(op, call) {
-        assert.is(pending, null, `${node} has two calls in one session`);
-        pending = op;
-        tools.calls.push(call.call);
-        schedule(2_000, () => {
-          if (pending === op && call.call === 'restore')
-            tools.filled.add(call.target.handle ?? /pvc-[^/]+/.exec(call.target.path)[0]);
-          if (pending === op) pending = null;
-          const event = tools.failure === null ? { ok: true, saved } : { ok: false, message: tools.failure };
-          deliver({ type: 'host', port: 'volumeTasks', op, event });
-        });
-      },
-      end: () => void (pending = null),
-    };
-  };
-  return tools;
-}
 
 function withDatabases({ className = 'local', replicas = 1, node = 2, workers, annotations, isPinned = true } = {}) {
   const tools = fileTools();

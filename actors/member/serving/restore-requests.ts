@@ -4,7 +4,7 @@ import { persistentVolumeClaim as claimResource } from '../../../cluster/api/res
 import { validateMetadata } from '../../../cluster/api/write/metadata.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
-import { controllerOf, createOp, newborn } from '../../../cluster/objects/objects.ts';
+import { controllerOf, createOp, newborn, resources } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
@@ -19,6 +19,7 @@ import {
   storage,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
 import {
   newRestoreTask,
@@ -27,21 +28,27 @@ import {
   taskNameFor,
   volumeTasks,
 } from '../../../cluster/objects/volume-task.ts';
-import type { ReplaceTask, RestoreSource } from '../../../cluster/objects/volume-task.ts';
+import type { ReplaceTask, RestoreGroup, RestoreSource } from '../../../cluster/objects/volume-task.ts';
 import { badRequest, invalid, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
-import { get } from '../../../cluster/state/query.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { RestoreRequest } from '../../../cluster/state/volume-listing.ts';
-import { boundVolumeOf, moveTargetOf, podsUsing, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
+import {
+  boundVolumeOf,
+  moveTargetOf,
+  podsUsing,
+  substituteAmong,
+  unfinishedTask,
+} from '../../../cluster/state/volume-tasks.ts';
 import { isRestoreRequest, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 
 const conflict = (message: string): Problem => problem(409, 'Conflict', message);
 
-export function planRestore(state: State, body: unknown, birth: () => Birth): TaskPlan | Problem {
+export function planRestore(state: State, body: unknown, birth: () => Birth, group?: RestoreGroup): TaskPlan | Problem {
   const repository = parseRepository(at(body, 'repository'));
   if (repository === null || !isRestoreRequest(body))
     return badRequest('a restore needs a "claim", a "repository", a "snapshot" and a "template"');
@@ -53,38 +60,45 @@ export function planRestore(state: State, body: unknown, birth: () => Birth): Ta
   if (body.inPlace)
     return claim === null
       ? problem(404, 'NotFound', `there is no claim ${body.claim}`)
-      : inPlace(state, claim, body, source, birth);
+      : (obstacleOf(state, claim) ?? planReplace(state, claim, { ...body, repository }, birth, group));
   if (claim !== null) return conflict(`claim ${body.claim} already exists`);
   const created = newClaim(state, { ...body.template, namespace, name }, birth());
   if (isProblem(created)) return created;
+  if (group !== undefined) return planReplace(state, created, { ...body, repository }, birth, group);
   const task = newRestoreTask(created, { ...source, ...(body.volume && { volume: body.volume }) }, birth());
   return { task, with: [createOp(storage.claims, created)] };
 }
 
-function inPlace(
-  state: State,
-  claim: PersistentVolumeClaim,
-  request: RestoreRequest,
-  source: RestoreSource,
-  birth: () => Birth,
-): TaskPlan | Problem {
+function obstacleOf(state: State, claim: PersistentVolumeClaim): Problem | null {
   const { namespace = '', name, uid } = claim.metadata;
-  const subject = `claim ${request.claim}`;
+  const subject = `claim ${namespace}/${name}`;
   const volume = boundVolumeOf(state, claim);
   const instead = 'delete it and run this again, or restore under another name with --as';
   if (isDeleting(claim)) return conflict(`${subject} is being deleted; wait until it is gone`);
   if (volume === null) return conflict(`${subject} has no volume yet; ${instead}`);
   if (unfinishedTask(state, 'restore', uid) !== null) return conflict(`${subject} is still being restored`);
   if (unfinishedTask(state, 'move', uid) !== null) return conflict(`${subject} is being moved or restored`);
-  const local = localVolumeOf(volume);
-  if (local === null && !isReplicatedVolume(volume))
+  if (localVolumeOf(volume) === null && !isReplicatedVolume(volume))
     return conflict(`${subject} is neither local nor replicated; restore under another name with --as`);
   const once = podsUsing(state, { namespace, name, uid }).find((pod) =>
     ['Job', undefined].includes(controllerOf(pod)?.kind),
   );
   if (once !== undefined)
     return conflict(`pod ${once.metadata.name} uses ${subject} and would not be replaced; let it finish, or delete it`);
+  return null;
+}
 
+function planReplace(
+  state: State,
+  claim: PersistentVolumeClaim,
+  request: RestoreRequest,
+  birth: () => Birth,
+  group: RestoreGroup | undefined,
+): TaskPlan | Problem {
+  const { namespace = '', name, uid, annotations } = claim.metadata;
+  const source: RestoreSource = { repository: request.repository, snapshot: request.snapshot };
+  const volume = boundVolumeOf(state, claim);
+  const settings = volume === null ? request.volume : settingsOf(volume);
   const sizes = [requestedSize(claim), request.template.size] as const;
   const task: ReplaceTask = {
     ...newTaskFields(taskNameFor('move', uid), birth()),
@@ -93,12 +107,15 @@ function inPlace(
     phase: 'preparing',
     className: classNameOf(claim),
     size: (compareQuantities(...sizes) ?? 0) < 0 ? sizes[1] : sizes[0],
-    source: volume.metadata.name,
+    source: volume?.metadata.name ?? '',
     stopping: null,
     ...(levelOf(state) >= featureLevels.release05 && source),
+    ...(group && { group }),
+    ...(volume === null && { absent: { claim, reclaimPolicy: settings?.reclaimPolicy ?? 'Retain' } }),
   };
   // The pods are known to fit on the node of their local volume.
-  const isAtHome = local !== null && unreadyNode(state, local.node) === null;
+  const home = volume === null ? annotations?.[selectedNodeAnnotation] : localVolumeOf(volume)?.node;
+  const node = home && unreadyNode(state, home) ? substituteAmong(list<Node>(state, resources.nodes)) : home;
   const target = newClaim(
     state,
     {
@@ -107,14 +124,14 @@ function inPlace(
       size: task.size,
       accessModes: claim.spec.accessModes ?? [],
       labels: { [taskLabel]: 'replace' },
-      annotations: isAtHome ? { [selectedNodeAnnotation]: local.node } : {},
+      annotations: node ? { [selectedNodeAnnotation]: node } : {},
     },
     birth(),
   );
   if (isProblem(target)) return target;
   const filling = newRestoreTask(
     target,
-    { ...source, volume: { ...settingsOf(volume), reclaimPolicy: 'Delete' } },
+    { ...source, ...(settings && { volume: { ...settings, reclaimPolicy: 'Delete' } }) },
     birth(),
   );
   return { task, with: [createOp(storage.claims, target), createOp(volumeTasks, filling)] };

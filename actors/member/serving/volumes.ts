@@ -24,6 +24,7 @@ import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { json, serveDecision } from './decisions.ts';
 import type { Decision, DecisionHooks } from './decisions.ts';
+import { allowSwitch, openClaims, planGroup } from './group-restores.ts';
 import { withQuiescing } from './quiesce-requests.ts';
 import { planRestore } from './restore-requests.ts';
 import { newRepositoryTask } from './task-requests.ts';
@@ -55,6 +56,9 @@ function decide(core: Core, { method, path }: ApiRequest, body: unknown): Decisi
     };
   }
   if (route === 'POST /tasks') return startTask(core, body);
+  if (route === 'POST /switch') return { ops: allowSwitch(state, textAt(body, 'id')), response: json({}) };
+  if (route === 'POST /open')
+    return { ops: openClaims(state, textAt(body, 'id'), core.ports.clock.wallMs()), response: json({}) };
   if (route === 'POST /salvage') return carryOut(core, planSalvage, body);
   if (route === 'POST /prune') return carryOut(core, planPrune, body);
   if (route === 'POST /compare') return compare(core, textAt(body, 'volume'));
@@ -65,12 +69,13 @@ function decide(core: Core, { method, path }: ApiRequest, body: unknown): Decisi
   return method === 'GET' ? { response: json(summaryOf(task)) } : cancel(core, task);
 }
 
-function planTask(core: Core, body: unknown): TaskPlan | Problem {
+function planTask(core: Core, body: unknown): TaskPlan | readonly TaskPlan[] | Problem {
   const { state } = core;
   const action = textAt(body, 'action');
   const birth = (): Birth => ({ uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() });
   if (state.objects.count(volumeTasks) >= volumeTaskLimits.tasksMax)
     return problem(409, 'Conflict', 'too many volume tasks are under way; try again later');
+  if (action === 'restore-group') return planGroup(state, body, birth);
   if (action === 'restore') return planRestore(state, body, birth);
   const task = (action === 'check' || action === 'images' ? newRepositoryTask : newTask)(state, body, birth());
   if (isProblem(task)) return task;
@@ -80,16 +85,19 @@ function planTask(core: Core, body: unknown): TaskPlan | Problem {
 function startTask(core: Core, body: unknown): Decision {
   const plan = planTask(core, body);
   if (isProblem(plan)) return { response: problemResponse(plan) };
-  const { task } = plan;
+  const plans = [plan].flat();
+  const { task } = plans[0] as TaskPlan;
   const response = json(summaryOf(task));
-  const earlier = get<VolumeTask>(core.state, keyOf(volumeTasks, task));
-  if (earlier !== null && !isFinished(earlier)) {
-    if (earlier.action === task.action) return { response: json(summaryOf(earlier)) };
+  const earlier = plans.flatMap((each) => get<VolumeTask>(core.state, keyOf(volumeTasks, each.task)) ?? []);
+  const begun = earlier.find((each) => !isFinished(each));
+  if (begun !== undefined) {
+    if (begun.action === task.action) return { response: json(summaryOf(begun)) };
     return { response: failure(409, 'Conflict', 'this claim is being restored; see `shoal volume`') };
   }
   if (at(body, 'dryRun') === true) return { response };
-  if (earlier === null) return { ops: [createOp(volumeTasks, task), ...plan.with], response };
-  if (isSwap(earlier) && moveTargetClaim(core.state, earlier) !== null) {
+  if (earlier.length === 0)
+    return { ops: plans.flatMap((each) => [createOp(volumeTasks, each.task), ...each.with]), response };
+  if (earlier.some((each) => isSwap(each) && moveTargetClaim(core.state, each) !== null)) {
     return {
       response: failure(
         409,
@@ -98,7 +106,7 @@ function startTask(core: Core, body: unknown): Decision {
       ),
     };
   }
-  return { ops: [deleteOp(volumeTasks, earlier)], response, isPreliminary: true };
+  return { ops: earlier.map((each) => deleteOp(volumeTasks, each)), response, isPreliminary: true };
 }
 
 /** The leader removes what a move has made. A restore can't be cancelled: its pods would start on half of their data. */
@@ -116,6 +124,8 @@ function cancel(core: Core, task: Task): Decision {
     return { response: failure(409, 'Conflict', 'this task ends with its backup, once the post hooks have run') };
   if (!isSwap(task)) return { ops: [deleteOp(volumeTasks, task)], response };
   if (isFinished(task)) return { response };
+  if (task.action === 'replace' && task.group !== undefined && task.phase === 'holding')
+    return { ops: openClaims(core.state, task.group.id, core.ports.clock.wallMs()), response };
   return {
     ops: [updateOp(volumeTasks, task, finished(task, 'it was cancelled', core.ports.clock.wallMs()))],
     response,

@@ -2,13 +2,13 @@
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
-import type { VolumeTask } from '../../../cluster/objects/volume-task.ts';
+import type { GroupedTask, VolumeTask } from '../../../cluster/objects/volume-task.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
 import { allLeftovers, leftoversOf } from '../../../cluster/state/leftovers.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
-import { allTasks, moveTargetOf } from '../../../cluster/state/volume-tasks.ts';
+import { allTasks, groupedTasks, moveTargetOf } from '../../../cluster/state/volume-tasks.ts';
 import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
 import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
@@ -36,7 +36,20 @@ export function volumeProblems(state: State): Problem[] {
         subject: `claim/${claimText(task.claim)}`,
         message: describeRestore(state, task),
       })),
+    ...[...new Map(groupedTasks(state).map((task) => [task.group.id, task])).values()].map(unfinishedRestore),
   ];
+}
+
+function unfinishedRestore({ claim, group, phase }: GroupedTask): Problem {
+  const progress =
+    phase === 'holding'
+      ? 'Its claims have switched, and their pods wait until its objects are set back.'
+      : `It still has its old data, and keeps it if you run \`shoal volume restore ${claimText(claim)} --cancel\`.`;
+  return {
+    reason: 'VolumeRestoring',
+    subject: `namespace/${claim.namespace}`,
+    message: `The namespace ${claim.namespace} is being restored from ${group.backup}. ${progress} If \`shoal restore\` was interrupted, run it again to finish.`,
+  };
 }
 
 function describeRestore(state: State, { claim, message }: VolumeTask): string {

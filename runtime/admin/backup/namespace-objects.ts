@@ -31,6 +31,9 @@ export interface NamespaceObjects {
 /** In a copy: on a workload, the replicas that it had. As a DaemonSet's node selector or a pod's gate, it holds them. */
 export const suspendedKey = 'shoal.dev/suspended';
 
+/** On a namespace that a restore has created and not yet finished. It names the backup. */
+export const restoringAnnotation = 'shoal.dev/restoring';
+
 const scaled = ['Deployment', 'StatefulSet', 'ReplicaSet', 'ReplicationController'];
 const workloads = [...scaled, 'DaemonSet', 'Job', 'CronJob', 'Pod'];
 const routingGroups =

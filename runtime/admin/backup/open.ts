@@ -2,6 +2,7 @@
 
 import { assert } from '../../../cluster/assert.ts';
 import { objectKey } from '../../../cluster/ids.ts';
+import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
@@ -13,6 +14,7 @@ import { stampOf } from './directory.ts';
 import { readBackup } from './file.ts';
 import type { Backup } from './file.ts';
 import { readKeyFile } from './key.ts';
+import { restoringAnnotation } from './namespace-objects.ts';
 import { backupsFrom, identify, requireOrigin } from './origin.ts';
 import { repositoryAt } from './repository.ts';
 import type { RepositoryFlags } from './repository.ts';
@@ -101,7 +103,8 @@ async function readStored(
   for (const backup of backups) {
     const opened = await open(backup);
     const found = get(opened.read.state, objectKey(resources.namespaces, '', namespace));
-    if (found !== null && found.metadata.deletionTimestamp === undefined) return opened;
+    // A namespace that was being deleted or restored is only partly there.
+    if (found !== null && !isDeleting(found) && !found.metadata.annotations?.[restoringAnnotation]) return opened;
   }
   throw new Error(`no backup in ${where} has the namespace ${namespace}`);
 }

@@ -47,9 +47,11 @@ const awaited: ReadonlySet<string> = new Set([resources.pods, resources.nodes, s
 
 function affectedTasks(state: State, { key, type, object }: Change): readonly string[] {
   const { resource } = splitKey(key);
-  // A restore in place waits for the task that fills its new volume to go.
+  // A restore in place waits for the task that fills its new volume to go, and for the others of its group.
   if (resource === volumeTasks)
-    return type === 'DELETED' ? keysOfAll(state, volumeTasks) : [key, ...partnersOf(object as Task).map(taskKey)];
+    return type === 'DELETED' || 'group' in object
+      ? keysOfAll(state, volumeTasks)
+      : [key, ...partnersOf(object as Task).map(taskKey)];
   return awaited.has(resource) ? keysOfAll(state, volumeTasks) : [];
 }
 
@@ -63,11 +65,11 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   if (configuring !== null) return configuring;
   if (isFinished(task)) return clearAway(state, task, context);
   if (task.action === 'quiesce') return advanceQuiesce(state, task, context);
+  if (task.action === 'replace') return advanceReplace(state, task, context);
   const obstacle = obstacleOf(state, task);
   if (obstacle !== null) return writeOne(updateOp(volumeTasks, task, finished(task, obstacle, context.nowWallMs)));
   if (task.action === 'backup') return advanceBackup(state, task, context);
   if (task.action === 'move') return advanceMove(state, task, context);
-  if (task.action === 'replace') return advanceReplace(state, task, context);
   if (task.action !== 'restore') return nothing;
   return leaveLostVolume(state, task, context) ?? keepMounted(state, task, context);
 }
@@ -78,7 +80,7 @@ function obstacleOf(state: State, task: Task): string | null {
     // A claim that is being deleted can still be read, and a pod that holds it must not start on half of its data.
     if (claim === null || (isSwap(task) && isDeleting(claim))) return 'its claim was deleted';
   }
-  if (task.action === 'restore' || task.action === 'replace' || task.phase === 'copied') return null;
+  if (task.action === 'restore' || task.phase === 'copied') return null;
   return isNodeReady(state, task.node) ? null : `node ${task.node} is not ready`;
 }
 

@@ -14,9 +14,9 @@ import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../../cluster/objects/volume-settings.ts';
 import { taskLabel, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
 import type { RestoreTask } from '../../../../cluster/objects/volume-task.ts';
-import { get } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { boundVolumeOf, claimOfTask, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
+import { boundVolumeOf, claimOfTask, podsUsing, substituteAmong } from '../../../../cluster/state/volume-tasks.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { warningOf } from '../steps.ts';
 
@@ -55,6 +55,9 @@ export function leaveLostVolume(state: State, task: RestoreTask, context: Reconc
     const annotations = Object.entries(claim.metadata.annotations ?? {}).filter(
       ([key]) => key !== selectedNodeAnnotation && !key.startsWith('pv.kubernetes.io/'),
     );
+    const substitute = substituteAmong(list<Node>(state, resources.nodes));
+    if (substitute !== undefined && podsUsing(state, task.claim).every(isHelper))
+      annotations.push([selectedNodeAnnotation, substitute]);
     const metadata = { ...claim.metadata, annotations: Object.fromEntries(annotations) };
     // With another uid in its claimRef it counts as released, and its node deletes it on its return.
     const released: PersistentVolume['spec'] = {
@@ -77,5 +80,5 @@ export function leaveLostVolume(state: State, task: RestoreTask, context: Reconc
   });
 }
 
-const isReplaced = (pod: Pod): boolean =>
-  pod.metadata.labels?.[taskLabel] !== undefined || !['Job', undefined].includes(controllerOf(pod)?.kind);
+const isHelper = (pod: Pod): boolean => pod.metadata.labels?.[taskLabel] !== undefined;
+const isReplaced = (pod: Pod): boolean => isHelper(pod) || !['Job', undefined].includes(controllerOf(pod)?.kind);

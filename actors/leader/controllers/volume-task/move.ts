@@ -85,5 +85,5 @@ function switchOver(state: State, task: MoveTask, context: ReconcileContext): Re
   );
   if (user !== undefined) return fail(task, `pod ${user.metadata.name} started during the copy; try again`, context);
   const record = recordOf(state, moveTargetClaim(state, task)?.spec.volumeName ?? '');
-  return record?.attachment ? nothing : swapVolumes(state, task, context);
+  return record?.attachment ? nothing : swapVolumes(state, [task], context);
 }

@@ -1,11 +1,16 @@
-// Restores a claim in place. The backup goes into a new volume while the application runs; then its pods are stopped
-// and one command swaps the volumes. Until that command, failing or cancelling leaves the claim as it was.
+// Restores a claim in place, or a group of them together. The backup goes into new volumes while the application runs;
+// then its pods are stopped and one command swaps all volumes. Until then, failing or cancelling changes no claim.
 
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
+import type { Op } from '../../../../cluster/objects/commands.ts';
+import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { createOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
+import { claimKey, localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
 import {
+  finished,
   newRestoreTask,
   restoredAnnotation,
   taskKey,
@@ -16,62 +21,142 @@ import type { ReplaceTask } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { boundVolumeOf, moveTargetClaim, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
+import {
+  allTasks,
+  boundVolumeOf,
+  claimOfTask,
+  moveTargetClaim,
+  podsUsing,
+} from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
-import { separateSteps, writeOne } from '../steps.ts';
+import { separateSteps } from '../steps.ts';
 import { forceDeletion, ifLost } from './lost-node.ts';
 import { fail, swapVolumes } from './swap.ts';
 
 export function advanceReplace(state: State, task: ReplaceTask, context: ReconcileContext): Reconciliation {
-  const { refusal, nowWallMs } = context;
-  if (refusal?.reason === 'Forbidden' || refusal?.reason === 'Invalid') return fail(task, refusal.message, context);
-  const target = moveTargetClaim(state, task);
-  if (target === null) return fail(task, 'its new volume was deleted', context);
-  const volume = boundVolumeOf(state, target);
-  // The restore's task goes once its helper pod has.
-  const isFilled =
-    target.metadata.annotations?.[restoredAnnotation] !== undefined &&
-    get(state, taskKey(taskNameFor('restore', target.metadata.uid))) === null;
-  if (volume === null || !isFilled || recordOf(state, volume.metadata.name)?.attachment) return nothing;
-  const home = localVolumeOf(volume)?.node;
-  const refilling = ifLost(state, home, context, () => refill(task, target, context));
-  if (refilling !== null) return refilling;
-  if (task.phase === 'preparing') return writeOne(updateOp(volumeTasks, task, { ...task, phase: 'stopping' }));
+  if (task.phase === 'holding')
+    return claimOfTask(state, task) === null ? fail(task, 'its claim was deleted', context) : nothing;
+  const members = membersOf(state, task);
+  const tasks = members.filter(({ phase }) => phase !== 'failed');
+  // The first acts for all.
+  if (tasks[0]?.metadata.uid !== task.metadata.uid) return nothing;
+  const updateAll = (change: (each: ReplaceTask) => ReplaceTask, more: readonly Op[] = []): Reconciliation => ({
+    steps: [{ ops: [...more, ...tasks.map((each) => updateOp(volumeTasks, each, change(each)))] }],
+  });
+  const failAll = (why: string): Reconciliation => updateAll((each) => finished(each, why, context.nowWallMs));
 
-  // The claim is closed by now, so no pod that comes later can open the old volume.
-  const pods = podsUsing(state, task.claim);
-  const { stopping } = task;
-  if (stopping === null)
-    return writeOne(updateOp(volumeTasks, task, { ...task, stopping: pods.map(({ metadata }) => metadata.uid) }));
-  const remove = (left: typeof pods) => left.flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? []);
-  const left = pods.filter(({ metadata }) => stopping.includes(metadata.uid));
-  if (left.length > 0) {
-    const removing = separateSteps(remove(left));
-    if (removing.length > 0) return { steps: removing };
-    // Pods on a lost node can only write to the old local volume, which is retired. Fencing ends those of a replicated one.
-    const old = get<PersistentVolume>(state, volumeKey(task.source));
-    const forcing = (): Reconciliation => ({
-      steps: separateSteps(left.flatMap((pod) => forceDeletion(pod, context))),
-    });
-    return ifLost(state, old === null ? undefined : localVolumeOf(old)?.node, context, forcing) ?? nothing;
+  const { refusal } = context;
+  if (refusal?.reason === 'Forbidden' || refusal?.reason === 'Invalid') return failAll(refusal.message);
+  if (members.length < (task.group?.size ?? 1)) return failAll('it was cancelled');
+  for (const member of members) {
+    const obstacle = member.phase === 'failed' ? member.message : obstacleOf(state, member);
+    if (obstacle !== null) return failAll(obstacle);
   }
-
-  // A new pod may have been placed beside the old local volume.
-  const stranded = pods.filter(({ spec }) => home !== undefined && spec.nodeName && spec.nodeName !== home);
-  return swapVolumes(state, task, context, remove(stranded));
+  const filled = tasks.filter((each) => isFilled(state, each));
+  for (const each of filled) {
+    // The claims open again while another volume is filled.
+    const refilling = ifLost(state, newHomeOf(state, each), context, () =>
+      each.repository
+        ? updateAll((one) => ({ ...one, phase: 'preparing', stopping: null }), refill(state, each, context))
+        : failAll('the node of its new volume is not ready; try again'),
+    );
+    if (refilling !== null) return refilling;
+  }
+  if (filled.length < tasks.length || task.group?.maySwitch === false) return nothing;
+  if (task.phase === 'preparing')
+    return splitsPod(state, tasks)
+      ? failAll('the local claims of one pod were filled on different nodes; try again')
+      : updateAll((each) => ({ ...each, phase: 'stopping' }));
+  // The claims are closed by now, so no pod that comes later can open an old volume.
+  if (task.stopping === null)
+    return updateAll((each) => ({
+      ...each,
+      stopping: podsUsing(state, each.claim).map(({ metadata }) => metadata.uid),
+    }));
+  const stranded = tasks.flatMap((each) => strandedPods(state, each));
+  return stopPods(state, tasks, context) ?? swapVolumes(state, tasks, context, removal(stranded, context));
 }
 
-/** The new local volume is whole, but its node is lost. The claim opens again while another is filled. */
-function refill(task: ReplaceTask, target: PersistentVolumeClaim, context: ReconcileContext): Reconciliation {
-  const { repository, snapshot = null } = task;
-  if (!repository) return fail(task, 'the node of its new volume is not ready; try again', context);
+const membersOf = (state: State, task: ReplaceTask): readonly ReplaceTask[] =>
+  task.group === undefined
+    ? [task]
+    : allTasks(state).filter(
+        (each): each is ReplaceTask => each.action === 'replace' && each.group?.id === task.group?.id,
+      );
+
+function obstacleOf(state: State, task: ReplaceTask): string | null {
+  const { namespace, name } = task.claim;
+  const needed = task.absent ? get(state, objectKey(resources.namespaces, '', namespace)) : claimOfTask(state, task);
+  if (needed === null || isDeleting(needed)) return `${task.absent ? 'the namespace' : `claim ${name}`} was deleted`;
+  if (task.absent && get(state, claimKey(namespace, name)) !== null)
+    return `claim ${name} was created meanwhile; try again`;
+  return moveTargetClaim(state, task) === null ? `the new volume of claim ${name} was deleted` : null;
+}
+
+function isFilled(state: State, task: ReplaceTask): boolean {
+  const target = moveTargetClaim(state, task);
+  const volume = boundVolumeOf(state, target);
+  if (volume === null || target?.metadata.annotations?.[restoredAnnotation] === undefined) return false;
+  // The restore's task goes once its helper pod has.
+  const filling = get(state, taskKey(taskNameFor('restore', target.metadata.uid)));
+  return filling === null && !recordOf(state, volume.metadata.name)?.attachment;
+}
+
+const homeOf = (volume: PersistentVolume | null): string | undefined =>
+  volume === null ? undefined : localVolumeOf(volume)?.node;
+const newHomeOf = (state: State, task: ReplaceTask): string | undefined =>
+  homeOf(boundVolumeOf(state, moveTargetClaim(state, task)));
+
+/** A lost node may return after only some of its new volumes have been given up. */
+function splitsPod(state: State, tasks: readonly ReplaceTask[]): boolean {
+  const needs = tasks.flatMap((task) => {
+    const home = newHomeOf(state, task);
+    return home === undefined ? [] : podsUsing(state, task.claim).map(({ metadata }) => [metadata.uid, home] as const);
+  });
+  const homes = new Map(needs);
+  return needs.some(([pod, home]) => homes.get(pod) !== home);
+}
+
+/** A new pod may have been placed beside the old local volume. */
+function strandedPods(state: State, task: ReplaceTask): readonly Pod[] {
+  const home = newHomeOf(state, task);
+  return podsUsing(state, task.claim).filter(
+    ({ spec }) => home !== undefined && spec.nodeName && spec.nodeName !== home,
+  );
+}
+
+const removal = (pods: readonly Pod[], { nowWallMs }: ReconcileContext): Op[] =>
+  [...new Map(pods.map((pod) => [pod.metadata.uid, pod])).values()].flatMap(
+    (pod) => deletion(resources.pods, pod, { nowWallMs }) ?? [],
+  );
+
+/** Null once every pod is gone that may have had an old volume open. */
+function stopPods(state: State, tasks: readonly ReplaceTask[], context: ReconcileContext): Reconciliation | null {
+  const leftOf = ({ claim, stopping }: ReplaceTask): readonly Pod[] =>
+    podsUsing(state, claim).filter(({ metadata }) => stopping?.includes(metadata.uid));
+  const waiting = tasks.filter((task) => leftOf(task).length > 0);
+  if (waiting.length === 0) return null;
+  const removing = separateSteps(removal(waiting.flatMap(leftOf), context));
+  if (removing.length > 0) return { steps: removing };
+  for (const task of waiting) {
+    // Pods on a lost node can only write to the old local volume, which is retired. Fencing ends those of a replicated one.
+    const forcing = ifLost(state, homeOf(get<PersistentVolume>(state, volumeKey(task.source))), context, () => ({
+      steps: separateSteps(leftOf(task).flatMap((pod) => forceDeletion(pod, context))),
+    }));
+    if (forcing !== null) return forcing;
+  }
+  return nothing;
+}
+
+/** The new local volume is whole, but its node is lost. */
+function refill(state: State, task: ReplaceTask, context: ReconcileContext): Op[] {
+  const { repository = null, snapshot = null } = task;
+  const target = moveTargetClaim(state, task) as PersistentVolumeClaim;
   const { [restoredAnnotation]: _, ...annotations } = target.metadata.annotations ?? {};
   const birth = { uid: context.newUid(), nowWallMs: context.nowWallMs };
-  const ops = [
+  return [
     updateOp(storage.claims, target, { ...target, metadata: { ...target.metadata, annotations } }),
     createOp(volumeTasks, newRestoreTask(target, { repository, snapshot }, birth)),
-    updateOp(volumeTasks, task, { ...task, phase: 'preparing', stopping: null }),
   ];
-  return { steps: [{ ops }] };
 }

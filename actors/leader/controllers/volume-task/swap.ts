@@ -3,7 +3,7 @@
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
-import { deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
+import { createOp, deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
 import { selectedNodeAnnotation, storage, volumeKey, volumeSize } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import { finished, restoredAnnotation, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
@@ -11,44 +11,64 @@ import type { SwapTask } from '../../../../cluster/objects/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../../cluster/state/volume-tasks.ts';
-import type { ReconcileContext, Reconciliation } from '../controller.ts';
+import type { Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
 import { writeOne } from '../steps.ts';
 
-/** One command, which also holds `more`. The old volume is kept. */
+/** One command, which also holds `more`. The old volumes are kept. */
 export function swapVolumes(
   state: State,
-  task: SwapTask,
+  tasks: readonly SwapTask[],
   context: ReconcileContext,
   more: readonly Op[] = [],
 ): Reconciliation {
-  const claim = claimOfTask(state, task);
+  const swaps: Swap[] = [];
+  for (const task of tasks) {
+    const swap = swapOf(state, task, context);
+    if (swap === null) return fail(task, 'one of its volumes was deleted', context);
+    swaps.push(swap);
+  }
+  return { steps: [{ ops: [...swaps.flatMap(({ ops }) => ops), ...more], notes: swaps.map(({ note }) => note) }] };
+}
+
+interface Swap {
+  readonly ops: readonly Op[];
+  readonly note: Note;
+}
+
+function swapOf(state: State, task: SwapTask, { nowWallMs }: ReconcileContext): Swap | null {
+  const absent = task.action === 'replace' ? task.absent : undefined;
+  const claim = absent?.claim ?? claimOfTask(state, task);
   const target = moveTargetClaim(state, task);
   const volume = boundVolumeOf(state, target);
-  const old = get<PersistentVolume>(state, volumeKey(task.source));
-  if (claim === null || target === null || volume === null || old === null)
-    return fail(task, 'one of its volumes was deleted', context);
-  const { persistentVolumeReclaimPolicy = 'Retain', claimRef = {} } = old.spec;
+  const old = absent ? null : get<PersistentVolume>(state, volumeKey(task.source));
+  if (claim === null || target === null || volume === null || (old === null && !absent)) return null;
+  const claimRef = old?.spec.claimRef ?? { apiVersion: 'v1', kind: claim.kind, ...task.claim };
+  const persistentVolumeReclaimPolicy = absent?.reclaimPolicy ?? old?.spec.persistentVolumeReclaimPolicy ?? 'Retain';
+  const rebound = reboundClaim(claim, target, volume, task);
   // With another uid in its claimRef, the old volume counts as released.
   const retired = {
-    ...old.spec,
     persistentVolumeReclaimPolicy: 'Retain',
     claimRef: { ...claimRef, uid: task.metadata.uid },
   } as const;
-  const ops: Op[] = [
-    updateOp(storage.claims, claim, reboundClaim(claim, target, volume, task)),
+  const ops = [
+    absent ? createOp(storage.claims, rebound) : updateOp(storage.claims, claim, rebound),
     updateOp(storage.volumes, volume, { ...volume, spec: { ...volume.spec, claimRef, persistentVolumeReclaimPolicy } }),
-    updateOp(storage.volumes, old, { ...old, spec: retired }),
+    ...(old === null ? [] : [updateOp(storage.volumes, old, { ...old, spec: { ...old.spec, ...retired } })]),
     deleteOp(storage.claims, target),
-    updateOp(volumeTasks, task, finished(task, null, context.nowWallMs)),
-    ...more,
+    updateOp<SwapTask>(
+      volumeTasks,
+      task,
+      'group' in task ? { ...task, phase: 'holding' } : finished(task, null, nowWallMs),
+    ),
   ];
   const { name } = volume.metadata;
+  const kept = old === null ? '' : `; the old volume ${task.source} is kept`;
   const note =
     task.action === 'move'
       ? noteOf(claim, 'Moved', `Moved from volume ${task.source} to ${name}`)
-      : noteOf(claim, 'Restored', `Restored from a backup into volume ${name}; the old volume ${task.source} is kept`);
-  return { steps: [{ ops, notes: [note] }] };
+      : noteOf(claim, 'Restored', `Restored from a backup into volume ${name}${kept}`);
+  return { ops, note };
 }
 
 /** Deletes the new volume of a task that has failed. Null once it is gone. */
