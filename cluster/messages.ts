@@ -8,6 +8,7 @@ import type { CommandId } from './objects/commands.ts';
 import type { LogsRequest, StreamsRequest } from './protocol/request.ts';
 import type { FlowInput, FlowOutput } from './flow.ts';
 import type { NodeUsage } from './usage.ts';
+import type { NotAppendedCode } from './protocol/not-appended.ts';
 
 export type PeerMessage =
   | { readonly kind: 'log'; readonly message: LogMessage }
@@ -19,7 +20,7 @@ export type PeerMessage =
    * They were not appended: why, and who may be the leader. An appended command is answered by being applied.
    */
   | { readonly kind: 'not-appended'; readonly ids: readonly CommandId[]; readonly reason: string;
-      readonly leader: PeerId | null }
+      readonly leader: PeerId | null; readonly code?: NotAppendedCode }
   | { readonly kind: 'read'; readonly id: number }
   | { readonly kind: 'read-reply'; readonly id: number; readonly index: Index | null;
     readonly leader: PeerId | null }

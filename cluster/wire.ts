@@ -32,6 +32,7 @@ import {
 } from './wire/flow.ts';
 import { packUsage, readUsage } from './wire/usage.ts';
 import { kubeletPageLimits } from './limits/kubelet-pages.ts';
+import { notAppendedCodes } from './protocol/not-appended.ts';
 
 export { isRefusal };
 export type { WireRefusal };
@@ -130,7 +131,8 @@ function packMessage(m: PeerMessage): Plain {
     case 'gossip': return [kind, packGossipMessage(m.message)];
     case 'repair': return [kind, packRepairMessage(m.message)];
     case 'forward': return [kind, packForward(m.ids, m.data)];
-    case 'not-appended': return [kind, packIds(m.ids), cut(m.reason), m.leader];
+    case 'not-appended':
+      return [kind, packIds(m.ids), cut(m.reason), m.leader, ...m.code === undefined ? [] : [notAppendedCodes.indexOf(m.code)]];
     case 'read': return [kind, m.id];
     case 'read-reply': return [kind, m.id, m.index, m.leader];
     case 'logs-open': return [kind, m.stream, packLogs(m.logs), m.credit];
@@ -169,6 +171,7 @@ function readMessage(fields: Fields): PeerMessage {
       return {
         kind, ids: readIds(fields), reason: fields.text('reason', limits.reasonLengthMax),
         leader: fields.orNull((f) => f.peer('leader')),
+        ...fields.left > 0 && { code: fields.word('code', notAppendedCodes) },
       };
     case 'read': return { kind, id: fields.integer('id') };
     case 'read-reply':

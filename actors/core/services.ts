@@ -16,6 +16,7 @@ import type { ActorClock, NodeCapacity } from './core.ts';
 import type { Failures } from './failures.ts';
 import type { KubeletSettings } from './kubelet-settings.ts';
 import type { IssuedToken, TokenRequest } from '../../cluster/protocol/workers.ts';
+import type { NoRoom } from '../../cluster/protocol/not-appended.ts';
 
 export type { ActorClock, NodeCapacity };
 
@@ -28,7 +29,8 @@ export type SubmitOutcome =
   | {
       readonly ok: false;
       readonly refusal: Omit<Refusal, 'reason'>
-        & { readonly reason: 'Unavailable'; readonly uncertain?: true; readonly overloaded?: true };
+        & { readonly reason: 'Unavailable'; readonly uncertain?: true; readonly overloaded?: true }
+        & { readonly code?: NoRoom['code'] };
     };
 
 export type RuntimeResult =

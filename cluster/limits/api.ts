@@ -109,7 +109,8 @@ export const apiLimits = {
   connectionWindowBytes: 4 * 1024 * 1024,
   /** A deleted namespace keeps its objects this long, so that `kubectl delete -f` still finds them. */
   namespaceGraceMs: 5_000,
-  watchesMax: 10_000,
+  /** With other lasting requests, on a peer with enough memory. One account gets three quarters. */
+  watchesMax: 16_000,
   /** Bytes a slow watcher may lag before its stream is closed; it starts again from its last revision. */
   watchBufferBytesMax: 16 * 1024 * 1024,
   /** Events are handed to the connection, which counts them, once this many characters have gathered. */
@@ -130,7 +131,7 @@ export const apiLimits = {
   addressesPerEndpointMax: 100,
   /** Events live this long, as in Kubernetes. */
   eventTtlMs: 3_600_000,
-  /** Connections of clients to one address of the API: a watch over HTTP/1.1 has one to itself. */
+  /** Connections of clients to a peer with enough memory: a watch over HTTP/1.1 has one to itself. */
   clientConnectionsMax: 16_384,
   /** Client requests being served at once on one peer. */
   requestsInFlightMax: 4_096,

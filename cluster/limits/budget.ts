@@ -6,6 +6,9 @@ import { apiLimits } from './api.ts';
 import { logLimits } from './log.ts';
 
 const mebibyte = 2 ** 20;
+/** Measured: what a watch takes, and what a TLS connection takes, most of it outside the heap. */
+const streamBytes = 16 * 1024;
+const connectionBytes = 80 * 1024;
 
 /** Each is a share of the budget, up to a number of bytes. */
 const shares = {
@@ -23,6 +26,10 @@ const shares = {
   answers: [1 / 8, Infinity],
   /** Each of three caches: packed parts that are parsed, views of objects in other versions, and OpenAPI's texts. */
   derived: [1 / 32, 128 * mebibyte],
+  /** Watches and other lasting requests. */
+  streams: [1 / 8, apiLimits.watchesMax * streamBytes],
+  /** Clients' connections. */
+  connections: [5 / 16, apiLimits.clientConnectionsMax * connectionBytes],
   /** Cached JSON of objects. */
   texts: [1 / 32, apiLimits.encodedBytesKept],
 } as const;
@@ -44,22 +51,71 @@ export const budgetLimits = {
   packedSavingBytesMin: 16 * 1024,
   /** A shorter write that waits for the log counts by its length, which spares a look at most of them. */
   weighedWriteBytesMin: 8 * 1024,
+  /** Of the writes that may wait for the log, those of clients. The rest are for controllers and nodes. */
+  clientWritesShare: 7 / 8,
   /** A limit that falls stops at this multiple of the state's size. */
   headroom: 1.1,
   /** `shoal status` warns from this share of the limit on, and names this many kinds and namespaces. */
   warningShare: 0.7,
   largestNamed: 3,
-  /** Multiples of the limit up to which a full cluster still creates what heals it, and still takes statuses. */
-  healingCeiling: 1.05,
-  statusCeiling: 1.1,
+  /** All clients together may take this many accounts' shares of a reserve in one namespace. */
+  sharesPerNamespace: 2,
+  /** A kind that takes more than this share of the limit in one namespace gets no ordinary growth beyond the limit. */
+  modestShare: 0.1,
+  /** Longer names of accounts are cut in the log. That of a ServiceAccount always fits. */
+  accountLengthMax: 340,
   /** A write that adds more is ordinary growth, whatever it is for. */
   healingWriteBytesMax: 128 * 1024,
   /** A user's edit that adds no more, such as scaling down, cordoning or changing an image, counts as healing. */
   smallEditBytesMax: 1024,
+  /** What marking an object as deleted, or a step of its finalization, may add however full the state is. */
+  deletionBytesMax: 4 * 1024,
   /** A workload that lacks more pods than one node can hold is growing, and must leave the reserve to others. */
   replacementsMax: 110,
   /** How often the leader looks whether the limit has to change. */
   reviewMs: 1_000,
   /** Refused commands that the leader remembers, so that it refuses their repeats too. */
   refusalsKept: 4_096,
+
+  streamBytes,
+  connectionBytes,
+  /** A selector of one-letter terms takes this much once it is parsed. */
+  heapPerQueryChar: 48,
+  /** Of the streams that others leave: what one account may hold, and what the accounts of one namespace may. */
+  accountStreamsShare: 3 / 4,
+  namespaceStreamsShare: 7 / 8,
+  /** Of the connections, those that streams may keep open. The rest stay free for short requests. */
+  heldConnectionsShare: 7 / 8,
+  /** Of the file descriptors, those for clients. The rest are for the log, other peers, pods and proxied requests. */
+  clientDescriptorsShare: 0.4,
+  /** At the limit, a connection gives way once it has carried no request for this long. */
+  connectionUnusedMsMin: 2_000,
+  /** Further connections that are let in to hear a refusal, and for how long. */
+  refusedConnectionsShare: 1 / 8,
+  refusedConnectionMsMax: 5_000,
 } as const;
+
+/** Both are multiples of the state's limit. */
+export interface Reserve {
+  /** The size up to which the state takes such writes. */
+  readonly ceiling: number;
+  /** They are taken while their writer holds no more than this beyond the limit, in all reserves together. */
+  readonly share: number;
+}
+
+/** The room beyond the limit. No client reaches the reserves that are Shoal's own. */
+export const reserves = {
+  none: { ceiling: 1, share: Infinity },
+  /** Ordinary writes of those who didn't fill the cluster. */
+  modest: { ceiling: 1.02, share: 0.005 },
+  statuses: { ceiling: 1.03, share: 0.0075 },
+  /** Leases, join tokens, operators' pods and small edits. */
+  healing: { ceiling: 1.04, share: 0.0125 },
+  /** What controllers create for existing objects. A client can cause that, so it must leave room for the next. */
+  ownCreations: { ceiling: 1.07, share: 0.02 },
+  /** Replacement pods and statuses. Release 0.4.0 let clients fill the state to 1.1. */
+  ownHealing: { ceiling: 1.12, share: 0.06 },
+  /** Nodes, Leases and volume records. The largest state still fits into a snapshot with this. */
+  ownVital: { ceiling: 1.13, share: Infinity },
+  deletion: { ceiling: Infinity, share: Infinity },
+} as const satisfies Record<string, Reserve>;

@@ -36,6 +36,8 @@ export interface Command {
    * Set by the scheduler and the controllers: the term whose leader made it. Refused under any other term.
    */
   readonly fence?: Term;
+  /** The client that asked for it, from feature level 5 on. Shoal's own commands have none. */
+  readonly account?: string;
   readonly ops: readonly Op[];
 }
 

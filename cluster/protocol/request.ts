@@ -46,6 +46,8 @@ export interface ApiRequest {
   readonly user: UserInfo;
   /** Where it came from, for the audit log. */
   readonly sourceIP?: string;
+  /** The connection that it came on, and how many the peer can keep open. */
+  readonly connection?: { readonly id: string; readonly openMax: number };
   /** A bearer token, of one that showed no certificate: the peer finds out whom it stands for. */
   readonly token?: string;
   /** Of a TokenReview: the user of its token, if an issuer outside the cluster vouches for one. */

@@ -22,6 +22,8 @@ import { contentsOf, moveOn } from './state.ts';
 import type { Contents, State } from './state.ts';
 import type { Applied, Change, Outcome, Refusal } from './types.ts';
 import { entered, novelty } from './windows.ts';
+import { stateLimit } from './capacity.ts';
+import { overdraftAfter } from './overdraft.ts';
 
 /** Applies the entry that follows the state's revision. `state` moves on to it. */
 export function applyEntry(state: State, entry: Entry, once: OncePort = eachTime): Applied {
@@ -57,11 +59,19 @@ function follow(before: Contents, entry: Entry, once: OncePort): Step {
   // States of one digest are one state.
   const { outcome, changes, digest } = once.effects(command, () => `upon ${index} ${before.digest.join()}`,
     () => effectsOf(made, command, entry, once.compares));
-  for (const { key, type, object } of changes) place(made, key, type === 'DELETED' ? null : object);
+  for (const change of changes) store(made, change, command.account);
   made.changes = made.changes.with(changes, made.usage.retiredBytes - before.usage.retiredBytes);
   made.digest = digest;
   const concerns = concernsOf(changes);
   return { applied: { index, id, duplicate: false, outcome, changes, concerns }, after: made };
+}
+
+function store(made: Making, { key, type, object }: Change, account: string | undefined): void {
+  const { bytes } = made.usage;
+  place(made, key, type === 'DELETED' ? null : object, account);
+  const { usage } = made, excess = usage.bytes - (stateLimit(made) ?? Infinity);
+  const overdraft = overdraftAfter(usage.overdraft, key, account, usage.bytes - bytes, excess);
+  if (overdraft !== usage.overdraft) made.usage = { ...usage, overdraft };
 }
 
 function nothing(entry: Entry): Applied {

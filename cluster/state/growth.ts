@@ -1,64 +1,105 @@
-// What a command adds to the state, and how far beyond the limit it may go. A full cluster keeps a reserve for the
-// writes that heal it, and a further one for statuses, so that neither growth nor healing can crowd those out.
+// What a command adds to the state, and which reserve it may use in a full cluster. That depends first on who writes:
+// Shoal's controllers and nodes, or a client.
 
 import { objectKey, splitKey } from '../ids.ts';
 import type { ResourceName } from '../ids.ts';
-import { budgetLimits } from '../limits/budget.ts';
+import { budgetLimits, reserves } from '../limits/budget.ts';
+import type { Reserve } from '../limits/budget.ts';
 import type { Command, Op } from '../objects/commands.ts';
 import { csiResources } from '../objects/csi.ts';
 import { controllerOf, resources } from '../objects/objects.ts';
 import { growthOf } from '../objects/size.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { workloads } from '../objects/workloads.ts';
+import { featureLevels } from '../release.ts';
+import { stateLimit } from './capacity.ts';
 import { chargeOf } from './charge.ts';
+import { levelOf } from './level.ts';
+import { partiesOf } from './overdraft.ts';
 import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
 
 export interface Growth {
   /** Negative if the command makes room. */
   readonly bytes: number;
-  /** The multiple of the limit that the state may reach with it. */
-  readonly ceiling: number;
+  readonly reserve: Reserve;
+  /** Whose shares it uses, as `partiesOf` names them. */
+  readonly parties: readonly string[];
 }
 
-export function growthBy(state: State, { ops, fence }: Command): Growth {
+/** One operation that adds something. */
+interface Write {
+  readonly resource: ResourceName;
+  readonly object: KubeObject;
+  readonly current: KubeObject | null;
+  readonly added: number;
+}
+
+export function growthBy(state: State, command: Command): Growth {
+  const { ops, account } = command;
+  const deletes = ops.some((op) => advancesDeletion(op, state.objects.get(op.key)));
   let bytes = 0;
-  let ceiling = Infinity;
+  let reserve: Reserve = reserves.deletion;
+  let parties: readonly string[] = [];
   for (const op of ops) {
-    const current = state.objects.get(op.key) ?? null;
+    const stored = state.objects.get(op.key) ?? null;
     // These fail whatever the limit, and their own errors say more.
-    if (ops.length === 1 && (op.op === 'create') === (current !== null)) break;
+    if (ops.length === 1 && (op.op === 'create') === (stored !== null)) break;
     const { resource } = splitKey(op.key);
-    const added =
-      chargeOf(resource, op.op === 'delete' ? null : op.object, current) -
-      chargeOf(resource, op.op === 'create' ? null : current);
+    const object = op.op === 'delete' ? null : op.object;
+    const current = op.op === 'create' ? null : stored;
+    const added = chargeOf(resource, object, current) - chargeOf(resource, current);
     bytes += added;
-    if (added > 0) ceiling = Math.min(ceiling, ceilingOf(state, op, added, fence !== undefined));
+    if (object === null || added <= 0) continue;
+    const isPartOfDeletion = current !== null && (deletes || (command.fence !== undefined && isDeleting(current)));
+    if (isPartOfDeletion && added <= budgetLimits.deletionBytesMax) continue;
+    const needed = reserveFor(state, command, { resource, object, current, added });
+    if (needed.ceiling < reserve.ceiling) [reserve, parties] = [needed, partiesOf(op.key, account)];
   }
-  return { bytes, ceiling: bytes > 0 ? ceiling : Infinity };
+  return { bytes, reserve: bytes > 0 ? reserve : reserves.deletion, parties };
 }
 
-const { healingCeiling, statusCeiling } = budgetLimits;
-
-function ceilingOf(state: State, op: Op, added: number, isByController: boolean): number {
-  const { resource } = splitKey(op.key);
-  if (op.op === 'delete') return Infinity;
-  if (added > budgetLimits.healingWriteBytesMax || resource === resources.events) return 1;
-  const current = state.objects.get(op.key);
-  if (op.op === 'create' || current === undefined) {
-    return isCreatedToHeal(state, resource, op.object, isByController) ? healingCeiling : 1;
-  }
-  const isSmall = added <= budgetLimits.smallEditBytesMax;
-  if (isSmall && isDeleting(op.object) && !isDeleting(current)) return Infinity;
-  if (isByController || isVital(resource) || changesOnlyStatus(current, op.object)) return statusCeiling;
-  return isSmall ? healingCeiling : 1;
+function advancesDeletion(op: Op, current: KubeObject | undefined): boolean {
+  if (op.op === 'delete') return true;
+  if (current === undefined || !isDeleting(op.object)) return false;
+  const finalizers = ({ metadata }: KubeObject): number => metadata.finalizers?.length ?? 0;
+  return !isDeleting(current) || finalizers(op.object) < finalizers(current);
 }
 
-function isCreatedToHeal(state: State, resource: ResourceName, object: KubeObject, isByController: boolean): boolean {
-  if (resource === resources.pods) return isReplacement(state, object);
-  if (resource === resources.secrets && isJoinToken(object)) return true;
+function reserveFor(state: State, { account, fence }: Command, write: Write): Reserve {
+  if (write.added > budgetLimits.healingWriteBytesMax || write.resource === resources.events) return reserves.none;
+  if (account !== undefined) return clientReserve(state, write);
+  if (fence !== undefined || levelOf(state) >= featureLevels.release05) return ownReserve(state, write);
+  // Until commands name their accounts, a node's write looks like a client's, and only its kind can decide.
+  const reserve = clientReserve(state, write);
+  if (reserve.ceiling <= reserves.modest.ceiling) return reserves.none;
+  const isOfNode = write.current !== null && (write.resource === resources.pods || isVital(write.resource));
+  return isOfNode ? reserves.ownHealing : { ...reserve, share: Infinity };
+}
+
+function ownReserve(state: State, { resource, object, current }: Write): Reserve {
+  if (isVital(resource)) return reserves.ownVital;
+  if (current !== null) return reserves.ownHealing;
   // Controllers make endpoints, claims, volumes and certificates for what exists. Jobs are new work.
-  return isVital(resource) || (isByController && resource !== resources.jobs);
+  if (resource !== resources.pods) return resource === resources.jobs ? reserves.none : reserves.ownCreations;
+  const missing = podsMissing(state, object);
+  if (missing > budgetLimits.replacementsMax) return reserves.none;
+  // A lost pod is still stored when its replacement is made, unless that takes its name.
+  return missing <= 0 || controllerOf(object)?.kind === 'StatefulSet' ? reserves.ownHealing : reserves.ownCreations;
+}
+
+function clientReserve(state: State, write: Write): Reserve {
+  const { resource, object, current, added } = write;
+  if (isVital(resource) || (current === null && isCreatedToHeal(state, write))) return reserves.healing;
+  if (current !== null && growsOnlyInStatus(current, object)) return reserves.statuses;
+  if (current !== null && added <= budgetLimits.smallEditBytesMax) return reserves.healing;
+  const held = contentsOf(state).usage.parts.get(`${resource}/${object.metadata.namespace ?? ''}`)?.bytes ?? 0;
+  return held <= (stateLimit(state) ?? Infinity) * budgetLimits.modestShare ? reserves.modest : reserves.none;
+}
+
+function isCreatedToHeal(state: State, { resource, object }: Write): boolean {
+  if (resource !== resources.pods) return resource === resources.secrets && isJoinToken(object);
+  return controllerOf(object) !== null && podsMissing(state, object) <= budgetLimits.replacementsMax;
 }
 
 const vital: ReadonlySet<ResourceName> = new Set([
@@ -79,15 +120,15 @@ const scalable: ReadonlyMap<string, ResourceName> = new Map([
   ['Job', resources.jobs],
 ]);
 
-function isReplacement(state: State, pod: KubeObject): boolean {
+/** How many pods the pod's workload lacks, counting lost ones as present. 0 for a kind that has no such number. */
+function podsMissing(state: State, pod: KubeObject): number {
   const owner = controllerOf(pod);
-  if (owner === null) return false;
-  const resource = scalable.get(owner.kind);
-  if (resource === undefined) return true;
+  const resource = scalable.get(owner?.kind ?? '');
+  if (owner === null || resource === undefined) return 0;
   const workload = state.objects.get(objectKey(resource, pod.metadata.namespace ?? '', owner.name));
   const { spec } = (workload ?? {}) as { spec?: { replicas?: number; parallelism?: number } };
   const present = contentsOf(state).byOwner.get(owner.uid)?.size ?? 0;
-  return (spec?.replicas ?? spec?.parallelism ?? 1) - present <= budgetLimits.replacementsMax;
+  return (spec?.replicas ?? spec?.parallelism ?? 1) - present;
 }
 
 const isJoinToken = ({ metadata }: KubeObject): boolean =>
@@ -95,12 +136,13 @@ const isJoinToken = ({ metadata }: KubeObject): boolean =>
 
 const isDeleting = ({ metadata }: KubeObject): boolean => metadata.deletionTimestamp !== undefined;
 
-function changesOnlyStatus(before: KubeObject, after: KubeObject): boolean {
+function growsOnlyInStatus(before: KubeObject, after: KubeObject): boolean {
   // Field ownership grows with the status.
   const rest = (object: KubeObject): object => ({
     ...object,
     status: undefined,
     metadata: { ...object.metadata, managedFields: undefined, resourceVersion: undefined },
   });
-  return growthOf(rest(before), rest(after)) <= 0;
+  const status = (object: object): object => ({ status: (object as { status?: unknown }).status });
+  return growthOf(status(before), status(after)) > 0 && growthOf(rest(before), rest(after)) <= 0;
 }

@@ -19,7 +19,7 @@ import { usageAfter } from './usage.ts';
 export type Making = { -readonly [Name in keyof Contents]: Contents[Name] };
 
 /** Puts `object` in the place of what the key held; null takes it away. */
-export function place(made: Making, key: ObjectKey, object: KubeObject | null): void {
+export function place(made: Making, key: ObjectKey, object: KubeObject | null, account?: string): void {
   const before = made.objects.get(key) ?? null;
   if (before !== null && before !== object) forget(before);
   const { resource, namespace } = splitKey(key);
@@ -27,7 +27,7 @@ export function place(made: Making, key: ObjectKey, object: KubeObject | null): 
   if (object !== null) shareParts(object, before, made.objects.beside(key));
   made.objects = made.objects.with(key, object);
   const retired = before === null ? 0 : heldBytes(before, keysOf(resource), object);
-  made.usage = usageAfter(made.usage, resource, namespace, charge - chargeOf(resource, before), retired);
+  made.usage = usageAfter(made.usage, resource, namespace, charge - chargeOf(resource, before), retired, account);
   if (resource === resources.pods) rebind(made, key, before as Pod | null, object as Pod | null);
   if (resource === resources.services) {
     if (before !== null) made.allocations = released(made.allocations, key, before as Service);

@@ -15,6 +15,7 @@ import { malformed } from './fields.ts';
 import type { Fields } from './fields.ts';
 import type { Delta } from '../objects/delta.ts';
 import type { CommandId, DeltaOp, Expectation, LoggedCommand, Op } from '../objects/commands.ts';
+import { budgetLimits } from '../limits/budget.ts';
 
 /** Positions are the numbers on the wire: add at the end only. */
 const opNames = ['create', 'update', 'delete', 'delta'] as const satisfies readonly (Op | DeltaOp)['op'][];
@@ -22,13 +23,16 @@ const opNames = ['create', 'update', 'delete', 'delta'] as const satisfies reado
 export function packCommand(command: LoggedCommand): Plain {
   const { origin, incarnation, sequence } = command.id;
   assert(command.ops.length <= limits.opsPerCommandMax, 'a command has too many operations');
-  return [origin, incarnation, sequence, command.fence ?? null, command.ops.map(packOp)];
+  const packed: Plain[] = [origin, incarnation, sequence, command.fence ?? null, command.ops.map(packOp)];
+  if (command.account !== undefined) packed.push(command.account);
+  return packed;
 }
 
 export function readCommand(fields: Fields): LoggedCommand {
   const id = readCommandId(fields);
   const fence = fields.orNull((f) => f.term('fence'));
   const ops = fields.list('ops', limits.opsPerCommandMax, readOp);
+  if (fence === null && fields.left > 0) return { id, account: fields.text('account', budgetLimits.accountLengthMax), ops };
   return fence === null ? { id, ops } : { id, fence, ops };
 }
 

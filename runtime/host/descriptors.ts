@@ -1,6 +1,6 @@
 // This process's file descriptors: whether any are left, and how to get by while none is.
 
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 
 export function isOutOfDescriptors(error: unknown): boolean {
@@ -29,4 +29,16 @@ export function orLastKnown<T>(read: () => T): () => T {
     }
     return last.value;
   };
+}
+
+let lastMax = Infinity;
+
+/** Infinity where the system doesn't say. */
+export function descriptorsMax(): number {
+  try {
+    lastMax = Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
+  } catch {
+    // There is no /proc, or no descriptor to read it with.
+  }
+  return lastMax;
 }

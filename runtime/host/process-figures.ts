@@ -3,6 +3,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import type { ProcessFigures } from '../../actors/core/core.ts';
+import { descriptorsMax } from './descriptors.ts';
 
 export function processFigures(): ProcessFigures {
   const { user, system } = process.cpuUsage(), { rss } = process.memoryUsage();
@@ -12,7 +13,7 @@ export function processFigures(): ProcessFigures {
     startedAtSeconds: Math.round(performance.timeOrigin) / 1000,
     virtualBytes: virtualKb === null ? null : virtualKb * 1024,
     openFiles: filesOpen(),
-    openFilesMax: found(() => /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))),
+    openFilesMax: Number.isFinite(descriptorsMax()) ? descriptorsMax() : null,
   };
 }
 

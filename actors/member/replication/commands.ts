@@ -18,6 +18,9 @@ import { encodeCommand } from '../../../cluster/wire.ts';
 import type { SubmitOutcome } from '../../core/services.ts';
 import type { Core } from '../../core/core.ts';
 import { contain } from '../../core/supervisor.ts';
+import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 
 interface Pending {
   readonly id: CommandId;
@@ -44,13 +47,14 @@ export interface Batch {
 }
 
 export interface Commands {
-  submit(ops: readonly Op[], fence: Term | null, done: (outcome: SubmitOutcome) => void): void;
+  /** `account`: the client that asks. Without one, the write is Shoal's own and may use its reserves. */
+  submit(ops: readonly Op[], fence: Term | null, done: (outcome: SubmitOutcome) => void, account?: string): void;
   /** The leader changed (null: unknown): what is under way goes to the new one at once. */
   leaderChanged(leader: PeerId | null): void;
   /** This peer's own log did not take them, so they were never appended by this hand-over. */
   notAppended(ids: readonly CommandId[]): void;
   /** The current leader will never append them. */
-  refused(ids: readonly CommandId[], message: string): void;
+  refused(ids: readonly CommandId[], why: NoRoom): void;
   applied(applied: Applied): void;
   /** A snapshot replaced the state: outcomes of what it covers can't be known any more. */
   installed(wasApplied: (id: CommandId) => boolean): void;
@@ -83,8 +87,9 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
   const noLeader = (): SubmitOutcome =>
     unavailable(`no leader: cannot reach voters ${hooks.unreachable().join(', ') || '(all seem alive)'}`);
 
-  function submit(ops: readonly Op[], fence: Term | null, done: (outcome: SubmitOutcome) => void): void {
-    if (pending.size >= limits.commandsInFlightMax) {
+  function submit(ops: readonly Op[], fence: Term | null, done: (outcome: SubmitOutcome) => void, account?: string): void {
+    const share = account === undefined ? 1 : budgetLimits.clientWritesShare;
+    if (pending.size >= limits.commandsInFlightMax * share) {
       core.defer(() => done(overloaded));
       return;
     }
@@ -97,7 +102,9 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       return;
     }
     const id = nextId();
-    const command: Command = fence === null ? { id, ops } : { id, fence, ops };
+    const command: Command = fence !== null ? { id, fence, ops }
+      : account === undefined || levelOf(core.state) < featureLevels.release05 ? { id, ops }
+        : { id, account: account.slice(0, budgetLimits.accountLengthMax), ops };
     const data = encode(command);
     if (data === null) {
       core.defer(() => done(unencodable));
@@ -109,7 +116,7 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
     }
     // Large writes leave the last quarter to small ones, such as statuses and Leases.
     const bytes = Math.max(data.length, data.length < budgetLimits.weighedWriteBytesMin ? 0 : parsedBytesOf(ops));
-    if (pending.size > 0 && pendingBytes + bytes > pendingBytesMax * (bytes < limits.largeBodyBytesMin ? 1 : 0.75)) {
+    if (pending.size > 0 && pendingBytes + bytes > pendingBytesMax * (bytes < limits.largeBodyBytesMin ? share : 0.75)) {
       core.defer(() => done(overloaded));
       return;
     }
@@ -210,10 +217,10 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       }
       core.trace('commands', 'not-appended', { count: ids.length });
     },
-    refused(ids, message) {
+    refused(ids, why) {
       for (const { sequence: number, incarnation } of ids) {
         const entry = pending.get(number);
-        if (entry?.id.incarnation === incarnation) finish(entry, unavailable(message));
+        if (entry?.id.incarnation === incarnation) finish(entry, { ok: false, refusal: { reason: 'Unavailable', ...why } });
       }
     },
     applied(applied) {
@@ -258,8 +265,14 @@ function uncertain(message: string): SubmitOutcome {
   return { ok: false, refusal: { reason: 'Unavailable', message, uncertain: true } };
 }
 
-const full = unavailable('the cluster\'s state is full: delete some objects to make room for new ones '
-  + `(${limits.stateBytesMax >> 20} MiB, or up to ${limits.largeStateBytesMax >> 20} MiB if every member has a larger heap)`);
+const full: SubmitOutcome = {
+  ok: false,
+  refusal: {
+    reason: 'Unavailable', code: 'StateFull',
+    message: 'the cluster\'s state is full: delete some objects to make room for new ones '
+      + `(${limits.stateBytesMax >> 20} MiB, or up to ${limits.largeStateBytesMax >> 20} MiB if every member has a larger heap)`,
+  },
+};
 
 const overloaded: SubmitOutcome = {
   ok: false,

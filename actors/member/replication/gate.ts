@@ -4,10 +4,13 @@
 // that it has refused.
 
 import type { Index, PeerId } from '../../../cluster/ids.ts';
-import { budgetLimits } from '../../../cluster/limits/budget.ts';
+import { budgetLimits, reserves } from '../../../cluster/limits/budget.ts';
+import { stateIsFull } from '../../../cluster/protocol/not-appended.ts';
+import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
 import { mebibytes, stateBytes, stateLimit } from '../../../cluster/state/capacity.ts';
 import { withoutDeltas } from '../../../cluster/state/deltas.ts';
 import { growthBy } from '../../../cluster/state/growth.ts';
+import type { Growth } from '../../../cluster/state/growth.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { CommandId } from '../../../cluster/state/types.ts';
 import { wasApplied } from '../../../cluster/state/windows.ts';
@@ -20,12 +23,9 @@ export interface GateHooks {
   append(batch: Batch): Index;
   /** Whether this leader has applied everything that earlier ones committed. */
   isSettled(): boolean;
-  /** Without a reason, the commands may be sent again. */
-  refuse(from: PeerId | null, ids: readonly CommandId[], reason?: string): void;
+  /** Without `why`, the commands may be sent again. */
+  refuse(from: PeerId | null, ids: readonly CommandId[], why?: NoRoom): void;
 }
-
-/** Begins the reason of every refusal. Peers tell a final refusal by it. */
-export const stateIsFull = "the cluster's state is full";
 
 /** About the most that a command is charged for each byte of its length, which it takes short numbered keys to reach. */
 const expansionMax = 24;
@@ -38,6 +38,8 @@ interface Unapplied {
   bytes: number;
   /** False while `bytes` is only a bound. */
   isWeighed: boolean;
+  /** What it takes beyond the limit, by party. */
+  readonly drawn: ReadonlyMap<string, number> | null;
 }
 
 /** Returns the function that proposes a batch. */
@@ -45,7 +47,7 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
   /** Oldest first. */
   const unapplied: Unapplied[] = [];
   let unappliedBytes = 0;
-  const refused = new Set<string>();
+  const refused = new Map<string, NoRoom>();
 
   function propose(batch: Batch): void {
     while ((unapplied[0]?.lastIndex ?? Infinity) <= core.state.revision) {
@@ -55,48 +57,71 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
     const bytes = expansionMax * batch.data.reduce((sum, { length }) => sum + length, 0);
     // Far from the limit, nothing needs to be decoded.
     const fits = stateBytes(core.state) + unappliedBytes + bytes <= limit;
-    if (fits && !(refused.size > 0 && batch.ids.some((id) => refused.has(textOf(id))))) append(batch, bytes, false);
+    if (fits && !(refused.size > 0 && batch.ids.some((id) => refused.has(textOf(id))))) append(batch, bytes, null);
     else sift(batch, limit);
   }
 
   function sift({ from, ids, data }: Batch, limit: number): void {
     weighUnapplied();
     const passed = { from, ids: [] as CommandId[], data: [] as Uint8Array[] };
-    const held: CommandId[] = [];
+    const held: { readonly id: CommandId; readonly why: NoRoom }[] = [];
+    const drawn = new Map<string, number>();
     let bytes = 0;
     for (const [at, id] of ids.entries()) {
       const encoded = data[at] as Uint8Array;
-      const added = refused.has(textOf(id)) ? null : roomFor(encoded, limit, unappliedBytes + bytes);
-      if (added === null && !isInLog(id)) {
-        held.push(id);
+      const growth = growthIn(encoded);
+      const size = stateBytes(core.state) + unappliedBytes + bytes + growth.bytes;
+      const why = refused.get(textOf(id)) ?? lackOfRoom(growth, size, limit, drawn);
+      if (why === null) {
+        bytes += Math.max(0, growth.bytes);
+        const beyond = Math.min(growth.bytes, size - limit);
+        if (beyond > 0) for (const party of growth.parties) drawn.set(party, (drawn.get(party) ?? 0) + beyond);
+      } else if (!isInLog(id)) {
+        held.push({ id, why });
         continue;
       }
-      bytes += added ?? 0;
       passed.ids.push(id);
       passed.data.push(encoded);
     }
-    if (passed.ids.length > 0) append(passed, bytes, true);
-    if (held.length === 0) return;
-    if (!hooks.isSettled()) return hooks.refuse(from, held);
-    for (const id of held) remember(id);
-    hooks.refuse(from, held, fullReason(stateBytes(core.state), limit));
+    if (passed.ids.length > 0) append(passed, bytes, drawn);
+    const isFinal = hooks.isSettled();
+    if (isFinal) for (const { id, why } of held) remember(id, why);
+    for (const alike of Map.groupBy(held, ({ why }) => why.message).values()) {
+      hooks.refuse(
+        from,
+        alike.map(({ id }) => id),
+        isFinal ? alike[0]?.why : undefined,
+      );
+    }
+  }
+
+  /** `size` is the state's with this growth. `drawn` is what earlier commands of its batch take. */
+  function lackOfRoom(growth: Growth, size: number, limit: number, drawn: ReadonlyMap<string, number>): NoRoom | null {
+    const { bytes, reserve, parties } = growth;
+    if (size <= limit) return null;
+    if (size > limit * reserve.ceiling) return noRoom(stateBytes(core.state), limit);
+    const { byParty } = contentsOf(core.state).usage.overdraft;
+    const greedy = parties.find((party, at) => {
+      const promised = unapplied.reduce((sum, entry) => sum + (entry.drawn?.get(party) ?? 0), drawn.get(party) ?? 0);
+      const share = limit * reserve.share * (at === 0 ? 1 : budgetLimits.sharesPerNamespace);
+      return (byParty.get(party) ?? 0) + promised + Math.min(bytes, size - limit) > share;
+    });
+    return greedy === undefined ? null : noRoom(stateBytes(core.state), limit, greedy);
   }
 
   function weighUnapplied(): void {
     for (const entry of unapplied) {
       if (entry.isWeighed) continue;
-      const bytes = entry.batch.data.reduce((sum, data) => sum + (roomFor(data, Infinity, 0) ?? 0), 0);
+      const bytes = entry.batch.data.reduce((sum, data) => sum + Math.max(0, growthIn(data).bytes), 0);
       unappliedBytes += bytes - entry.bytes;
       Object.assign(entry, { bytes, isWeighed: true });
     }
   }
 
-  /** The bytes that the command adds, or null if they don't fit. */
-  function roomFor(data: Uint8Array, limit: number, promisedBytes: number): number | null {
+  function growthIn(data: Uint8Array): Growth {
     const command = decodeCommand(data);
-    if (isRefusal(command)) return 0;
-    const { bytes, ceiling } = growthBy(core.state, withoutDeltas(core.state, command));
-    return stateBytes(core.state) + promisedBytes + bytes <= limit * ceiling ? Math.max(0, bytes) : null;
+    if (isRefusal(command)) return { bytes: 0, reserve: reserves.deletion, parties: [] };
+    return growthBy(core.state, withoutDeltas(core.state, command));
   }
 
   function isInLog(id: CommandId): boolean {
@@ -105,13 +130,13 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
     return wasApplied(contentsOf(core.state).windows, id) || unapplied.some(({ batch }) => batch.ids.some(isSame));
   }
 
-  function append(batch: Batch, bytes: number, isWeighed: boolean): void {
-    unapplied.push({ lastIndex: hooks.append(batch), batch, bytes, isWeighed });
+  function append(batch: Batch, bytes: number, drawn: Unapplied['drawn']): void {
+    unapplied.push({ lastIndex: hooks.append(batch), batch, bytes, isWeighed: drawn !== null, drawn });
     unappliedBytes += bytes;
   }
 
-  function remember(id: CommandId): void {
-    const [oldest] = refused.add(textOf(id));
+  function remember(id: CommandId, why: NoRoom): void {
+    const [oldest] = refused.set(textOf(id), why).keys();
     if (refused.size > budgetLimits.refusalsKept && oldest !== undefined) refused.delete(oldest);
   }
 
@@ -120,6 +145,10 @@ export function createGate(core: Pick<Core, 'state'>, hooks: GateHooks): (batch:
 
 const textOf = ({ origin, incarnation, sequence }: CommandId): string => `${origin}/${incarnation}/${sequence}`;
 
-const fullReason = (bytes: number, limit: number): string =>
-  `${stateIsFull}: it takes ${mebibytes(bytes)} of ${mebibytes(limit)}, and this write doesn't fit. ` +
-  'Delete some objects, or give the smallest member more memory; `shoal status` names what takes the most';
+function noRoom(bytes: number, limit: number, party?: string): NoRoom {
+  const cause = party === undefined ? "this write doesn't fit" : `${party} has had its share of the reserve`;
+  const message =
+    `${stateIsFull}: it takes ${mebibytes(bytes)} of ${mebibytes(limit)}, and ${cause}. ` +
+    'Delete some objects, or give the smallest member more memory; `shoal status` names what takes the most';
+  return { code: party === undefined ? 'StateFull' : 'ShareUsed', message };
+}

@@ -22,7 +22,7 @@ import type { Commands } from './commands.ts';
 import { committedFact, createConsensus, joinedFact } from './consensus.ts';
 import type { Consensus, RoleView } from './consensus.ts';
 import { createFlapTracker } from './flaps.ts';
-import { createGate, stateIsFull } from './gate.ts';
+import { createGate } from './gate.ts';
 import { createLagTracker } from './lag.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
@@ -38,6 +38,10 @@ import { peerStatus, unreachableVoters } from '../status/status.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { createTimeline } from './timeline.ts';
 import type { Timeline } from './timeline.ts';
+import { codeOf } from '../../../cluster/protocol/not-appended.ts';
+import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 
 export type ReplicationMessage = Extract<
   PeerMessage,
@@ -273,11 +277,11 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     return unreachableVoters(core, consensus.describe(), spread.liveness);
   }
 
-  /** `to` is null for this peer's own commands. With a reason, the refusal is final. */
-  function refuse(to: PeerId | null, ids: readonly CommandId[], reason?: string): void {
-    if (to !== null) send(to, { kind: 'not-appended', ids, reason: reason ?? 'not the leader', leader: view.leader });
-    else if (reason === undefined) commands.notAppended(ids);
-    else commands.refused(ids, reason);
+  /** `to` is null for this peer's own commands. With `why`, the refusal is final. */
+  function refuse(to: PeerId | null, ids: readonly CommandId[], why?: NoRoom): void {
+    if (to === null) return why === undefined ? commands.notAppended(ids) : commands.refused(ids, why);
+    const coded = levelOf(core.state) >= featureLevels.release05 && { code: why?.code ?? ('Retry' as const) };
+    send(to, { kind: 'not-appended', ids, reason: why?.message ?? 'not the leader', leader: view.leader, ...coded });
   }
 
   function receive(from: PeerId, message: ReplicationMessage): void {
@@ -293,11 +297,13 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
         propose({ from, ids: message.ids, data: message.data });
         // The sender answers its client only after applying, so tell it about the commit without delay.
         return consensus.feed({ type: 'hurry', peer: from });
-      case 'not-appended':
-        if (from === target && message.reason.startsWith(stateIsFull))
-          return commands.refused(message.ids, message.reason);
+      case 'not-appended': {
+        const code = codeOf(message);
+        if (from === target && code !== 'Retry')
+          return commands.refused(message.ids, { code, message: message.reason });
         // These commands are sent again when the leader changes, or at the next retry.
         return core.trace('commands', 'turned-away', { from, count: message.ids.length });
+      }
       case 'read':
         consensus.feed({ type: 'hurry', peer: from });
         return consensus.readIndex((at) =>

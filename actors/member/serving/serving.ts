@@ -30,7 +30,6 @@ import { newThinking } from '../../core/callouts.ts';
 import type { Callouts, Thinking } from '../../core/callouts.ts';
 import type { Commands } from '../replication/commands.ts';
 import { uuid } from '../../core/core.ts';
-import { stateIsFull } from '../replication/gate.ts';
 import type { Core } from '../../core/core.ts';
 import { cutShortOnFailure } from './cut-short.ts';
 import { dashboardPrefix } from './dashboard/routes.ts';
@@ -44,6 +43,7 @@ import type { Proxies } from './proxies.ts';
 import type { LogStreams } from '../../node-api/streams.ts';
 import type { ReadResult, Reads } from '../replication/reads.ts';
 import type { RequestFigures } from './requests.ts';
+import { createStreamShares } from './stream-shares.ts';
 import { createSlicing } from './slicing.ts';
 import { allowsStaleReads, mayReadStale, staleWarning, withWarning } from './stale-reads.ts';
 import type { Isolation } from './stale-reads.ts';
@@ -96,7 +96,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
   const answering = createSlicing(), contention = createContention(core.defer), forwarding = createForwarding(core);
   const auditing = createAuditing(core), fairness = createFairness(core), { figures } = parts;
-  const paced = paceLargeBodies(core);
+  const paced = paceLargeBodies(core), shares = createStreamShares(core.config.heapBytesMax);
   const open = createOpenStreams(core, (id) => {
     closed(id);
     core.ports.clients.breakOff(id);
@@ -204,11 +204,16 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     if (thinking.races === 0 && thinking.rounds === 0) auditing.judged(asked);
     const result = guarded(asked, thinking);
     auditing.noted(incoming.id, result.audit);
-    if (lasting.includes(result.type)) open.add(asked);
+    if (lasting.includes(result.type)) {
+      // Nodes fetch images from each other, and must not wait for clients.
+      const refusal = result.type === 'image-transfer' ? null : shares.take(asked, actingName(asked));
+      if (refusal !== null) return respond(incoming.id, failure(429, 'TooManyRequests', refusal));
+      open.add(asked);
+    }
     switch (result.type) {
       case 'response': return respond(incoming.id,
         read === 'stale' ? withWarning(result.response, staleness()) : result.response);
-      case 'command': return propose(incoming, result.ops, result.pending, thinking);
+      case 'command': return propose(asked, result.ops, result.pending, thinking);
       case 'calls':
         return parts.callouts.ask(thinking, result.calls, (done) => {
           if (done === 'answered') evaluate(incoming, read, thinking);
@@ -281,11 +286,11 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     parts.commands.submit(ops, null, (outcome) => {
       if (!live.has(incoming.id)) return;
       if (isUnavailable(outcome)) {
-        const { message, uncertain, overloaded } = outcome.refusal;
+        const { message, uncertain, overloaded, code } = outcome.refusal;
         respond(incoming.id, overloaded === true ? failure(429, 'TooManyRequests', message)
           : uncertain === true ? failure(504, 'Timeout', message)
             // Without Retry-After, so that the user hears of it at once.
-            : message.startsWith(stateIsFull) ? problemResponse(problem(503, 'ServiceUnavailable', message, {}))
+            : code !== undefined ? problemResponse(problem(503, 'ServiceUnavailable', message, {}))
               : unavailableResponse(message));
         return;
       }
@@ -297,7 +302,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         one.renew();
         contention.enqueue(incoming.id, ops[0]?.key ?? '', () => evaluate(incoming, 'fresh', one));
       } else respond(incoming.id, pending.beaten ?? keptChanging);
-    });
+    }, actingName(incoming));
   }
 
   const notCurrent = (): ApiResponse =>
@@ -327,6 +332,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     if (placed === undefined || answering.has(id)) return;
     contention.leave(id);
     open.delete(id);
+    shares.release(id);
     if (response.rest === undefined) {
       live.delete(id);
       fairness.leave(id);
@@ -342,6 +348,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   function gone(id: RequestId, status?: number): void {
     answering.delete(id);
     open.delete(id);
+    shares.release(id);
     contention.leave(id);
     live.delete(id);
     fairness.leave(id);
@@ -398,6 +405,9 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 }
 
 const lasting: readonly ApiResult['type'][] = ['watch', 'logs', 'streams', 'proxy', 'forward', 'image-transfer'];
+
+/** For a request that the API has let pass, and whose sender may therefore act as whom it names. */
+const actingName = ({ headers, user }: ApiRequest): string => headers['impersonate-user']?.split('\n')[0] || user.name;
 
 const tooMany = (): ApiResponse =>
   failure(429, 'TooManyRequests', 'too many requests, please try again later');

@@ -46,6 +46,7 @@ function ofSize(state: State, limit: number, smallest: string | undefined): Prob
     isFull
       ? `The cluster's state is full (${size}), so writes that don't fit are refused.`
       : `The cluster's state is ${Math.floor((100 * bytes) / limit)}% full (${size}).`,
+    largestPart(parts.values()),
     `Largest kinds: ${kinds}.`,
     `Largest namespaces: ${namespaces}.`,
     limit >= limits.largeStateBytesMax
@@ -53,6 +54,21 @@ function ofSize(state: State, limit: number, smallest: string | undefined): Prob
       : `Delete objects, or give the members more memory${smallest === undefined ? '' : `, starting with ${smallest}`}.`,
   ];
   return { reason: isFull ? 'StateFull' : 'StateNearlyFull', subject: 'cluster', message: sentences.join(' ') };
+}
+
+/** An account's objects of one kind count together. Where the writer isn't known, those of a namespace do. */
+function largestPart(parts: readonly UsagePart[]): string {
+  const writerOf = ({ writer, leadBytes, bytes }: UsagePart): string | undefined =>
+    leadBytes * 2 >= bytes ? writer : undefined;
+  const sizeOf = (group: readonly UsagePart[]): number => group.reduce((sum, { bytes }) => sum + bytes, 0);
+  const group = Map.groupBy(parts, (part) => `${part.resource} ${writerOf(part) ?? `/${part.namespace}`}`)
+    .values()
+    .reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a));
+  const part = group[0] as UsagePart;
+  const place =
+    group.length > 1 ? ` in ${group.length} namespaces` : part.namespace && ` in namespace ${part.namespace}`;
+  const by = writerOf(part) === undefined ? '' : `, written by ${part.writer}`;
+  return `The most goes to ${qualified(subjectOf(part.resource))}${place} (${mebibytes(sizeOf(group))})${by}.`;
 }
 
 /** The largest groups with their sizes. Beside the first, those that would round to nothing are left out. */

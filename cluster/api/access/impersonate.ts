@@ -71,7 +71,7 @@ function extraKey(header: string): string {
 }
 
 /** `system:serviceaccount:NAMESPACE:NAME`. */
-function accountOf(username: string): { readonly namespace: string; readonly name: string } | null {
+export function accountOf(username: string): { readonly namespace: string; readonly name: string } | null {
   const [system, word, namespace, name, ...more] = username.split(':');
   if (system !== 'system' || word !== 'serviceaccount' || namespace === undefined || name === undefined) {
     return null;

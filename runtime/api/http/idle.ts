@@ -11,7 +11,6 @@ export interface IdleConnections {
 
 export function createIdleConnections(idleMs: number): IdleConnections {
   const connections = new Map<string, { requests: number; readonly timer: NodeJS.Timeout }>();
-  const keys = new WeakMap<Socket, string>();
   return {
     add(socket) {
       const key = keyOf(socket);
@@ -27,9 +26,7 @@ export function createIdleConnections(idleMs: number): IdleConnections {
       });
     },
     use(socket) {
-      let key = keys.get(socket);
-      if (key === undefined) keys.set(socket, (key = keyOf(socket)));
-      const connection = connections.get(key);
+      const connection = connections.get(keyOf(socket));
       if (connection === undefined) return () => {};
       connection.requests += 1;
       return () => {
@@ -40,5 +37,12 @@ export function createIdleConnections(idleMs: number): IdleConnections {
   };
 }
 
+const keys = new WeakMap<Socket, string>();
+
 /** HTTP/2 hands out a proxy of its socket, so connections are told apart by address, not by identity. */
-const keyOf = (socket: Socket): string => `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`;
+export function keyOf(socket: Socket): string {
+  let key = keys.get(socket);
+  if (key !== undefined) return key;
+  keys.set(socket, (key = `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress} ${socket.localPort}`));
+  return key;
+}

@@ -33,7 +33,8 @@ import type { Revocations } from './revocation.ts';
 import { createStreamClients } from './streams/clients.ts';
 import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
-import { createIdleConnections } from './idle.ts';
+import { connectionsMax, createConnectionBudget } from './connection-budget.ts';
+import { createIdleConnections, keyOf } from './idle.ts';
 import { tendSession } from './sessions.ts';
 import { transferClient } from './transfers.ts';
 import type { ServeTransfer } from './transfers.ts';
@@ -96,7 +97,7 @@ export function createClients(
     waiting: (id) => (open.get(id)?.waiting() ?? 0) + answers.waiting(id), cutOff: destroy,
   });
   const streams = createStreamClients(deliver);
-  const callers = createCallers(), idle = createIdleConnections(idleMs);
+  const callers = createCallers(), idle = createIdleConnections(idleMs), budget = createConnectionBudget();
   const bodies = createBodies(shareOf('bodies', memoryBudget()));
   const connections = new Set<TLSSocket>();
   const servers: Http2SecureServer[] = [];
@@ -104,7 +105,13 @@ export function createClients(
 
   function serve(exchange: Exchange, upgrade: UpgradeExchange | null = null): void {
     if (callers.isBarred(exchange.socket)) return exchange.destroy();
-    exchange.onClose(idle.use(exchange.socket));
+    const release = budget.use(exchange.socket);
+    if (release === null) return turnAway(exchange);
+    const rest = idle.use(exchange.socket);
+    exchange.onClose(() => {
+      release();
+      rest();
+    });
     const { target, method } = exchange, cut = target.indexOf('?');
     const path = cut < 0 ? target : target.slice(0, cut), query = cut < 0 ? '' : target.slice(cut + 1);
     if (upgrade === null && issuer !== undefined && path === signInPath) return signIn(exchange, issuer);
@@ -161,7 +168,8 @@ export function createClients(
       }
       const sourceIP = exchange.socket.remoteAddress?.replace(/^::ffff:/, '');
       const from = { received: exchange.headers, ...sourceIP === undefined ? {} : { sourceIP } };
-      handOver({ id, method, path, query, headers, body, ...who, ...from });
+      const connection = { id: keyOf(exchange.socket), openMax: connectionsMax() };
+      handOver({ id, method, path, query, headers, body, connection, ...who, ...from });
     });
   }
 
@@ -194,7 +202,7 @@ export function createClients(
 
   function newServer(options: TlsOptions): Http2SecureServer {
     const secure = secureServer(options, options.kubeletOf === undefined ? serve : asKubelet(options.kubeletOf, serve));
-    secure.maxConnections = limits.clientConnectionsMax;
+    secure.on('connection', budget.add);
     secure.on('secureConnection', (socket) => {
       connections.add(socket);
       idle.add(socket);
@@ -302,6 +310,12 @@ export function createClients(
       await Promise.all(closed);
     },
   };
+}
+
+function turnAway(exchange: Exchange): void {
+  exchange.lastOne();
+  exchange.answer(failure(429, 'TooManyRequests', `too many connections: this peer has memory and file descriptors for ${
+    connectionsMax()}; try again later, or try another peer`));
 }
 
 type Serve = (exchange: Exchange, upgrade?: UpgradeExchange | null) => void;

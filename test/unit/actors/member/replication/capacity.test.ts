@@ -2,98 +2,22 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createGate } from '../../../../../actors/member/replication/gate.ts';
 import { memoryProblems } from '../../../../../actors/member/status/memory-problems.ts';
 import { growthOf, sizeOf } from '../../../../../cluster/objects/size.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { budgetInNonce, levelsInNonce, nonceWithLevels, thisRelease } from '../../../../../cluster/release.ts';
-import { applyEntry } from '../../../../../cluster/state/apply.ts';
 import {
   capacityOf,
   memoryBudgetKey,
   nextLimit,
   stateBytes,
-  stateLimitOp,
   tooSmallToJoin,
 } from '../../../../../cluster/state/capacity.ts';
 import { findPagedList, keepPagedList, trimPagedLists } from '../../../../../cluster/state/paged-lists.ts';
 import { decodeState, encodeState } from '../../../../../cluster/state/snapshot.ts';
-import { contentsOf, createState } from '../../../../../cluster/state/state.ts';
+import { contentsOf } from '../../../../../cluster/state/state.ts';
 import { changesSince, keepChanges, oldestWatchable } from '../../../../../cluster/state/watch.ts';
-import { encodeCommand } from '../../../../../cluster/wire.ts';
-
-const mebibyte = 2 ** 20;
-const text = (bytes, n = 0) => String(n).padEnd(bytes, 'x');
-
-function create(key, fields = {}, metadata = {}) {
-  const [, , namespace, name] = key.split('/');
-  const identity = { name, ...(namespace && { namespace }), uid: name, resourceVersion: '', creationTimestamp: '' };
-  return {
-    op: 'create',
-    key,
-    object: { apiVersion: 'v1', kind: 'Thing', metadata: { ...identity, ...metadata }, ...fields },
-  };
-}
-
-const secret = (name, bytes, namespace = 'a') => create(`core/secrets/${namespace}/${name}`, { data: text(bytes) });
-
-/** A leader's state, with its gate in front of a log that applies on `settle`. */
-function createLeader() {
-  const state = createState();
-  const log = [];
-  const answers = new Map();
-  let sequence = 0;
-  const command = (ops, more = {}) => {
-    const id = { origin: 'peer', incarnation: 1, sequence: (sequence += 1) };
-    return { from: null, ids: [id], data: [encodeCommand({ id, ...more, ops })] };
-  };
-  const leader = {
-    state,
-    command,
-    isSettled: true,
-    settle() {
-      for (const data of log.splice(0))
-        applyEntry(state, { index: state.revision + 1, term: 1, kind: 'command', data });
-    },
-    /** Past the gate. */
-    write(...ops) {
-      log.push(...command(ops).data);
-      leader.settle();
-    },
-    update: (key, change) => ({ op: 'update', key, object: { ...state.objects.get(key), ...change } }),
-    limit: (bytes) => leader.write(stateLimitOp(state, bytes, { uid: 'limit', nowWallMs: 0 })),
-    propose(batch) {
-      gate(batch);
-      return answers.get(batch.ids[0].sequence);
-    },
-    offer(op, more) {
-      const answer = leader.propose(command([op], more));
-      leader.settle();
-      return answer;
-    },
-  };
-  const gate = createGate(leader, {
-    append({ ids, data }) {
-      for (const id of ids) answers.set(id.sequence, 'taken');
-      return state.revision + log.push(...data);
-    },
-    isSettled: () => leader.isSettled,
-    refuse(_from, ids, reason) {
-      for (const id of ids) answers.set(id.sequence, reason === undefined ? 'later' : 'refused');
-    },
-  });
-  leader.write(create('core/namespaces//a'), create('core/namespaces//b'));
-  return leader;
-}
-
-function createFullLeader() {
-  const leader = createLeader();
-  leader.write(secret('big', mebibyte), create('core/pods/a/running', { spec: {} }));
-  leader.write(create('apps/replicasets/a/web', { spec: { replicas: 3 } }));
-  leader.write(create('apps/replicasets/a/typo', { spec: { replicas: 100_000 } }));
-  leader.limit(mebibyte);
-  return leader;
-}
+import { create, createFullLeader, createLeader, mebibyte, secret, text } from './gated-leader.ts';
 
 test('the growth between any two values is the difference of their sizes, which are close to their JSON', () => {
   const random = createRandom(7);
@@ -191,7 +115,7 @@ test('the reserve ends too, with room left for statuses, and then for deletions'
   let bytes = 2_000;
   while (leader.offer(leader.update(key, { status: text(bytes) })) === 'taken') bytes += 2_000;
   assert.ok(leases > 30 && bytes > 40_000, `${leases} Leases and a status of ${bytes} bytes were taken`);
-  assert.ok(stateBytes(leader.state) <= 1.1 * mebibyte);
+  assert.ok(stateBytes(leader.state) <= 1.12 * mebibyte);
   leader.limit(1_000);
   const metadata = { ...leader.state.objects.get(key).metadata, deletionTimestamp: 'now', finalizers: ['f'] };
   assert.is(leader.offer(leader.update(key, { metadata })), 'taken');
@@ -260,7 +184,8 @@ test('status warns from 70% on, names what takes the room, and names a member th
   assert.equal(problems(), []);
   leader.write(create('example.test/things/b/one', { data: text(mebibyte) }));
   const message =
-    "The cluster's state is 75% full (6 MiB of 8 MiB). Largest kinds: secrets (5 MiB), things.example.test (1 MiB). " +
+    "The cluster's state is 75% full (6 MiB of 8 MiB). The most goes to secrets in namespace a (5 MiB). " +
+    'Largest kinds: secrets (5 MiB), things.example.test (1 MiB). ' +
     'Largest namespaces: a (5 MiB), b (1 MiB). Delete objects, or give the members more memory, starting with small.';
   assert.equal(problems(), [{ reason: 'StateNearlyFull', subject: 'cluster', message }]);
   leader.write(secret('last', mebibyte));

@@ -1,0 +1,30 @@
+// Why a leader didn't append a command.
+
+/**
+ * Positions are the numbers on the wire: add at the end only.
+ * - `Retry`: it doesn't lead, or can't take the command yet. The others are final.
+ * - `StateFull`: no room is left for this kind of write.
+ * - `ShareUsed`: the state is full, and the writer or the namespace has had its share of the reserve.
+ */
+export const notAppendedCodes = ['Retry', 'StateFull', 'ShareUsed'] as const;
+
+export type NotAppendedCode = (typeof notAppendedCodes)[number];
+
+export interface NoRoom {
+  readonly code: Exclude<NotAppendedCode, 'Retry'>;
+  readonly message: string;
+}
+
+/** Begins the message of every final refusal, because release 0.4.0 recognises one by these words. */
+export const stateIsFull = "the cluster's state is full";
+
+/** A leader sends no code before feature level 5. */
+export function codeOf({
+  code,
+  reason,
+}: {
+  readonly code?: NotAppendedCode;
+  readonly reason: string;
+}): NotAppendedCode {
+  return code ?? (reason.startsWith(stateIsFull) ? 'StateFull' : 'Retry');
+}
