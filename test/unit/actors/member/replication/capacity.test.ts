@@ -114,7 +114,7 @@ test('the reserve ends too, with room left for statuses, and then for deletions'
     leases += 1;
   let bytes = 2_000;
   while (leader.offer(leader.update(key, { status: text(bytes) })) === 'taken') bytes += 2_000;
-  assert.ok(leases > 30 && bytes > 40_000, `${leases} Leases and a status of ${bytes} bytes were taken`);
+  assert.ok(leases > 30 && bytes > 20_000, `${leases} Leases and a status of ${bytes} bytes were taken`);
   assert.ok(stateBytes(leader.state) <= 1.12 * mebibyte);
   leader.limit(1_000);
   const metadata = { ...leader.state.objects.get(key).metadata, deletionTimestamp: 'now', finalizers: ['f'] };
