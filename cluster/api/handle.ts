@@ -46,6 +46,8 @@ import { measuredObjects } from './verbs/usage.ts';
 import { watchObjects } from './verbs/watching.ts';
 import type { ResourceRoute, Writing } from './model/writing.ts';
 import { kubeletPortPage } from './verbs/kubelet-pages.ts';
+import { finish } from '../protocol/computations.ts';
+import type { Passes } from '../protocol/passes.ts';
 
 /**
  * How fresh the state must be for this request. Reads are linearizable unless the client settles for less
@@ -79,7 +81,12 @@ export function freshness(request: ApiRequest, state: State): Freshness {
 }
 
 export function handle(request: ApiRequest, state: State, context: ApiContext): ApiResult {
-  const audit = new Map<string, string>(), result = answer(request, state, context, audit);
+  return finish(handling(request, state, context));
+}
+
+/** `handle`, for a caller that can pause a large write. The state may move on meanwhile. */
+export function* handling(request: ApiRequest, state: State, context: ApiContext): Passes<ApiResult> {
+  const audit = new Map<string, string>(), result = yield* answer(request, state, context, audit);
   const end = ended(request, result);
   return audit.size === 0 ? end : { ...end, audit };
 }
@@ -119,9 +126,9 @@ type Answer = ApiResult | ApiResponse | Problem;
 const isRead = ({ method }: ApiRequest): boolean => method === 'GET' || method === 'HEAD';
 const isWatch = (query: Query): boolean => flag(query, 'watch');
 
-function answer(
+function* answer(
   sent: ApiRequest, state: State, context: ApiContext, audit: Map<string, string>,
-): Answer {
+): Passes<Answer> {
   const query = parseQuery(sent.query);
   if (isProblem(query)) return query;
   const request = permitted(sent, query, state);
@@ -151,18 +158,18 @@ function answer(
       : reviewOf({ kind, namespace, user, state }, body, context.nowWallMs);
     return isProblem(review) ? review : respond(201, JSON.stringify(review), form);
   }
-  return converting({ request, route: found, query, form, state, context, audit });
+  return yield* converting({ request, route: found, query, form, state, context, audit });
 }
 
 /** Gone through until all conversions are known that it needs; of most kinds that is once. */
-function converting(writing: Writing): Answer {
+function* converting(writing: Writing): Passes<Answer> {
   const { state, context, audit, route: { resource } } = writing;
   const conversions = conversionsOf(resource, state);
-  if (conversions === null) return atResource(writing);
+  if (conversions === null) return yield* atResource(writing);
   const draws = remembered(context), target = { ...writing.route, resource: conversions.resource(resource) };
   for (let round = 0; round < limits.conversionRoundsMax; round++) {
     const again = draws.again(), noted = new Map<string, string>();
-    const result = whole(atResource({ ...writing, route: target, context: again, audit: noted }));
+    const result = whole(yield* atResource({ ...writing, route: target, context: again, audit: noted }));
     const wanted = conversions.missing(context.answers, again.uid);
     if (wanted === null) {
       for (const [name, text] of noted) audit.set(name, text);
@@ -205,9 +212,9 @@ function convertingLater(result: Watching, conversions: Conversions): ApiResult 
   return { ...result, watch: { ...watch, later, only: null } };
 }
 
-function atResource(writing: Writing): Answer {
+function* atResource(writing: Writing): Passes<Answer> {
   const { resource } = writing.route;
-  return verbAllowed(writing) ? withDeprecation(toResource(writing), resource) : refusedVerb(writing);
+  return verbAllowed(writing) ? withDeprecation(yield* toResource(writing), resource) : refusedVerb(writing);
 }
 
 /** A custom kind that goes takes nothing new. */
@@ -236,15 +243,15 @@ function verbOf(method: string, collection: boolean, watches: boolean): string {
   }
 }
 
-function toResource(writing: Writing): Answer {
+function* toResource(writing: Writing): Passes<Answer> {
   const { request, route: target } = writing, { method } = request;
   const replaces = method === 'PUT' || method === 'PATCH', creates = method === 'POST';
   switch (target.subresource) {
     case '':
       if (target.resource.measured === true) return measuredObjects(writing);
-      return target.name === '' ? toCollection(writing, target) : toObject(writing);
+      return target.name === '' ? yield* toCollection(writing, target) : yield* toObject(writing);
     case 'status': case 'approval': case 'ephemeralcontainers': case 'resize':
-      return isRead(request) || replaces ? toObject(writing) : methodNotAllowed();
+      return isRead(request) || replaces ? yield* toObject(writing) : methodNotAllowed();
     case 'scale': return isRead(request) || replaces ? scale(writing) : methodNotAllowed();
     case 'binding': return creates ? bind(writing) : methodNotAllowed();
     case 'finalize': return method === 'PUT' ? finalize(writing) : methodNotAllowed();
@@ -257,11 +264,11 @@ function toResource(writing: Writing): Answer {
   }
 }
 
-function toCollection(writing: Writing, { resource }: ResourceRoute): Answer {
+function* toCollection(writing: Writing, { resource }: ResourceRoute): Passes<Answer> {
   switch (writing.request.method) {
     case 'GET': case 'HEAD':
       return isWatch(writing.query) ? watchObjects(writing) : pastExpiredRevision(writing, listObjects(writing));
-    case 'POST': return resource.kind === 'Binding' ? bind(writing) : createObject(writing);
+    case 'POST': return resource.kind === 'Binding' ? bind(writing) : yield* createObject(writing);
     case 'DELETE':
       // There is no such thing over all namespaces: who forgot to name one would lose them all.
       if (!resource.namespaced || writing.route.namespace !== '') return deleteCollection(writing);
@@ -270,11 +277,11 @@ function toCollection(writing: Writing, { resource }: ResourceRoute): Answer {
   }
 }
 
-function toObject(writing: Writing): Answer {
+function* toObject(writing: Writing): Passes<Answer> {
   switch (writing.request.method) {
     case 'GET': case 'HEAD': return isWatch(writing.query) ? watchObjects(writing) : getObject(writing);
-    case 'PUT': return updateObject(writing);
-    case 'PATCH': return isApply(writing) ? applyObject(writing) : patchObject(writing);
+    case 'PUT': return yield* updateObject(writing);
+    case 'PATCH': return isApply(writing) ? yield* applyObject(writing) : yield* patchObject(writing);
     case 'DELETE': return deleteObject(writing);
     default: return methodNotAllowed();
   }

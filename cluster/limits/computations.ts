@@ -15,4 +15,8 @@ export const computationLimits = {
   resultsPerKeyMax: 4,
   /** One slice in this many goes to the other requests in turn, and the rest to the oldest. */
   sharedSliceEvery: 4,
+  /** A write of an object with more values waits its turn among the large ones. */
+  inlineValuesMax: 2_000,
+  /** A large write pauses once its passes have visited this many values, which takes about 10 ms. */
+  valuesPerEvent: 15_000,
 } as const;

@@ -43,7 +43,7 @@ export function compute<Result>(
   return answers?.compute === undefined ? finish(work()) : answers.compute(key, inputs, work);
 }
 
-export function finish<Result>(work: Sliced<Result>): Result {
+export function finish<Result>(work: Generator<unknown, Result, void>): Result {
   for (;;) {
     const step = work.next();
     if (step.done === true) return step.value;

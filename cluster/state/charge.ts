@@ -44,6 +44,14 @@ export function packParts(resource: ResourceName, object: KubeObject, previous: 
   return charge;
 }
 
+/** About how many values a stored object has, judged by the heap that it needs beyond its size. */
+export function valuesOf(stored: KubeObject): number {
+  const { size, heap } = Weighed.of(stored) ?? { size: 0, heap: 0 };
+  return Math.max(0, heap - size) / heapPerValueBytes;
+}
+
+const heapPerValueBytes = 48;
+
 /** Stored objects carry their weight in private fields, so that an update weighs only what it changes. */
 class Weighed extends Itself {
   #size = 0;

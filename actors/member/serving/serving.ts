@@ -9,7 +9,7 @@ import { index, peerId } from '../../../cluster/ids.ts';
 import type { PeerId, RequestId } from '../../../cluster/ids.ts';
 import { unreachable } from '../../../cluster/assert.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { freshness, handle } from '../../../cluster/api/handle.ts';
+import { freshness, handling } from '../../../cluster/api/handle.ts';
 import {
   apiAudiences, examine, isTokenRefusal, unauthorized,
 } from '../../../cluster/api/access/authenticate.ts';
@@ -52,6 +52,7 @@ import type { Watches } from './watches.ts';
 import { createContention } from './contention.ts';
 import type { KubeletPages } from '../../node-api/kubelet-pages.ts';
 import { contain } from '../../core/supervisor.ts';
+import type { Passes } from '../../../cluster/protocol/passes.ts';
 
 export interface Serving {
   event(event: ClientsEvent): void;
@@ -160,7 +161,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       case 'linearizable': return parts.reads.read((result) => {
         const isRefused = result === 'stale' && !isWrite(incoming) && !mayReadStale(core, incoming);
         if (isRefused) respond(incoming.id, notCurrent());
-        else paced(incoming, () => evaluate(incoming, result));
+        else evaluate(incoming, result);
       });
       case 'at-least': return parts.reads.waitFor(index(need.revision), (result) => {
         if (result === 'fresh') evaluate(incoming, isCutOff() ? 'stale' : 'fresh');
@@ -202,18 +203,27 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     const asked = identified(incoming);
     if (isTokenRefusal(asked)) return respond(incoming.id, unauthorizedResponse());
     if (thinking.races === 0 && thinking.rounds === 0) auditing.judged(asked);
-    const result = guarded(asked, thinking);
+    paced(asked, () => evaluating(asked, read, thinking));
+  }
+
+  function* evaluating(incoming: ApiRequest, read: ReadResult, thinking: Thinking): Passes<void> {
+    if (!live.has(incoming.id)) return;
+    const result = yield* guarded(incoming, thinking);
+    if (live.has(incoming.id)) carryOut(incoming, result, read, thinking);
+  }
+
+  function carryOut(incoming: ApiRequest, result: ApiResult, read: ReadResult, thinking: Thinking): void {
     auditing.noted(incoming.id, result.audit);
     if (lasting.includes(result.type)) {
       // Nodes fetch images from each other, and must not wait for clients.
-      const refusal = result.type === 'image-transfer' ? null : shares.take(asked, actingName(asked));
+      const refusal = result.type === 'image-transfer' ? null : shares.take(incoming, actingName(incoming));
       if (refusal !== null) return respond(incoming.id, failure(429, 'TooManyRequests', refusal));
-      open.add(asked);
+      open.add(incoming);
     }
     switch (result.type) {
       case 'response': return respond(incoming.id,
         read === 'stale' ? withWarning(result.response, staleness()) : result.response);
-      case 'command': return propose(asked, result.ops, result.pending, thinking);
+      case 'command': return propose(incoming, result.ops, result.pending, thinking);
       case 'calls':
         return parts.callouts.ask(thinking, result.calls, (done) => {
           if (done === 'answered') evaluate(incoming, read, thinking);
@@ -221,7 +231,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         });
       case 'watch':
         // Nothing would arrive on it, and its client would take that for a quiet cluster.
-        if (isCutOff() && !mayReadStale(core, asked)) return respond(incoming.id, notCurrent());
+        if (isCutOff() && !mayReadStale(core, incoming)) return respond(incoming.id, notCurrent());
         streams(incoming.id);
         if (!parts.watches.open(incoming.id, result.watch, {
           ...live.get(incoming.id)?.headers, ...read === 'stale' ? { warning: staleness() } : {},
@@ -234,13 +244,13 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         return parts.streams.open(incoming.id, result.logs, (response) => respond(incoming.id, response));
       case 'streams':
         streams(incoming.id);
-        return parts.flows.open(incoming.id, asked.user.name, result.streams,
+        return parts.flows.open(incoming.id, incoming.user.name, result.streams,
           (response) => respond(incoming.id, response));
       case 'proxy':
         return parts.proxies.open(incoming.id, result.proxy, live.get(incoming.id)?.headers ?? {},
           (response) => respond(incoming.id, response));
       case 'forward': {
-        const refusal = forwarding.open(incoming.id, asked.user.name, result.forward);
+        const refusal = forwarding.open(incoming.id, incoming.user.name, result.forward);
         return refusal === null ? streams(incoming.id) : respond(incoming.id, refusal);
       }
       case 'image-transfer':
@@ -258,9 +268,9 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   }
 
   /** Nothing was changed yet: a request that breaks the code that answers it costs nobody else anything. */
-  function guarded(asked: ApiRequest, thinking: Thinking): ApiResult {
+  function* guarded(asked: ApiRequest, thinking: Thinking): Passes<ApiResult> {
     try {
-      return handle(asked, core.state, thinking.context());
+      return yield* handling(asked, core.state, thinking.context());
     } catch (error) {
       contain(core, { name: 'api', key: asked.path }, error);
       const message = 'see this peer\'s log';

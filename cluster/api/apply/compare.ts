@@ -137,9 +137,11 @@ function diffItems(
 ): Changes | null {
   const olds = itemsByElement(before, schema), news = itemsByElement(after, schema);
   const written: Step[] = [], removed: Step[] = [];
-  for (const element of new Set([...olds.keys(), ...news.keys()])) {
-    const old = olds.get(element) ?? [], now = news.get(element) ?? [];
-    take(diffAlike(old, now, schema.of, zeroed), element, written, removed);
+  for (const [element, old] of olds) {
+    take(diffAlike(old, news.get(element) ?? [], schema.of, zeroed), element, written, removed);
+  }
+  for (const [element, now] of news) {
+    if (!olds.has(element)) take(diffAlike([], now, schema.of, zeroed), element, written, removed);
   }
   return changesOf(inOrder(written), inOrder(removed));
 }

@@ -83,23 +83,53 @@ export function compareElements(a: string, b: string): number {
   if (kind !== other) return ranks.indexOf(kind) - ranks.indexOf(other);
   switch (kind) {
     case 'i': return Number(a.slice(2)) - Number(b.slice(2));
-    case 'v': return compareScalars(scalarOf(a), scalarOf(b));
+    case 'v': return orderInString(a, b) ?? compareScalars(scalarOf(a), scalarOf(b));
     default: return orderInString(a, b) ?? compareKeys(keysOf(a) ?? [], keysOf(b) ?? []);
   }
 }
 
-/** Most keys first differ within a string of plain characters, which decides without parsing them. Else null. */
+/** Sorts by `compareElements`. A long set has each element parsed once, instead of read in every comparison. */
+export function sortedByElement<Step extends readonly [string, unknown]>(steps: readonly Step[]): Step[] {
+  const kind = steps[0]?.[0].charAt(0);
+  if (steps.length < longListMin || kind !== 'v' || steps.some(([element]) => !element.startsWith(kind))) {
+    return steps.toSorted((a, b) => compareElements(a[0], b[0]));
+  }
+  return steps.map((step) => ({ step, value: scalarOf(step[0]) }))
+    .sort((a, b) => compareScalars(a.value, b.value)).map(({ step }) => step);
+}
+
+const longListMin = 64;
+
+/** Most keys first differ within a string of plain characters or a natural number, which decides without parsing them. Else null. */
 function orderInString(a: string, b: string): number | null {
   const quote = 0x22, backslash = 0x5c;
   let isInString = false;
   for (let at = 0; at < a.length; at++) {
     const x = a.charCodeAt(at), y = b.charCodeAt(at);
     if (x === backslash || y === backslash || isSurrogate(x) || isSurrogate(y)) return null;
-    if (x !== y) return !isInString ? null : x === quote ? -1 : y === quote ? 1 : x - y;
+    if (x !== y) return !isInString ? orderInNumber(a, b, at) : x === quote ? -1 : y === quote ? 1 : x - y;
     if (x === quote) isInString = !isInString;
   }
   return null;
 }
+
+/** The texts first differ at `at`. Of two natural numbers, the longer is the greater. */
+function orderInNumber(a: string, b: string, at: number): number | null {
+  let start = at;
+  while (isDigit(a.charCodeAt(start - 1))) start -= 1;
+  const end = endOfNatural(a, start), other = endOfNatural(b, start);
+  if (a.charAt(start - 1) !== ':' || end === start || other === start) return null;
+  return end - other || (at < end ? a.charCodeAt(at) - b.charCodeAt(at) : null);
+}
+
+/** `start` itself if something else stands there. */
+function endOfNatural(text: string, start: number): number {
+  let end = start;
+  while (isDigit(text.charCodeAt(end))) end += 1;
+  return end === text.length || text[end] === ',' || text[end] === '}' ? end : start;
+}
+
+const isDigit = (unit: number): boolean => unit >= 0x30 && unit <= 0x39;
 
 function scalarOf(text: string): Scalar {
   const value = parsed(text);

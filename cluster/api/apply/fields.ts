@@ -7,7 +7,7 @@
 // walking its arguments.
 // Source: structured-merge-diff, fieldpath, by what it does.
 
-import { compareElements, normalElement } from './elements.ts';
+import { compareElements, normalElement, sortedByElement } from './elements.ts';
 import type { Json } from '../../objects/json.ts';
 
 export interface Fields { readonly [element: string]: Fields }
@@ -199,7 +199,7 @@ function isEmptyObject(value: Json | undefined): boolean {
 /** In order; of two nodes of one step the union. */
 export function inOrder(steps: readonly (readonly [string, Fields])[]): (readonly [string, Fields])[] {
   if (steps.length < 2) return [...steps];
-  const sorted = [...steps].sort(([a], [b]) => compareElements(a, b));
+  const sorted = sortedByElement(steps);
   const merged: (readonly [string, Fields])[] = [];
   for (const [element, node] of sorted) {
     const last = merged.at(-1);

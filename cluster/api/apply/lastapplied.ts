@@ -12,26 +12,28 @@ import { objectIn } from './shape.ts';
 import { typeErrors } from './typed.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
+import type { Passes } from '../../protocol/passes.ts';
 
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-export function applyAsKubectl(application: Application): Applied {
-  const first = apply(application);
+export function* applyAsKubectl(application: Application): Passes<Applied> {
+  const first = yield* apply(application);
   if (application.writer.manager !== 'kubectl') return first;
-  const applied = first.ok ? first : again(application, first);
+  const applied = first.ok ? first : yield* again(application, first);
   return applied.ok ? { ...applied, value: annotated(applied.value, application.applied) } : applied;
 }
 
 /** By force, where all that is in conflict stands as kubectl applied it last; else what is left of it. */
-function again(application: Application, refused: Extract<Applied, { ok: false }>): Applied {
+function* again(application: Application, refused: Extract<Applied, { ok: false }>): Passes<Applied> {
   const { live, writer, schema, part } = application;
   const last = lastApplied(live);
   if (last === null || last['apiVersion'] !== writer.apiVersion) return refused;
   if (typeErrors(last, schema) !== '') return refused;
   const { written, removed } = compare(last, live ?? {}, part, false);
+  yield;
   const allowed = difference(difference(fieldsOf(last, part), written), removed);
   const conflicts = refused.conflicts.filter(({ path }) => !has(allowed, path));
-  return conflicts.length > 0 ? { ok: false, conflicts } : apply({ ...application, force: true });
+  return conflicts.length > 0 ? { ok: false, conflicts } : yield* apply({ ...application, force: true });
 }
 
 function annotationsOf(value: Json | undefined): JsonObject {

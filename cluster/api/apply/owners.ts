@@ -100,8 +100,8 @@ export function keepingTimes(object: KubeObject, old: KubeObject): KubeObject {
   const { managedFields: now, ...metadata } = object.metadata;
   const { managedFields: before, ...oldMetadata } = old.metadata;
   if (now === undefined || before === undefined) return object;
-  const same = sameManagers(readManagers(now) ?? noManagers, readManagers(before) ?? noManagers)
-    && sameJson({ ...object, metadata }, { ...old, metadata: oldMetadata });
+  const same = now.length === before.length && sameJson({ ...object, metadata }, { ...old, metadata: oldMetadata })
+    && sameManagers(readManagers(now) ?? noManagers, readManagers(before) ?? noManagers);
   return same ? { ...object, metadata: { ...metadata, managedFields: before } } : object;
 }
 

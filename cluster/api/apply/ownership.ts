@@ -21,6 +21,8 @@ import { capped, identityOf, managedOf, withFields } from './managers.ts';
 import type { Managed, Managers } from './managers.ts';
 import { merge, remove, withNamedFields } from './merge.ts';
 import type { Json } from '../../objects/json.ts';
+import { pass } from '../../protocol/passes.ts';
+import type { Passes } from '../../protocol/passes.ts';
 
 export interface Writer {
   readonly manager: string;
@@ -81,22 +83,25 @@ export interface Application {
   readonly part: Schema;
 }
 
-export function apply(application: Application): Applied {
+export function* apply(application: Application): Passes<Applied> {
   const { live, applied, writer, force, schema, part } = application;
-  const managers = tracked(application);
+  const managers = yield* pass(tracked(application));
   const { manager, apiVersion, subresource, nowWallMs } = writer;
-  const stated = fieldsOf(applied, part);
+  const stated = yield* pass(fieldsOf(applied, part));
   const entry = managedOf(manager, 'Apply', apiVersion, subresource, stated, rfc3339(nowWallMs));
   const identity = identityOf(entry), last = managers.get(identity)?.fieldsV1 ?? noFields;
   // Most applies state the same fields as the one before, and then nothing can have been left out.
   const fields = sameFields(stated, last) ? last : stated;
   const now = new Map(managers).set(identity, withFields(entry, fields));
-  const merged = merge(live, applied, schema);
-  const value = fields === last || isEmpty(last) ? merged : prune(merged, last, union(ownedOf(now), fieldsOf(applied, schema)), schema);
-  const changes = compare(live ?? {}, value, part, false);
-  const conflicts = force ? [] : conflictsWith(now, changes.written, identity);
+  yield;
+  const merged = yield* pass(merge(live, applied, schema));
+  const value = fields === last || isEmpty(last) ? merged
+    : yield* prune(merged, last, union(yield* pass(ownedOf(now)), yield* pass(fieldsOf(applied, schema))), schema);
+  yield;
+  const changes = yield* pass(compare(live ?? {}, value, part, false));
+  const conflicts = force ? [] : yield* pass(conflictsWith(now, changes.written, identity));
   if (conflicts.length > 0) return { ok: false, conflicts };
-  const after = yielding(now, changes, identity);
+  const after = yield* pass(yielding(now, changes, identity));
   return { ok: true, value, managers: isEmpty(fields) ? without(after, identity) : after };
 }
 
@@ -127,16 +132,22 @@ const ownedOf = (managers: Managers): Fields =>
   [...managers.values()].reduce((set, { fieldsV1 }) => union(set, fieldsV1), noFields);
 
 /** Without what this applier owned before and nobody owns now. */
-function prune(merged: Json, last: Fields, ownedNow: Fields, schema: Schema): Json {
-  if (isEmpty(difference(last, ownedNow))) return merged;
-  const owned = withNamedFields(ownedNow, schema);
-  const lost = withNamedFields(last, schema);
+function* prune(merged: Json, last: Fields, ownedNow: Fields, schema: Schema): Passes<Json> {
+  yield;
+  if (isEmpty(yield* pass(difference(last, ownedNow)))) return merged;
+  const owned = yield* pass(withNamedFields(ownedNow, schema));
+  const lost = yield* pass(withNamedFields(last, schema));
   if (isEmpty(difference(lost, owned))) return merged;
-  const all = withNamedFields(fieldsOf(merged, schema), schema);
-  const rest = (value: Json): Fields => withNamedFields(fieldsOf(value, schema), schema);
+  function* rest(value: Json): Passes<Fields> {
+    yield;
+    return yield* pass(withNamedFields(yield* pass(fieldsOf(value, schema)), schema));
+  }
+  const all = yield* rest(merged);
   // What went with a field of this applier but is another's comes back, and so does what was nobody's.
-  const kept = remove(merged, difference(all, union(rest(remove(merged, lost, schema)), owned)), schema);
-  return remove(merged, intersection(difference(all, rest(kept)), lost), schema);
+  const staying = yield* pass(union(yield* rest(remove(merged, lost, schema)), owned));
+  const kept = remove(merged, yield* pass(difference(all, staying)), schema);
+  const gone = yield* pass(difference(all, yield* rest(kept)));
+  return remove(merged, yield* pass(intersection(gone, lost)), schema);
 }
 
 // ── conflicts in words ───────────────────────────────────────────────────────────────────────────────────

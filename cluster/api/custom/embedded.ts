@@ -102,7 +102,9 @@ function mapErrors(errors: Errors, items: readonly Json[], keys: readonly string
   const keyOf = (item: Json): Json => Object.fromEntries(keys
     .filter((key) => isObject(item) && Object.hasOwn(item, key))
     .map((key) => [key, (item as JsonObject)[key] ?? null] as const));
-  for (const at of twice(items, keyOf)) duplicate(errors, `${path}[${at}]`, keyOf(items[at] ?? null));
+  const [only = ''] = keys, identityOf = (item: Json): Json =>
+    keys.length === 1 && isObject(item) && typeof item[only] === 'string' ? item[only] : keyOf(item);
+  for (const at of twice(items, identityOf)) duplicate(errors, `${path}[${at}]`, keyOf(items[at] ?? null));
 }
 
 /** Where a value stands for the second time. */

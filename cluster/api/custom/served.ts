@@ -151,7 +151,7 @@ function decodeCustom(
     return cannot(`${field}: Invalid value: ${JSON.stringify(wrong)}: ${detail}`);
   }
   // A status may be rounded. Controllers report times in nanoseconds there, and stop working if they can't.
-  const inexact = inexactAt({ ...whole as JsonObject, status: null }, '');
+  const inexact = inexactAt({ ...whole as JsonObject, status: null })?.slice(1) ?? null;
   if (inexact !== null) {
     return cannot(`${inexact}: Invalid value: ${inexactInteger}; use a string`);
   }
@@ -164,16 +164,15 @@ function decodeCustom(
 }
 
 /** Where a number lies that Kubernetes keeps as an int64, and JSON.parse has rounded; null: nowhere. */
-function inexactAt(value: Json, path: string): string | null {
+function inexactAt(value: Json): string | null {
   if (typeof value === 'number') {
-    return Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value) < 2 ** 63 ? path : null;
+    return Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value) < 2 ** 63 ? '' : null;
   }
   if (typeof value !== 'object' || value === null) return null;
   const isList = Array.isArray(value);
-  for (const [name, item] of Object.entries(value)) {
-    const next = isList ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`;
-    const found = typeof item === 'string' ? null : inexactAt(item as Json, next);
-    if (found !== null) return found;
+  for (const name of isList ? value.keys() : Object.keys(value)) {
+    const found = inexactAt((value as JsonObject)[name] ?? null);
+    if (found !== null) return `${isList ? `[${name}]` : `.${name}`}${found}`;
   }
   return null;
 }
@@ -195,7 +194,8 @@ function* causesOf(
     ...embeddedCauses(value, schema),
   ];
   // A list that held something twice before may go on doing so.
-  if (old === null || listCauses(before, schema).length === 0) errors.push(...listCauses(value, schema));
+  const repeats = listCauses(value, schema);
+  if (repeats.length > 0 && (old === null || listCauses(before, schema).length === 0)) errors.push(...repeats);
   return yield* withRules(errors, schema, checkingRules(schema, value, old === null ? undefined : before));
 }
 
@@ -208,9 +208,8 @@ function* statusCauses(object: KubeObject, old: KubeObject, { schema, scale }: R
   if (scale !== undefined) errors.push(...scaleErrorsOf(object as unknown as Json, scale, false));
   if (of === undefined || status === undefined) return errors;
   errors.push(...embeddedCauses(status, of, 'status'));
-  if (before === undefined || listCauses(before, of).length === 0) {
-    errors.push(...listCauses(status, of, 'status'));
-  }
+  const repeats = listCauses(status, of, 'status');
+  if (repeats.length > 0 && (before === undefined || listCauses(before, of).length === 0)) errors.push(...repeats);
   return yield* withRules(errors, of, checkingRules(of, status, before, 'status'));
 }
 

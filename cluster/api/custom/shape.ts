@@ -13,6 +13,8 @@ import { metaFields } from './definition.ts';
 import type { JsonSchema } from './definition.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
+import { limits } from '../../limits.ts';
+import { memoize } from '../../memoize.ts';
 
 /** Fields that were taken away, as paths: `spec.a[0].b`. */
 export type Unknown = string[];
@@ -91,26 +93,39 @@ export function withoutNulls(value: Json, schema: JsonSchema | null): Json {
   });
 }
 
+/** Once the defaults alone make the value too large to store, no more are added. */
 export function defaulted(value: Json, schema: JsonSchema | null): Json {
-  if (schema === null) return value;
-  if (Array.isArray(value)) {
-    const items = schema.items ?? null;
-    return mapItems(value, (item) =>
-      defaulted(isVoid(item, items) ? items?.default ?? null : item, items));
-  }
-  if (!isObject(value)) return value;
-  const filled = mapFields(value, (field, name) => {
-    const known = childOf(name, schema);
-    return defaulted(isVoid(field, known) ? known?.default ?? field : field, known);
-  });
-  const { properties = {} } = schema;
-  const missing = Object.keys(properties).filter((name) =>
-    properties[name]?.default !== undefined && !Object.hasOwn(value, name));
-  if (missing.length === 0) return filled;
-  const added = missing.map((name) =>
-    [name, defaulted(properties[name]?.default ?? null, properties[name] ?? null)] as const);
-  return Object.fromEntries([...Object.entries(filled), ...added]);
+  return fill(value, schema, { bytes: limits.objectBytesMax });
 }
+
+interface Room { bytes: number }
+
+function fill(value: Json, schema: JsonSchema | null, room: Room): Json {
+  if (schema === null || room.bytes < 0) return value;
+  if (Array.isArray(value)) return mapItems(value, (item) => fillPlace(item, schema.items ?? null, room));
+  if (!isObject(value)) return value;
+  const filled = mapFields(value, (field, name) => fillPlace(field, childOf(name, schema), room));
+  let fields: [string, Json][] | undefined;
+  for (const [name, property] of defaultsOf(schema)) {
+    if (Object.hasOwn(value, name) || room.bytes < 0) continue;
+    room.bytes -= name.length + '"":'.length;
+    (fields ??= Object.entries(filled)).push([name, defaultOf(property, room)]);
+  }
+  return fields === undefined ? filled : Object.fromEntries(fields);
+}
+
+const fillPlace = (value: Json, schema: JsonSchema | null, room: Room): Json =>
+  schema?.default !== undefined && isVoid(value, schema) && room.bytes >= 0 ? defaultOf(schema, room)
+    : fill(value, schema, room);
+
+function defaultOf(schema: JsonSchema, room: Room): Json {
+  room.bytes -= defaultLength(schema);
+  return fill(schema.default ?? null, schema, room);
+}
+
+const defaultLength = memoize((schema: JsonSchema) => JSON.stringify(schema.default).length);
+const defaultsOf = memoize(({ properties = {} }: JsonSchema) =>
+  Object.entries(properties).filter(([, property]) => property?.default !== undefined));
 
 // ── embedded objects ─────────────────────────────────────────────────────────────────────────────────────
 
@@ -166,12 +181,12 @@ function mapItems(items: readonly Json[], change: (item: Json, at: number) => Js
 export function mapFields(
   value: JsonObject, change: (field: Json, name: string) => Json | undefined,
 ): JsonObject {
-  let changed = false;
-  const fields: [string, Json][] = [];
-  for (const name of Object.keys(value)) {
-    const field = value[name] ?? null, next = change(field, name);
-    if (next !== undefined) fields.push([name, next]);
-    if (next !== field) changed = true;
+  const names = Object.keys(value);
+  let fields: [string, Json][] | undefined;
+  for (let at = 0; at < names.length; at++) {
+    const name = names[at] as string, field = value[name] ?? null, next = change(field, name);
+    if (next !== field) fields ??= names.slice(0, at).map((kept) => [kept, value[kept] ?? null]);
+    if (next !== undefined) fields?.push([name, next]);
   }
-  return changed ? Object.fromEntries(fields) : value;
+  return fields === undefined ? value : Object.fromEntries(fields);
 }

@@ -23,6 +23,7 @@ import { ownedPart } from '../apply/shape.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { finish } from '../../protocol/computations.ts';
 
 const scaleKind = { group: 'autoscaling', version: 'v1', kind: 'Scale' } as const;
 const replicasPath = ['f:spec', 'f:replicas'];
@@ -56,13 +57,13 @@ export interface ScaleApplied extends Configuration {
 export function applyScale(
   writing: Writing, old: KubeObject, live: Json, schema: Schema, asked: WriteOptions,
 ): ScaleApplied | Problem {
-  const config = readConfiguration(writing, { ...scaleKind, schema }, asked);
+  const config = finish(readConfiguration(writing, { ...scaleKind, schema }, asked));
   if (isProblem(config)) return config;
   const parents = managersOf(writing, old), path = pathOf(writing.route.resource, old);
   const managers = ofScale(parents, path);
   const part = ownedPart({ schema, subresources: [] }, 'finalize');
-  const found = applied(writing, asked, { live, applied: config.value, managers, schema, part },
-    { ...writerOf(writing, asked.manager), apiVersion: apiVersionOf(scaleKind) });
+  const found = finish(applied(writing, asked, { live, applied: config.value, managers, schema, part },
+    { ...writerOf(writing, asked.manager), apiVersion: apiVersionOf(scaleKind) }));
   if (isProblem(found)) return found;
   const spec = isObject(found.value) ? found.value['spec'] : null;
   const own = apiVersionOf(writing.route.resource);

@@ -9,12 +9,12 @@ import { metadataOf } from '../write/metadata.ts';
 import { apiVersionOf } from '../output/output.ts';
 import { flag } from '../model/query.ts';
 import type { ApiResult } from '../../protocol/request.ts';
-import type { Resource } from '../model/resource.ts';
-import { badRequest, conflict, invalid, isProblem, notFound, problem } from '../../protocol/status.ts';
+import type { Resource, Schema } from '../model/resource.ts';
+import { badRequest, conflict, invalid, isProblem, notFound, problem, tooLarge } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { ObjectMeta } from '../../objects/types.ts';
 import { immutableUid, otherNamespace, replaceObject } from './update.ts';
-import { currentObject, decodeAs, writeOptions } from '../write/write.ts';
+import { readCurrent, decodeAs, writeOptions } from '../write/write.ts';
 import type { WriteOptions } from '../write/write.ts';
 import { applyAsKubectl } from '../apply/lastapplied.ts';
 import type { Managers } from '../apply/managers.ts';
@@ -27,23 +27,27 @@ import { typeErrors } from '../apply/typed.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { pass, valuesIn } from '../../protocol/passes.ts';
+import type { Passes } from '../../protocol/passes.ts';
+import { limits } from '../../limits.ts';
+import { appliedBytesMin } from '../apply/size.ts';
 
 export const applyType = 'application/apply-patch+yaml';
 
 export const isApply = ({ request }: Writing): boolean =>
   request.method === 'PATCH' && mediaType(request.headers['content-type']) === applyType;
 
-export function applyObject(writing: Writing): ApiResult | Problem {
+export function* applyObject(writing: Writing): Passes<ApiResult | Problem> {
   const { resource, name, subresource } = writing.route;
   const asked = applyOptions(writing);
   if (isProblem(asked)) return asked;
-  const config = readConfiguration(writing, resource, asked);
+  const part = ownedPart(resource, subresource);
+  const config = yield* readConfiguration(writing, resource, asked, part);
   if (isProblem(config)) return config;
-  const old = currentObject(writing);
-  const managers = managersOf(writing, old), { schema } = resource;
-  const found = applied(writing, asked, {
-    live: old === null ? undefined : valueOf(old), applied: config.value, managers, schema,
-    part: ownedPart(resource, subresource),
+  const old = yield* readCurrent(writing);
+  const managers = yield* pass(managersOf(writing, old)), { schema } = resource;
+  const found = yield* applied(writing, asked, {
+    live: old === null ? undefined : valueOf(old), applied: config.value, managers, schema, part,
   });
   if (isProblem(found)) return found;
   const late = config.late();
@@ -62,12 +66,12 @@ export function applyObject(writing: Writing): ApiResult | Problem {
       return conflict(resource, name, `uid mismatch: the provided object specified uid ${uid}, and no `
         + 'existing object was found');
     }
-    return createDecoded(writing, decoded.value, config.warnings, asked, owning);
+    return yield* createDecoded(writing, decoded.value, config.warnings, asked, owning);
   }
   const uid = given.uid ?? '';
   if (uid !== '' && uid !== old.metadata.uid) return immutableUid(resource, name, uid);
   const stated = (given.resourceVersion ?? '') !== '';
-  return replaceObject(writing, old, decoded.value, stated, asked, config.warnings, owning);
+  return yield* replaceObject(writing, old, decoded.value, stated, asked, config.warnings, owning);
 }
 
 /** The configuration has the form of its kind, and yet a value that the kind can't hold. */
@@ -98,9 +102,10 @@ export interface Configuration {
 }
 
 /** The body, which must be a configuration of this kind. */
-export function readConfiguration(
+export function* readConfiguration(
   { request }: Writing, kind: Pick<Resource, 'group' | 'version' | 'kind' | 'schema'>, asked: WriteOptions,
-): Configuration | Problem {
+  part: Schema = kind.schema,
+): Passes<Configuration | Problem> {
   const body = parseApplied(request.body);
   if (isProblem(body)) return body;
   const { value, repeated } = body, fields = objectIn(value);
@@ -109,7 +114,10 @@ export function readConfiguration(
     return badRequest(`invalid object type: ${given}`);
   }
   if (Array.isArray(sentOwners(value))) return badRequest('metadata.managedFields must be nil');
-  const wrong = typeErrors(value, kind.schema);
+  yield valuesIn(value);
+  const isLarge = (request.body?.length ?? 0) >= limits.largeBodyBytesMin;
+  if (isLarge && (yield* pass(appliedBytesMin(value, part))) > limits.objectBytesMax) return tooLarge(limits.objectBytesMax);
+  const wrong = yield* pass(typeErrors(value, kind.schema));
   if (wrong !== '') {
     const { namespace = '', name = '' } = metadataOf(value);
     return problem(500, '', `failed to create typed patch object (${namespace}/${name}; ${given}): ${wrong}`);
@@ -131,11 +139,11 @@ function kindText(apiVersion: Json | undefined, kind: Json | undefined): string 
 }
 
 /** What the apply makes of the object, or the conflicts that it meets. */
-export function applied(
+export function* applied(
   writing: Writing, asked: WriteOptions, given: Omit<Application, 'writer' | 'force'>,
   writer: Writer = writerOf(writing, asked.manager),
-): { readonly value: Json; readonly managers: Managers } | Problem {
-  const result = applyAsKubectl({ ...given, writer, force: flag(writing.query, 'force') });
+): Passes<{ readonly value: Json; readonly managers: Managers } | Problem> {
+  const result = yield* applyAsKubectl({ ...given, writer, force: flag(writing.query, 'force') });
   return result.ok ? result : conflictProblem(result.conflicts);
 }
 

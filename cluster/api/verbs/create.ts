@@ -23,25 +23,28 @@ import {
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, ObjectMeta, StatusCause } from '../../objects/types.ts';
 import {
-  answered, decodeStrictly, fitted, namespaceProblem, objectResponse, warningsOf, writeOptions,
+  answered, decodeStrictly, fitted, namespaceProblem, objectResponse, warningsOf, withDefaults, writeOptions,
 } from '../write/write.ts';
 import type { WriteOptions } from '../write/write.ts';
 import type { JsonObject } from '../../objects/json.ts';
 import type { ResourceRoute, Writing } from '../model/writing.ts';
 import { objectWarnings } from '../warnings/warnings.ts';
 import { fieldErrors } from '../write/field-errors.ts';
+import { valuesIn } from '../../protocol/passes.ts';
+import type { Passes } from '../../protocol/passes.ts';
 
-export function createObject(writing: Writing): ApiResult | Problem {
+export function* createObject(writing: Writing): Passes<ApiResult | Problem> {
   const { request, route, query } = writing, { resource } = route;
   const asked = writeOptions(query, 'CreateOptions');
   if (isProblem(asked)) return asked;
   const body = parseBody(request.body, request.headers['content-type']);
   if (isProblem(body)) return body;
+  yield valuesIn(body.value);
   const decoded = decodeStrictly(body, resource, asked);
   if (isProblem(decoded)) return decoded;
   const owning = { by: 'change', asked, sent: sentOwners(body.value) } as const;
   const warnings = warningsOf(decoded.complaints, asked);
-  return withWarnings(createDecoded(writing, decoded.value, warnings, asked, owning), warnings);
+  return withWarnings(yield* createDecoded(writing, decoded.value, warnings, asked, owning), warnings);
 }
 
 /** Who replaces or applies what is not there yet creates it, and must be allowed to. */
@@ -51,14 +54,16 @@ export function createDenied({ request, route, query, state }: Writing): Problem
 }
 
 /** A new object of what a client sent or applied. */
-export function createDecoded(
+export function* createDecoded(
   writing: Writing, value: JsonObject, complaints: readonly string[], asked: WriteOptions, owning: Owning,
-): ApiResult | Problem {
+): Passes<ApiResult | Problem> {
   const { route } = writing, { resource } = route;
   const metadata = newMetadata(writing, metadataOf(value));
   if (isProblem(metadata)) return metadata;
+  const given = yield* withDefaults(resource, { ...value, metadata } as unknown as KubeObject);
+  if (isProblem(given)) return given;
   const admitted = mutate(admission(writing, {
-    operation: 'CREATE', object: newObject(writing, { ...value, metadata } as unknown as KubeObject, owning),
+    operation: 'CREATE', object: newObject(writing, given, owning),
     old: null, dryRun: asked.dryRun, name: metadataOf(value).name ?? '',
   }));
   if (isProblem(admitted)) return admitted;
@@ -66,16 +71,20 @@ export function createDecoded(
   const writer = { route, user: writing.request.user, state: writing.state };
   const denied = escalation(writer, object, null) ?? signerProblem(writer, object, null);
   if (denied !== null) return denied;
+  yield;
   const errors = fieldErrors(writing, object, null);
   if (isProblem(errors)) return errors;
+  yield;
   const causes: readonly StatusCause[] = [...validateMetadata(object, null, resource), ...errors];
   if (causes.length > 0) return invalid(resource, name, causes);
   const refused = validate(write);
   if (refused !== null) return refused;
   const warnings = [...complaints, ...idleWarnings(resource), ...objectWarnings(object, null), ...write.warnings];
   const key = objectKey(route.resourceName, route.namespace, name);
+  yield;
   const form = fitted(storedForm(resource, object), owning.by === 'apply');
   if (isProblem(form)) return form;
+  yield;
   if (asked.dryRun) {
     const closed = namespaceProblem(writing, name);
     if (closed !== null) return closed;
@@ -133,10 +142,10 @@ function withoutRevision(object: KubeObject): KubeObject {
   return { ...object, metadata } as KubeObject;
 }
 
-/** Defaults, owners, the kind's own preparations, and what every new object gets. */
-function newObject(writing: Writing, raw: KubeObject, owning: Owning): KubeObject {
+/** Owners, the kind's own preparations, and what every new object gets. */
+function newObject(writing: Writing, given: KubeObject, owning: Owning): KubeObject {
   const { request, route, context } = writing, { resource } = route;
-  const { nowWallMs, isApiOnly } = context, given = resource.defaults(raw);
+  const { nowWallMs, isApiOnly } = context;
   const owners = ownersAfter(writing, null, given, owning);
   const { generation: _, ...metadata } = given.metadata;
   const counted = resource.hasGeneration ? { generation: 1 } : {};

@@ -28,8 +28,8 @@ import {
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, ObjectMeta, StatusCause } from '../../objects/types.ts';
 import {
-  answered, currentObject, decodeAs, decodeStrictly, objectResponse, sizeProblem, strictMessage,
-  updateCommand, warningsOf, writeOptions,
+  answered, readCurrent, decodeAs, decodeStrictly, objectResponse, sizeProblem, strictMessage,
+  updateCommand, warningsOf, withDefaults, writeOptions,
 } from '../write/write.ts';
 import type { WriteOptions } from '../write/write.ts';
 import { isObject } from '../../objects/json.ts';
@@ -37,18 +37,21 @@ import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { objectWarnings } from '../warnings/warnings.ts';
 import { fieldErrors } from '../write/field-errors.ts';
+import { pass, valuesIn } from '../../protocol/passes.ts';
+import type { Passes } from '../../protocol/passes.ts';
 
-export function updateObject(writing: Writing): ApiResult | Problem {
+export function* updateObject(writing: Writing): Passes<ApiResult | Problem> {
   const { request, route, query } = writing, { resource } = route;
   const asked = writeOptions(query, 'UpdateOptions');
   if (isProblem(asked)) return asked;
   const body = parseBody(request.body, request.headers['content-type']);
   if (isProblem(body)) return body;
+  yield valuesIn(body.value);
   const decoded = decodeStrictly(body, resource, asked);
   if (isProblem(decoded)) return decoded;
   const given = metadataOf(decoded.value), wrong = placeProblem(given, writing);
   if (wrong !== null) return wrong;
-  const old = currentObject(writing), stated = given.resourceVersion ?? '';
+  const old = yield* readCurrent(writing), stated = given.resourceVersion ?? '';
   if (old !== null && stated === '' && mustState(resource)) return unstated(resource, route.name);
   const owning = { by: 'change', asked, sent: sentOwners(body.value) } as const;
   const warnings = warningsOf(decoded.complaints, asked);
@@ -60,9 +63,9 @@ export function updateObject(writing: Writing): ApiResult | Problem {
       return notFound(resource, route.name);
     }
     return createDenied(writing)
-      ?? withWarnings(createDecoded(writing, decoded.value, warnings, asked, owning), warnings);
+      ?? withWarnings(yield* createDecoded(writing, decoded.value, warnings, asked, owning), warnings);
   }
-  const replaced = replaceObject(writing, old, decoded.value, stated !== '', asked, warnings, owning);
+  const replaced = yield* replaceObject(writing, old, decoded.value, stated !== '', asked, warnings, owning);
   return withWarnings(replaced, warnings);
 }
 
@@ -149,14 +152,15 @@ function patchProblem({ refused, code }: PatchRefusal): Problem {
   }
 }
 
-export function patchObject(writing: Writing): ApiResult | Problem {
+export function* patchObject(writing: Writing): Passes<ApiResult | Problem> {
   const { route, query } = writing, { resource } = route;
   const asked = writeOptions(query, 'PatchOptions');
   if (isProblem(asked)) return asked;
-  const old = currentObject(writing);
+  const old = yield* readCurrent(writing);
   const found = patched(writing, old as unknown as Json, resource.schema);
   if (isProblem(found)) return found;
   if (old === null) return notFound(resource, route.name);
+  yield valuesIn(found.patch);
   const decoded = decodeAs({ value: found.value, duplicates: found.duplicates }, resource);
   if (isProblem(decoded)) return decoded;
   if (asked.validation === 'Strict' && decoded.complaints.length > 0) {
@@ -172,7 +176,7 @@ export function patchObject(writing: Writing): ApiResult | Problem {
   const stated = statedRevision(found.patch);
   const owning = { by: 'change', asked, sent: sentOwners(found.value) } as const;
   const warnings = warningsOf(decoded.complaints, asked);
-  const replaced = replaceObject(writing, old, decoded.value, stated, asked, warnings, owning);
+  const replaced = yield* replaceObject(writing, old, decoded.value, stated, asked, warnings, owning);
   return withWarnings(replaced, warnings);
 }
 
@@ -212,10 +216,10 @@ function statedRevision(patch: Json): boolean {
 }
 
 /** Puts `value` in the place of the stored object, or of its status. */
-export function replaceObject(
+export function* replaceObject(
   writing: Writing, old: KubeObject, value: JsonObject, stated: boolean, asked: WriteOptions,
   warnings: readonly string[], owning: Owning,
-): ApiResult | Problem {
+): Passes<ApiResult | Problem> {
   const { resource, name, subresource } = writing.route, given = metadataOf(value);
   const known = given.resourceVersion ?? '', uid = given.uid ?? '';
   if (known !== '' && known !== old.metadata.resourceVersion) return conflict(resource, name, staleObject);
@@ -224,24 +228,28 @@ export function replaceObject(
       `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${old.metadata.uid}`);
   }
   const { managedFields: _, ...metadata } = updatedMetadata(given, old.metadata);
-  const filled = resource.defaults({ ...value, metadata } as unknown as KubeObject);
+  const filled = yield* withDefaults(resource, { ...value, metadata } as unknown as KubeObject);
+  if (isProblem(filled)) return filled;
   const { route, request, state, context } = writing;
   const by = { user: request.user, nowWallMs: context.nowWallMs };
   const prepareBelow = prepareOf(resource, subresource);
   const below = subresource !== '' && prepareBelow !== undefined, { dryRun } = asked;
   const prepared = below ? prepareBelow(filled, old, by) : resource.prepareUpdate(filled, old);
   const owned = ownedBy(prepared, ownersAfter(writing, old, filled, owning));
+  yield;
   const admitted = mutate(admission(writing, { operation: 'UPDATE', object: owned, old, dryRun }));
   if (isProblem(admitted)) return admitted;
   const counted = below && subresource !== 'ephemeralcontainers' && subresource !== 'resize' ? admitted.object
     : withGeneration(admitted.object, old, resource);
-  const object = keepingTimes(counted, old);
+  yield;
+  const object = yield* pass(keepingTimes(counted, old));
   const tooBig = owning.by === 'apply' ? sizeProblem(object) : null;
   if (tooBig !== null) return tooBig;
   const writer = { route, user: request.user, state };
   const denied = escalation(writer, object, old) ?? signerProblem(writer, object, old);
   if (denied !== null) return denied;
-  const errors = causesOf(writing, object, old);
+  yield;
+  const errors = yield* pass(causesOf(writing, object, old));
   if (isProblem(errors)) return errors;
   if (errors.length > 0) {
     const causes = causesOf(writing, object, comparable(old, object, resource));
@@ -256,8 +264,9 @@ export function replaceObject(
   if (dryRun) {
     return quotaProblem(writing, old, object) ?? answered(objectResponse(writing, object, 200, told));
   }
-  return updateCommand(writing, old, object, stated, (stored) => objectResponse(writing, stored, 200, told),
-    [...opsWithCordon(writing, old, object), ...quotaOps]);
+  yield;
+  return yield* pass(updateCommand(writing, old, object, stated, (stored) => objectResponse(writing, stored, 200, told),
+    [...opsWithCordon(writing, old, object), ...quotaOps]));
 }
 
 /** For dry runs: else `apply` decides. */

@@ -34,6 +34,9 @@ import type { JsonObject, ParsedBody } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { jsonBytesBound } from './size-bound.ts';
 import { utf8Length } from '../../objects/text.ts';
+import { pass, valuesIn } from '../../protocol/passes.ts';
+import type { Passes } from '../../protocol/passes.ts';
+import { valuesOf } from '../../state/charge.ts';
 
 export type { Writing } from '../model/writing.ts';
 
@@ -201,6 +204,23 @@ export function namespaceProblem({ state, route }: Writing, name: string): Probl
 export function currentObject({ state, route }: Writing): KubeObject | null {
   const stored = get(state, objectKey(route.resourceName, route.namespace, route.name));
   return stored === null ? null : viewOf(route.resource, stored);
+}
+
+/** `currentObject`, as a pass of a write. */
+export function* readCurrent(writing: Writing): Passes<KubeObject | null> {
+  const { state, route } = writing, stored = get(state, objectKey(route.resourceName, route.namespace, route.name));
+  if (stored === null) return null;
+  yield valuesOf(stored);
+  return yield* pass(currentObject(writing));
+}
+
+/** A schema's defaults can multiply an object's size, so one that they make too large is refused at once. */
+export function* withDefaults(resource: Resource, object: KubeObject): Passes<KubeObject | Problem> {
+  yield;
+  const filled = resource.defaults(object);
+  if (resource.custom !== true || filled === object) return yield* pass(filled);
+  yield valuesIn(filled);
+  return yield* pass(sizeProblem(withoutOwners(filled)) ?? filled);
 }
 
 /** Replaces `old` by `object`, then shows it. `stated`: the client named the revision that it knew. */

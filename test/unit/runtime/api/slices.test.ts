@@ -284,7 +284,10 @@ test('requests with large bodies are evaluated one in each event, and small ones
   const done: string[] = [], timers: (() => void)[] = [];
   const paced = paceLargeBodies({ arm: (_key, _ms, work) => void timers.push(work) });
   for (const [name, bytes] of [['a', 100_000], ['b', 100_000], ['small', 100]] as const) {
-    paced({ body: new Uint8Array(bytes) } as ApiRequest, () => done.push(name));
+    paced({ body: new Uint8Array(bytes) } as ApiRequest, function* () {
+      yield;
+      done.push(name);
+    });
   }
   for (const fire of timers) {
     done.push('|');
