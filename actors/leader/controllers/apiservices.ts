@@ -23,6 +23,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import { unguarded } from './culprits.ts';
 
 const theKey = 'apiservices/local';
 
@@ -57,16 +58,18 @@ function wantedFor({ group, version }: GroupVersion): Wanted {
 function register(state: State, _: string, context: ReconcileContext): Reconciliation {
   const wanted = localServices(state), all = list<ApiService>(state, apiServices), ops: Op[] = [];
   const stored = new Map(all.map((one) => [one.metadata.name, one] as const));
+  const isOurs = (one: ApiService): boolean =>
+    (context.each ?? unguarded).attempt(apiServices, one, () => !isTheirs(one)) === true;
   for (const each of wanted) {
     const found = stored.get(each.name);
     if (found === undefined) ops.push(createOp(apiServices, newService(each, context)));
-    else if (!isTheirs(found) && !sameJson(found.spec, each.spec)) {
+    else if (isOurs(found) && !sameJson(found.spec, each.spec)) {
       ops.push(updateOp(apiServices, found, { ...found, spec: each.spec }));
     }
   }
   const names = new Set(wanted.map(({ name }) => name));
   for (const one of all) {
-    if (!names.has(one.metadata.name) && !isTheirs(one)) ops.push(deleteOp(apiServices, one));
+    if (!names.has(one.metadata.name) && isOurs(one)) ops.push(deleteOp(apiServices, one));
   }
   // When these are written it looks again.
   return ops.length === 0 ? nothing : { steps: [{ ops: ops.slice(0, limits.collectedPerCommand) }] };

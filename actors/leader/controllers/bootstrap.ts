@@ -22,6 +22,8 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
 import { apiPortOf } from '../../../cluster/objects/node-ports.ts';
+import { unguarded } from './culprits.ts';
+import type { PerObject } from './culprits.ts';
 
 /** The kubelet writes the port of its peer's API on its Node. */
 export const apiPortAnnotation = 'shoal.dev/api-port';
@@ -67,7 +69,7 @@ export function bootstrap(state: State, _: string, context: ReconcileContext): R
   if (get(state, objectKey(resources.services, 'default', serviceName)) === null) {
     return { steps: [{ ops: [createOp(resources.services, newService(birth()))] }] };
   }
-  const ops = [...sliceOps(state, birth)];
+  const ops = [...sliceOps(state, birth, context.each ?? unguarded)];
   if (get(state, objectKey(serviceCidrs, '', serviceName)) === null) {
     ops.push(createOp(serviceCidrs, newServiceCidr(contentsOf(state).serviceCidr, birth())));
   }
@@ -125,8 +127,8 @@ const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[serviceN
   && metadata.labels['endpointslice.kubernetes.io/managed-by'] === undefined;
 
 /** The oldest ready nodes of each zone in turn, so that a join rarely changes them and no zone's loss takes them all. */
-function listedNodes(state: State): readonly Node[] {
-  const all = list<Node>(state, resources.nodes).filter((node) => serverOf(node) !== null);
+function listedNodes(state: State, each: PerObject): readonly Node[] {
+  const all = list<Node>(state, resources.nodes).filter((node) => each.attempt(resources.nodes, node, () => serverOf(node)));
   // The address of a node behind NAT may mean another host at another site.
   const ready = all.every(isBehindNat) ? all : all.filter((node) => !isBehindNat(node));
   if (ready.length <= podNetworkLimits.apiEndpointsMax) return ready;
@@ -138,9 +140,9 @@ function listedNodes(state: State): readonly Node[] {
 }
 
 /** One slice a port, for all endpoints of a slice share its ports; peers on one machine differ in theirs. */
-function sliceOps(state: State, birth: Birth): readonly Op[] {
+function sliceOps(state: State, birth: Birth, each: PerObject): readonly Op[] {
   const byPort = new Map<number, Set<string>>();
-  for (const node of listedNodes(state)) {
+  for (const node of listedNodes(state, each)) {
     const server = serverOf(node);
     if (server !== null) byPort.set(server.port, (byPort.get(server.port) ?? new Set()).add(server.address));
   }

@@ -38,6 +38,8 @@ import { createKeyFinder, retryMs } from './keys.ts';
 import type { KeyFinder } from './keys.ts';
 import { add, createQueue, done, hasReady, hasRoom, nextDueMs, readyKeys, take } from './queue.ts';
 import type { WorkQueue } from './queue.ts';
+import { createCulprits } from './culprits.ts';
+import type { PerObject } from './culprits.ts';
 
 /** Something to say of an object once (and if) what it is about has been written. */
 export interface Note {
@@ -57,6 +59,8 @@ export interface Step {
   readonly refused?: Note;
   /** Refused by admission already: there is nothing to submit, and it is as if the log had refused it. */
   readonly denied?: Problem;
+  /** Where one key serves many objects: the one that backs off, in place of the key, if this is refused. */
+  readonly about?: KubeObject;
 }
 
 const callsOf = ({ denied }: Step): readonly Callout[] =>
@@ -84,6 +88,8 @@ export interface ReconcileContext {
   readonly asked?: boolean;
   /** Queues this key again. For a later callback that brings something which is not in the state. */
   wake?(): void;
+  /** For a key that serves many objects. */
+  readonly each?: PerObject;
 }
 
 export interface ControllerDefinition {
@@ -279,6 +285,7 @@ function createWorker(
 ): Worker {
   const { callouts } = services;
   const writer = createWriter(services, term, definition.name, authorOf(definition.name));
+  const culprits = createCulprits(services, unitName);
   /** Of keys that wait for webhooks. */
   const thinkings = new Map<string, Thinking>();
   const draw = (): ApiContext => ({
@@ -329,12 +336,14 @@ function createWorker(
     return definition.reconcile(services.state(), key, {
       nowWallMs, newUid: uid, suffix: nextSuffix, refusal: context.refusals[key] ?? null,
       ...callouts === undefined || answers === undefined ? {} : { answers }, asked: thinking.rounds > 0,
-      wake: () => send({ type: 'keys', keys: [key] }),
+      wake: () => send({ type: 'keys', keys: [key] }), each: culprits,
     });
   }
 
   function reconcile(context: ControllerContext, key: string): void {
     const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw, true);
+    // A rest that ends while the plan is made must still bring the key back.
+    const restMs = culprits.waitMs();
     let planned: Reconciliation;
     try {
       planned = plan(context, key, thinking);
@@ -343,7 +352,9 @@ function createWorker(
       done(context.queue, key, { result: 'failed', requeueAfterMs: null, ...threw(key, error) }, services.nowMs());
       return;
     }
-    const { steps, requeueAfterMs, notes = [] } = planned;
+    const { notes = [] } = planned;
+    const steps = planned.steps.filter(({ about }) => about === undefined || !culprits.isResting(about));
+    const waits = [planned.requeueAfterMs ?? null, restMs, culprits.waitMs()].filter((ms) => ms !== null);
     const calls = steps.flatMap(callsOf);
     if (calls.length > 0 && callouts !== undefined) {
       thinkings.set(key, thinking);
@@ -358,7 +369,7 @@ function createWorker(
       done(
         context.queue,
         key,
-        { result: 'nothing', requeueAfterMs: requeueAfterMs ?? null },
+        { result: 'nothing', requeueAfterMs: waits.length === 0 ? null : Math.min(...waits) },
         services.nowMs(),
       );
       return;
@@ -378,8 +389,10 @@ function createWorker(
     const step = pending?.steps[at];
     if (pending === undefined || step === undefined) return;
     pending.open -= 1;
-    if ('restMs' in outcome) Object.assign(pending, outcome, { failed: true });
-    else if (outcome.ok) for (const note of step.notes ?? []) say(note);
+    if ('restMs' in outcome) {
+      if (step.about === undefined) Object.assign(pending, outcome, { failed: true });
+      else culprits.failed(step.about);
+    } else if (outcome.ok) for (const note of step.notes ?? []) say(note);
     else refuse(context, key, pending, step, outcome);
     if (pending.open > 0) return;
     delete context.pending[key];
@@ -396,7 +409,8 @@ function createWorker(
     step: Step,
     { refusal }: SubmitOutcome & { ok: false },
   ): void {
-    pending.failed = true;
+    if (step.about === undefined) pending.failed = true;
+    else culprits.failed(step.about);
     const { reason, message } = refusal;
     if (reason === 'Fenced') context.fenced = true;
     // A lost race says nothing of the object; what is forbidden or invalid does.

@@ -9,6 +9,7 @@ import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
 import { deletionSteps } from './bulk-deletion.ts';
+import { unguarded } from './culprits.ts';
 
 export const eventController: ControllerDefinition = {
   name: 'event-ttl',
@@ -25,8 +26,8 @@ function lastSaidMs(event: KubeEvent): number {
     ?? parseTime(event.metadata.creationTimestamp) ?? 0;
 }
 
-export function expire(state: State, _: string, { nowWallMs }: ReconcileContext): Reconciliation {
+export function expire(state: State, _: string, { nowWallMs, each = unguarded }: ReconcileContext): Reconciliation {
   const old = list<KubeEvent>(state, resources.events).values()
-    .filter((event) => lastSaidMs(event) + limits.eventTtlMs <= nowWallMs);
+    .filter((event) => each.attempt(resources.events, event, () => lastSaidMs(event) + limits.eventTtlMs <= nowWallMs));
   return { steps: deletionSteps(resources.events, old), requeueAfterMs: limits.eventCollectionIntervalMs };
 }

@@ -19,6 +19,8 @@ import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { unguarded } from '../culprits.ts';
+import type { PerObject } from '../culprits.ts';
 
 const { namespace, certificates: listName, proxy } = ingressNames;
 const onlyKey = 'ingress/certificate-copies',
@@ -43,11 +45,11 @@ export const certificateCopiesController: ControllerDefinition = {
 };
 
 /** The list names only copies that exist: they are made before it grows, and deleted after it has shrunk. */
-function reconcile(state: State, _: string, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+function reconcile(state: State, _: string, { newUid, nowWallMs, each = unguarded }: ReconcileContext): Reconciliation {
   const home = get(state, objectKey(resources.namespaces, '', namespace));
   if (home === null || home.metadata.deletionTimestamp !== undefined) return nothing;
   const birth = (): Birth => ({ uid: newUid(), nowWallMs });
-  const wanted = originals(state);
+  const wanted = originals(state, each);
   const writes = [...wanted].flatMap(([name, original]) => copyOps(state, name, original, birth));
   const unwanted = list(state, resources.secrets, namespace)
     .filter(({ metadata }) => metadata.annotations?.[copyAnnotation] !== undefined && !wanted.has(metadata.name))
@@ -61,9 +63,9 @@ const originOf = ({ metadata }: Secret): string => `${metadata.namespace}/${meta
 const copyName = memoize((secret: Secret) => `copy-${bytesToHex(sha256(utf8ToBytes(originOf(secret)))).slice(0, 24)}`);
 
 /** By the name of the copy. */
-function originals(state: State): ReadonlyMap<string, Secret> {
+function originals(state: State, each: PerObject): ReadonlyMap<string, Secret> {
   const found = servedIngresses(state).flatMap((ingress) =>
-    tlsEntriesOf(ingress).flatMap(
+    (each.attempt(ingresses, ingress, () => tlsEntriesOf(ingress)) ?? []).flatMap(
       ({ secretName }) =>
         get<Secret>(state, objectKey(resources.secrets, ingress.metadata.namespace ?? '', secretName)) ?? [],
     ),

@@ -10,17 +10,24 @@ import type { ConfigMap, Service } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
+import { unguarded } from '../culprits.ts';
+import type { PerObject } from '../culprits.ts';
 
 /** In order of precedence: a Service keeps what it has, and among the others the oldest goes first. */
-export function balancedServices(state: State): readonly Service[] {
+export function balancedServices(state: State, each: PerObject = unguarded): readonly Service[] {
   if (parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.loadBalancer === 'none') return [];
   const rank = (service: Service): string =>
     `${ownStatus(service) === 'True' ? 0 : 1} ${service.metadata.creationTimestamp} ${service.metadata.uid}`;
+  const isOurs = (service: Service): boolean =>
+    isLoadBalancer(service) && service.spec.loadBalancerClass === undefined && !hasOtherWriter(service);
   return list<Service>(state, resources.services)
-    .filter(
-      (service) => isLoadBalancer(service) && service.spec.loadBalancerClass === undefined && !hasOtherWriter(service),
+    .flatMap(
+      (service) =>
+        each.attempt(resources.services, service, () => (isOurs(service) ? { service, rank: rank(service) } : null)) ??
+        [],
     )
-    .sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
+    .sort((a, b) => (a.rank < b.rank ? -1 : 1))
+    .map(({ service }) => service);
 }
 
 export const isLoadBalancer = (service: Service | null): boolean => service?.spec.type === 'LoadBalancer';

@@ -19,10 +19,12 @@ import {
   peerNodes,
 } from '../../../../cluster/state/floating-ips.ts';
 import { networkSettingsName } from '../../../../cluster/state/network-settings.ts';
-import { list } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { haveOneKey, requestOf, sharingObstacle } from './address-requests.ts';
 import { balancedServices, ingressOf } from './balanced-services.ts';
+import { unguarded } from '../culprits.ts';
+import type { PerObject } from '../culprits.ts';
 
 export interface Allotment {
   /** Of the Services that share an address, the first one owns its record. */
@@ -42,7 +44,7 @@ export interface Refusal {
 }
 
 /** By the key of the Service or the settings. A Service whose `loadBalancerIP` is outside the range is not listed. */
-export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment> {
+export function planFloatingIps(state: State, each: PerObject = unguarded): ReadonlyMap<ObjectKey, Allotment> {
   const { virtualIP, ranges } = floatingIpSettingsOf(state),
     plan = new Map<ObjectKey, Allotment>();
   if (virtualIP === null && ranges.length === 0) return plan;
@@ -52,15 +54,22 @@ export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment>
     plan.set(networkConfigKey, { owner: networkConfigKey, ownerUid: '', service: null, ip, refusal: null });
   }
   if (ranges.length === 0) return plan;
-  const services = balancedServices(state).filter(
+  const services = balancedServices(state, each).filter(
     ({ spec }) => !spec.loadBalancerIP || inRanges(ranges, spec.loadBalancerIP),
   );
-  const pool = createPool(state, nodes, ranges, services);
+  const pool = createPool(state, nodes, ranges, services, each);
+  // A Service that can't be read keeps its address.
+  for (const { owner, ownerUid, metadata } of floatingIpsOf(state)) {
+    const service = get<Service>(state, owner as ObjectKey);
+    if (service?.metadata.uid !== ownerUid || !each.isResting(service) || services.includes(service)) continue;
+    pool.take(metadata.name, service);
+    plan.set(owner as ObjectKey, { owner: owner as ObjectKey, ownerUid, service, ip: metadata.name, refusal: null });
+  }
   // Nobody takes an address from a Service that has it. The status remembers it after a restore.
   for (const choose of [pool.recorded, pool.published, pool.requested, pool.next]) {
     for (const service of services) {
       const key = keyOf(resources.services, service),
-        choice = plan.has(key) ? undefined : choose(service);
+        choice = plan.has(key) ? undefined : each.attempt(resources.services, service, () => choose(service));
       if (choice === undefined) continue;
       const first = choice.ip === null ? service : pool.take(choice.ip, service);
       plan.set(key, { owner: keyOf(resources.services, first), ownerUid: first.metadata.uid, service, ...choice });
@@ -86,13 +95,14 @@ function createPool(
   nodes: readonly Node[],
   ranges: readonly AddressRange[],
   services: readonly Service[],
+  each: PerObject,
 ): Pool {
   const records = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
   const byOwner = Map.groupBy(records.values(), ({ ownerUid }) => ownerUid);
   const reserved = new Map([...nodeAddresses(nodes)].map(([ip, name]) => [ip, `node ${name}`]));
   reserved.set(floatingIpSettingsOf(state).virtualIP ?? '', "the cluster's API");
   const users = new Map<string, readonly Service[]>();
-  const spokenFor = addressesNamed(state, new Set(services));
+  const spokenFor = addressesNamed(state, new Set(services), each);
   const canHold = (ip: string): boolean => nodes.some((node) => holdingObstacle(node, ip, 'service') === null);
   // An annotation moves no Service that has an address, because earlier releases ignored it.
   const mayKeep = (service: Service, ip: string): boolean =>
@@ -160,14 +170,17 @@ function createPool(
 }
 
 /** Addresses that Services ask for or got from elsewhere. They are given out only on request. */
-function addressesNamed(state: State, own: ReadonlySet<Service>): ReadonlySet<string> {
+function addressesNamed(state: State, own: ReadonlySet<Service>, each: PerObject): ReadonlySet<string> {
+  const namedBy = (service: Service): readonly string[] => [
+    ...(service.spec.externalIPs ?? []),
+    ...(service.spec.type === 'LoadBalancer'
+      ? [requestOf(service)?.ip ?? '', ...(own.has(service) ? [] : ingressOf(service))]
+      : []),
+  ];
   return new Set(
-    list<Service>(state, resources.services).flatMap((service) => [
-      ...(service.spec.externalIPs ?? []),
-      ...(service.spec.type === 'LoadBalancer'
-        ? [requestOf(service)?.ip ?? '', ...(own.has(service) ? [] : ingressOf(service))]
-        : []),
-    ]),
+    list<Service>(state, resources.services).flatMap(
+      (service) => each.attempt(resources.services, service, () => namedBy(service)) ?? [],
+    ),
   );
 }
 

@@ -16,6 +16,7 @@ import { isLoadBalancer, serviceOfSlice } from './balanced-services.ts';
 import { orderHolders } from './floating-ip-holders.ts';
 import { planFloatingIps } from './floating-ip-plan.ts';
 import type { Allotment } from './floating-ip-plan.ts';
+import { unguarded } from '../culprits.ts';
 
 const theKey = 'floating-ips/cluster';
 
@@ -71,10 +72,11 @@ const namesAddress = (service: Service | null): boolean =>
   isLoadBalancer(service) || service?.spec.externalIPs !== undefined;
 
 /** `resting` are the refused addresses that are not due for another check. Their records stay as they are. */
-function recordOps(state: State, resting: ReadonlySet<string>, { newUid, nowWallMs }: ReconcileContext): readonly Op[] {
+function recordOps(state: State, resting: ReadonlySet<string>, context: ReconcileContext): readonly Op[] {
+  const { newUid, nowWallMs, each = unguarded } = context;
   const stored = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
   const wanted = new Map(
-    [...planFloatingIps(state).values()].flatMap((each) => (each.ip === null ? [] : [[each.ip, each] as const])),
+    [...planFloatingIps(state, each).values()].flatMap((one) => (one.ip === null ? [] : [[one.ip, one] as const])),
   );
   const nodes = peerNodes(state),
     load = new Map<string, number>();
@@ -104,6 +106,9 @@ function recordOps(state: State, resting: ReadonlySet<string>, { newUid, nowWall
     ...[...stored]
       .filter(([ip]) => !wanted.has(ip) && !resting.has(ip))
       .map(([, record]) => deleteOp(floatingIps, record)),
-    ...[...wanted].flatMap(([ip, allotment]) => opFor(ip, allotment) ?? []),
+    ...[...wanted].flatMap(([ip, allotment]) => {
+      const work = (): Op | null => opFor(ip, allotment);
+      return (allotment.service === null ? work() : each.attempt(resources.services, allotment.service, work)) ?? [];
+    }),
   ];
 }

@@ -7,7 +7,8 @@ import type { Service } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
-import type { ControllerDefinition, Reconciliation } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { unguarded } from '../culprits.ts';
 
 const theKey = 'health-check-ports/cluster';
 
@@ -25,17 +26,19 @@ function hasHealthCheck({ spec }: Service): boolean {
 }
 
 /** Serves the Service that has waited longest. Its update triggers the next round. */
-function assignNextPort(state: State): Reconciliation {
-  const services = list<Service>(state, resources.services).filter(hasHealthCheck);
+function assignNextPort(state: State, _: string, { each = unguarded }: ReconcileContext): Reconciliation {
+  const services = list<Service>(state, resources.services).filter((one) =>
+    each.attempt(resources.services, one, () => hasHealthCheck(one)),
+  );
   const [service] = services
-    .filter(({ spec }) => !spec.healthCheckNodePort)
+    .filter((one) => !one.spec.healthCheckNodePort && !each.isResting(one))
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
   if (service === undefined) return nothing;
   const taken = new Set(services.map(({ spec }) => spec.healthCheckNodePort));
   for (let port: number = podNetworkLimits.healthCheckPortMin; port <= podNetworkLimits.healthCheckPortMax; port++) {
     if (taken.has(port)) continue;
     const updated = { ...service, spec: { ...service.spec, healthCheckNodePort: port } };
-    return { steps: [{ ops: [updateOp(resources.services, service, updated)] }] };
+    return { steps: [{ ops: [updateOp(resources.services, service, updated)], about: service }] };
   }
   return nothing;
 }

@@ -50,6 +50,8 @@ import type { Allotment } from './floating-ip-plan.ts';
 import { portHolders } from './port-holders.ts';
 import type { PortHolders } from './port-holders.ts';
 import { localFallbackAnnotation } from '../../../../cluster/objects/service-annotations.ts';
+import { unguarded } from '../culprits.ts';
+import type { PerObject } from '../culprits.ts';
 
 const theKey = 'load-balancer/cluster';
 
@@ -63,7 +65,7 @@ export function createLoadBalancerController(): ControllerDefinition {
       return matters(state, change) ? [theKey] : [];
     },
     allKeys: () => [theKey],
-    reconcile: (state, _, { nowWallMs }) => reconcile(state, cleared, nowWallMs),
+    reconcile: (state, _, { nowWallMs, each = unguarded }) => reconcile(state, cleared, nowWallMs, each),
   };
 }
 
@@ -96,17 +98,20 @@ const contested = pending(
     `to leave load balancers to that controller, set \`loadBalancer: none\` in ${networkSettingsName}`,
 );
 
-function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number): Reconciliation {
-  const ours = balancedServices(state),
+function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number, each: PerObject): Reconciliation {
+  const ours = balancedServices(state, each),
     isOurs = new Set(ours),
     waits = cleared.waits(ours, nowWallMs);
   const others = list<Service>(state, resources.services).filter((service) => !isOurs.has(service));
-  const steps = others.filter((service) => ownStatus(service) !== null).map(release);
+  const steps = others.flatMap(
+    (service) =>
+      each.attempt(resources.services, service, () => (ownStatus(service) === null ? null : release(service))) ?? [],
+  );
   if (ours.length === 0) return { steps };
   const nodes = list<Node>(state, resources.nodes),
-    floating = planFloatingIps(state);
-  const holders = portHolders(state, [...ours, ...others], nodes);
-  for (const service of ours) {
+    floating = planFloatingIps(state, each);
+  const holders = portHolders(state, [...ours, ...others], nodes, each);
+  function serve(service: Service): void {
     const allotment = floating.get(keyOf(resources.services, service));
     const assignment = waits.has(service.metadata.uid)
       ? backOff(service)
@@ -117,6 +122,7 @@ function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number): R
           : assignFloating(state, service, allotment, holders);
     if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
   }
+  for (const service of ours) each.attempt(resources.services, service, () => serve(service));
   const { reason, message } = contested;
   const notes = ours
     .filter(({ metadata }) => waits.get(metadata.uid)?.isNew)
@@ -297,6 +303,7 @@ function publish(state: State, service: Service, assignment: Assignment, nowWall
   return [
     {
       ops: [updateOp(resources.services, service, { ...service, status })],
+      about: service,
       notes:
         assignment === contested
           ? []
@@ -310,5 +317,5 @@ function release(service: Service): Step {
   const conditions = service.status?.conditions?.filter(({ type }) => type !== conditionType) ?? [];
   const loadBalancer = hasOtherWriter(service) ? (service.status?.loadBalancer ?? {}) : {};
   const status = conditions.length === 0 ? { loadBalancer } : { loadBalancer, conditions };
-  return { ops: [updateOp(resources.services, service, { ...service, status })] };
+  return { ops: [updateOp(resources.services, service, { ...service, status })], about: service };
 }

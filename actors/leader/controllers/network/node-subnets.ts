@@ -27,6 +27,7 @@ import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
+import { unguarded } from '../culprits.ts';
 
 const theKey = 'node-subnets/cluster';
 
@@ -51,11 +52,15 @@ function needsSubnet(node: Node): boolean {
 function assignSubnets(state: State, _: string, context: ReconcileContext): Reconciliation {
   const config = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey));
   const nodes = list<Node>(state, resources.nodes);
-  const taken = nodes.flatMap((node) => podSubnet(node) ?? []);
+  const { each = unguarded } = context;
+  const taken = nodes.flatMap((node) => each.attempt(resources.nodes, node, () => podSubnet(node)) ?? []);
+  const concerned = nodes.filter((node) =>
+    each.attempt(resources.nodes, node, () => isTainted(node) || needsSubnet(node)),
+  );
   if (config === null) return restoreConfig(nodes, backendOf(state), context);
   const ranges = parseClusterCidrs(config.clusterCIDR, contentsOf(state).serviceCidr);
   const free = freeSubnets(typeof ranges === 'string' ? [] : ranges, taken);
-  const waiting = nodes
+  const waiting = concerned
     .filter(needsSubnet)
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
   const ops: Op[] = [],
@@ -84,7 +89,7 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
   }
   // Someone has given it a subnet by hand.
   if (ops.length === 0)
-    for (const node of nodes.filter(hasStaleTaint).slice(0, podNetworkLimits.subnetsPerCommandMax))
+    for (const node of concerned.filter(hasStaleTaint).slice(0, podNetworkLimits.subnetsPerCommandMax))
       update(node, withoutTaint(node));
   return ops.length === 0 ? nothing : { steps: [{ ops, notes }] };
 }

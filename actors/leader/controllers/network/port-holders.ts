@@ -12,6 +12,8 @@ import type { Claim } from '../../../../cluster/objects/service-claims.ts';
 import type { Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { unguarded } from '../culprits.ts';
+import type { PerObject } from '../culprits.ts';
 
 export interface PortHolders {
   /** Gives the Service all of these, or none and says why. */
@@ -19,13 +21,19 @@ export interface PortHolders {
 }
 
 /** `services` are in order of precedence. What a Service already has, it keeps. */
-export function portHolders(state: State, services: readonly Service[], nodes: readonly Node[]): PortHolders {
+export function portHolders(
+  state: State,
+  services: readonly Service[],
+  nodes: readonly Node[],
+  each: PerObject = unguarded,
+): PortHolders {
   const addresses = new Set(nodes.map(internalAddress));
   const placeOf = ({ ip, port }: Claim): string => `${port} on ${ip === '' || addresses.has(ip) ? 'the nodes' : ip}`;
   const holders = new Map<string, Service>();
   for (const claimsOf of [nodePortClaims, grantedClaims, externalIpClaims]) {
     for (const service of services) {
-      for (const place of claimsOf(service).map(placeOf)) if (!holders.has(place)) holders.set(place, service);
+      const places = each.attempt(resources.services, service, () => claimsOf(service).map(placeOf)) ?? [];
+      for (const place of places) if (!holders.has(place)) holders.set(place, service);
     }
   }
   let hostPorts: ReadonlyMap<string, readonly { readonly pod: Pod }[]> | undefined;
@@ -36,7 +44,9 @@ export function portHolders(state: State, services: readonly Service[], nodes: r
     if (holder !== undefined) return `Service ${holder.metadata.namespace}/${holder.metadata.name}`;
     // Listing the pods is costly, so it waits until a Service asks for a port that it doesn't have yet.
     hostPorts ??= Map.groupBy(
-      list<Pod>(state, resources.pods).flatMap((pod) => hostPortClaims(pod).map(({ port }) => ({ pod, port }))),
+      list<Pod>(state, resources.pods).flatMap((pod) =>
+        (each.attempt(resources.pods, pod, () => hostPortClaims(pod)) ?? []).map(({ port }) => ({ pod, port })),
+      ),
       ({ port }) => placeOf({ ip: '', port }),
     );
     const rival = hostPorts.get(place)?.find(({ pod }) => pod.metadata.namespace !== service.metadata.namespace)?.pod;

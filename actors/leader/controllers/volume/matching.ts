@@ -24,6 +24,7 @@ import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { ControllerDefinition, Step } from '../controller.ts';
 import { bindingOps } from './binding.ts';
+import { unguarded } from '../culprits.ts';
 
 const matchingKey = 'volumes/matching';
 
@@ -32,19 +33,31 @@ export const volumeMatchingController: ControllerDefinition = {
   component: 'persistentvolume-controller',
   keysOf: (_, change) => (affectsMatching(change) || isWaitingClaim(change) ? [matchingKey] : []),
   allKeys: () => [matchingKey],
-  reconcile(state, _, { nowWallMs }) {
-    let free = unboundVolumes(state);
+  reconcile(state, _, { nowWallMs, each = unguarded }) {
+    let free = unboundVolumes(state).filter((volume) =>
+      each.attempt(storage.volumes, volume, () => isReadable(volume)),
+    );
     const steps: Step[] = [];
     for (const claim of waitingClaims(state)) {
       if (free.length === 0 || steps.length === workloadLimits.writesPerRoundMax) break;
-      const volume = bestVolume(state, claim, free);
-      if (volume === null) continue;
-      free = free.filter((other) => other !== volume);
-      steps.push({ ops: bindingOps(volume, claim, nowWallMs) });
+      if (each.isResting(claim)) continue;
+      each.attempt(storage.claims, claim, () => {
+        const volume = bestVolume(state, claim, free);
+        if (volume === null) return;
+        steps.push({ ops: bindingOps(volume, claim, nowWallMs), about: claim });
+        free = free.filter((other) => other !== volume);
+      });
     }
     return { steps };
   },
 };
+
+/** Throws for a volume that would make matching throw, so that the claims aren't blamed for it. */
+function isReadable(volume: PersistentVolume): true {
+  const spec = { ...volume.spec, resources: { requests: volume.spec.capacity } };
+  volumeFits(volume, { ...volume, spec } as unknown as PersistentVolumeClaim);
+  return true;
+}
 
 const isUnbound = (volume: PersistentVolume): boolean => volume.status?.phase !== 'Bound';
 

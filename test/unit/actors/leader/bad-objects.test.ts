@@ -17,7 +17,7 @@ function supervisedWorld() {
   const failures = createFailureLog({ nowMs: world.nowMs, trace() {}, failed() {} });
   Object.assign(world.services, { failures });
   function put(resource, kind, name, fields) {
-    const namespace = kind === 'Node' || kind === 'Namespace' ? undefined : 'default';
+    const namespace = ['Node', 'Namespace', 'PersistentVolume'].includes(kind) ? undefined : 'default';
     const metadata = { name, ...(namespace && { namespace }), uid: name, creationTimestamp: '2026-11-24T08:00:00Z' };
     const key = `${resource}/${namespace ?? ''}/${name}`;
     const outcome = world.write([{ op: 'create', key, object: { apiVersion: 'v1', kind, metadata, ...fields } }]);
@@ -66,6 +66,52 @@ test("a bad pod or node doesn't keep the scheduler from starting, and the pod st
   world.run(70_000);
   assert.is(nodeOf('large'), 'peer-1');
   assert.not(failed('scheduler').includes('core/pods/default/placed'));
+});
+
+test('controllers with one key serve others at once, beside objects that throw or whose writes are refused', () => {
+  const { world, put, failed } = supervisedWorld();
+  const stored = (key) => get(world.state, `core/${key}`);
+  const size = { storage: '1Gi' };
+  const balancer = (name, port, status) =>
+    put('core/services', 'Service', name, {
+      spec: { type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port, protocol: 'TCP' }] },
+      status,
+    });
+  const claim = (name, accessModes = ['ReadWriteOnce']) =>
+    put('core/persistentvolumeclaims', 'PersistentVolumeClaim', name, {
+      spec: { accessModes, storageClassName: '', resources: { requests: size } },
+    });
+  addNode(world, 1, { cpu: '4' });
+  put('core/persistentvolumes', 'PersistentVolume', 'disk', {
+    spec: { accessModes: ['ReadWriteOnce'], capacity: size },
+  });
+  put('core/persistentvolumes', 'PersistentVolume', 'bad', { spec: { accessModes: 7, capacity: size } });
+  balancer('bad', 81, { conditions: 7 });
+  balancer('denied', 82);
+  claim('bad', 7);
+  claim('denied');
+  let refusals = 0;
+  world.refuse = (ops) =>
+    ops.some(({ key }) => key.endsWith('/denied')) && ++refusals
+      ? { ok: false, refusal: { reason: 'Forbidden', message: 'no' } }
+      : null;
+  world.lead();
+  world.run(120_000);
+  assert.ok(refusals < 100, `${refusals} tries`);
+  balancer('good', 83);
+  claim('good');
+  world.run(500);
+  assert.ok(stored('services/default/good').status.conditions.length > 0);
+  assert.ok(stored('services/default/good').spec.healthCheckNodePort);
+  assert.is(stored('persistentvolumeclaims/default/good').spec.volumeName, 'disk');
+  assert.equal(failed('controllers/load-balancer'), ['core/services/default/bad']);
+  assert.equal(failed('controllers/volume-matching').sort(), [
+    'core/persistentvolumeclaims/default/bad',
+    'core/persistentvolumes//bad',
+  ]);
+  world.refuse = null;
+  world.run(31_000);
+  assert.ok(stored('services/default/denied').spec.healthCheckNodePort);
 });
 
 function runController(world, definition) {
