@@ -96,6 +96,7 @@ export interface Problem {
     | 'InternalError'
     | 'StateNearlyFull'
     | 'StateFull'
+    | 'ServiceTooLarge'
     | 'MemberTooSmall'
     | 'ClockMismatch'
     | 'NoPodSubnet'

@@ -30,6 +30,8 @@ const shares = {
   streams: [1 / 8, apiLimits.watchesMax * streamBytes],
   /** Clients' connections. */
   connections: [5 / 16, apiLimits.clientConnectionsMax * connectionBytes],
+  /** Services' rules, most of them in the kernel. */
+  serviceRules: [1 / 4, Infinity],
   /** Cached JSON of objects. */
   texts: [1 / 32, apiLimits.encodedBytesKept],
 } as const;
@@ -49,6 +51,8 @@ export const budgetLimits = {
   heapPerByteMax: 2.5,
   /** An object is packed whatever its ratio if that saves this much. Smaller ones gain more by sharing their parts. */
   packedSavingBytesMin: 16 * 1024,
+  /** In a state that is too large for this member, any part is packed that saves this much. */
+  tightSavingBytesMin: 512,
   /** A shorter write that waits for the log counts by its length, which spares a look at most of them. */
   weighedWriteBytesMin: 8 * 1024,
   /** Of the writes that may wait for the log, those of clients. The rest are for controllers and nodes. */
@@ -79,6 +83,8 @@ export const budgetLimits = {
 
   streamBytes,
   connectionBytes,
+  /** For a Service's port, and for each of its endpoints. With session affinity, each has a set of clients too. */
+  ruleBytes: { port: 2_048, endpoint: 512, stickyEndpoint: 4_096 },
   /** A selector of one-letter terms takes this much once it is parsed. */
   heapPerQueryChar: 48,
   /** Of the streams that others leave: what one account may hold, and what the accounts of one namespace may. */
@@ -86,8 +92,9 @@ export const budgetLimits = {
   namespaceStreamsShare: 7 / 8,
   /** Of the connections, those that streams may keep open. The rest stay free for short requests. */
   heldConnectionsShare: 7 / 8,
-  /** Of the file descriptors, those for clients. The rest are for the log, other peers, pods and proxied requests. */
+  /** Of the file descriptors, those for the API's clients and for relayed Services. The rest are the peer's own. */
   clientDescriptorsShare: 0.4,
+  relayDescriptorsShare: 0.3,
   /** At the limit, a connection gives way once it has carried no request for this long. */
   connectionUnusedMsMin: 2_000,
   /** Further connections that are let in to hear a refusal, and for how long. */

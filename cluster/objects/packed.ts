@@ -90,11 +90,12 @@ export function pack<T extends object>(value: T, weight: Weight): T {
 export const packedOf = (value: unknown): Packed | undefined =>
   typeof value === 'object' && value !== null ? ((value as Parts)[handle] as Packed | undefined) : undefined;
 
-/** Whether a top-level field of the object, or its managed fields, are packed. No other part ever is. */
+/** Whether a top-level field of the object, its managed fields, its labels or its annotations are packed. No other part ever is. */
 export function hasPacked(object: object): boolean {
   const parts = object as Parts;
   for (const name in parts) if (packedOf(parts[name]) !== undefined) return true;
-  return packedOf((parts['metadata'] as Parts | null | undefined)?.['managedFields']) !== undefined;
+  const { managedFields, labels, annotations } = (parts['metadata'] ?? {}) as Parts;
+  return (packedOf(managedFields) ?? packedOf(labels) ?? packedOf(annotations)) !== undefined;
 }
 
 /** Like `JSON.stringify`, without parsing what is packed. */

@@ -38,10 +38,34 @@ export function packParts(resource: ResourceName, object: KubeObject, previous: 
   const whole = weightOf(object, keysOf(resource), previous);
   Weighed.note(object, whole);
   const { charge, toPack } = assess(resource, object, whole);
-  for (const { holder, name, weight } of toPack) {
+  packAll(toPack);
+  return charge;
+}
+
+function packAll(candidates: readonly Candidate[]): void {
+  for (const { holder, name, weight } of candidates) {
     if (packedOf(holder[name]) === undefined) holder[name] = pack(holder[name] as object, weight);
   }
-  return charge;
+}
+
+let looseBytesMax = Infinity;
+
+/** Sets the size beyond which the state is too large for this process. */
+export function packTightlyBeyond(bytes: number): void {
+  looseBytesMax = bytes;
+}
+
+/**
+ * In a state that is too large, an object that is charged by its memory also has the parts packed that controllers read.
+ * That is slow, but lets the member start, so that the objects can be deleted. The charge stays as it is.
+ */
+export function packIfTight(resource: ResourceName, object: KubeObject, stateBytes: number): void {
+  if (stateBytes <= looseBytesMax || chargeOf(resource, object) === Weighed.of(object)?.size) return;
+  const candidates = [
+    ...Object.keys(object).flatMap((name) => (name === 'metadata' ? [] : candidateIn(object, keysOf(resource), name))),
+    ...['labels', 'annotations'].flatMap((name) => candidateIn(object.metadata, 'fields', name)),
+  ];
+  packAll(candidates.filter(({ weight }) => savingOf(weight) >= budgetLimits.tightSavingBytesMin));
 }
 
 /** About how many values a stored object has, judged by the heap that it needs beyond its size. */

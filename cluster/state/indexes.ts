@@ -9,7 +9,7 @@ import { controllerOf, resources, serviceNameLabel } from '../objects/objects.ts
 import type { EndpointSlice, KubeObject, Pod, Service } from '../objects/types.ts';
 import { heldBytes } from '../objects/weight.ts';
 import { claimed, released } from './allocate.ts';
-import { chargeOf, packParts } from './charge.ts';
+import { chargeOf, packIfTight, packParts } from './charge.ts';
 import { shareParts } from './sharing.ts';
 import type { Contents } from './state.ts';
 import { Tree } from './tree.ts';
@@ -24,6 +24,7 @@ export function place(made: Making, key: ObjectKey, object: KubeObject | null, a
   if (before !== null && before !== object) forget(before);
   const { resource, namespace } = splitKey(key);
   const charge = object === null ? 0 : packParts(resource, object, before);
+  if (object !== null) packIfTight(resource, object, made.usage.bytes);
   if (object !== null) shareParts(object, before, made.objects.beside(key));
   made.objects = made.objects.with(key, object);
   const retired = before === null ? 0 : heldBytes(before, keysOf(resource), object);

@@ -32,9 +32,12 @@ export function orLastKnown<T>(read: () => T): () => T {
 }
 
 let lastMax = Infinity;
+let readAtMs = -Infinity;
 
-/** Infinity where the system doesn't say. */
+/** Infinity where the system doesn't say. It is read every second, because `prlimit` can change it. */
 export function descriptorsMax(): number {
+  if (performance.now() - readAtMs < 1_000) return lastMax;
+  readAtMs = performance.now();
   try {
     lastMax = Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
   } catch {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { PeerConfig } from '../../actors/core/core.ts';
 import { createPeer } from '../../actors/member/member.ts';
 import type { Peer } from '../../actors/member/member.ts';
-import { shareOf } from '../../cluster/limits/budget.ts';
+import { reserves, shareOf } from '../../cluster/limits/budget.ts';
 import { limitTexts } from '../../cluster/objects/encoded.ts';
 import { limitParsed } from '../../cluster/objects/packed.ts';
 import { limitWeakCaches } from '../../cluster/weak-cache.ts';
@@ -41,6 +41,9 @@ import type { OpenHost, Role, RoleContext, RunningRole } from './role.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import type { Settings } from './settings.ts';
 import { createWorkerIssuer } from './worker-certificates.ts';
+import { capacityOf } from '../../cluster/state/capacity.ts';
+import { packTightlyBeyond } from '../../cluster/state/charge.ts';
+import { memoryBudget } from '../host/memory-budget.ts';
 
 export async function prepareMember(context: RoleContext): Promise<Role> {
   const { dir, given, deliver, log, metrics } = context;
@@ -68,6 +71,10 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
       metrics,
       schedulingPolicy,
     };
+    limitTexts(shareOf('texts', config.heapBytesMax));
+    limitParsed(shareOf('derived', config.heapBytesMax));
+    limitWeakCaches(shareOf('derived', config.heapBytesMax));
+    packTightlyBeyond(capacityOf(memoryBudget()) * reserves.ownVital.ceiling);
     let caughtUp = false;
     const peer: Peer = createPeer(ports, config, founds ? founded(host) : host.recovery, (event) => {
       lifecycle.hear(event);
@@ -81,9 +88,6 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
     });
     // The state has been read from it, and it is as large.
     Object.assign(host.recovery, { snapshot: null });
-    limitTexts(shareOf('texts', config.heapBytesMax));
-    limitParsed(shareOf('derived', config.heapBytesMax));
-    limitWeakCaches(shareOf('derived', config.heapBytesMax));
     if (authority === null && settings.join === null) {
       warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
     }

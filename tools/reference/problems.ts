@@ -232,6 +232,11 @@ const entries: Readonly<Record<Problem['reason'] | 'NoQuorum', Entry>> = {
     fix: 'Correct the Ingress or the Service.',
     page: 'guides/ingress.md',
   },
+  ServiceTooLarge: {
+    meaning: "A node has too little memory for a Service's rules, and doesn't serve it.",
+    fix: 'Use fewer ports or endpoints, turn session affinity off, or give the node more memory.',
+    page: 'reference/limits.md#memory',
+  },
   StateFull: {
     meaning: "The state has reached its limit, so writes that don't fit are refused.",
     fix: 'Delete objects, or give the smallest member more memory. The message names the largest kinds and namespaces.',

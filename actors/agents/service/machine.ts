@@ -11,7 +11,7 @@ import type { Service } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Route } from '../../../cluster/ports.ts';
-import { list } from '../../../cluster/state/query.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { startRoot } from '../../core/root.ts';
@@ -19,6 +19,8 @@ import type { PeerServices } from '../../core/services.ts';
 import { routesOf } from './routes.ts';
 import { trackViewpoint } from './viewpoint.ts';
 import type { ViewpointTracker } from './viewpoint.ts';
+import { memoryBudgetKey } from '../../../cluster/state/capacity.ts';
+import { beyondRuleBudget, ruleBytesOf } from '../../../cluster/state/service-rules.ts';
 
 export interface ServiceActor {
   /** Changes were applied. */
@@ -100,18 +102,28 @@ function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table
   /** Null after a Service came or went. */
   let order: readonly string[] | null = null;
   let shown: readonly Route[] | null = null;
+  const budgetBytes = Number(services.self.nodeInfo[memoryBudgetKey] ?? Infinity), bytesByKey = new Map<string, number>();
+  let leftOut: ReadonlySet<string> = new Set();
   return {
     redraw(keys) {
       const state = services.state(), from = viewpoint.current();
       const before = byService;
       if (keys === null) {
         byService = new Map();
+        bytesByKey.clear();
         order = null;
       }
       const looked =
         keys ?? list<Service>(state, resources.services).map((one) => keyOf(resources.services, one));
       for (const key of looked) {
-        const routes = routesOf(state, key as ObjectKey, from), old = before.get(key);
+        const service = get<Service>(state, key as ObjectKey);
+        if (service === null) bytesByKey.delete(key);
+        else bytesByKey.set(key, ruleBytesOf(state, service));
+      }
+      const wereLeftOut = leftOut;
+      leftOut = new Set(beyondRuleBudget(bytesByKey, budgetBytes));
+      for (const key of [...looked, ...leftOut.symmetricDifference(wereLeftOut)]) {
+        const routes = leftOut.has(key) ? [] : routesOf(state, key as ObjectKey, from), old = before.get(key);
         if (old === undefined || routes.length === 0) order = null;
         // Unchanged routes stay the same objects, so that the port can skip them.
         if (routes.length === 0) byService.delete(key);

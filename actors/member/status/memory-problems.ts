@@ -1,4 +1,4 @@
-// A state that is near its limit, and members that are too small for it, as `shoal status` lists them.
+// A state that is near its limit, and nodes that are too small for it or for a Service, as `shoal status` lists them.
 
 import { limits } from '../../../cluster/limits.ts';
 import { budgetLimits } from '../../../cluster/limits/budget.ts';
@@ -8,6 +8,10 @@ import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { UsagePart } from '../../../cluster/state/usage.ts';
 import type { Problem } from '../../peer/status.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Service } from '../../../cluster/objects/types.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { beyondRuleBudget, ruleBytesOf } from '../../../cluster/state/service-rules.ts';
 
 interface Member {
   readonly name: string;
@@ -15,6 +19,33 @@ interface Member {
 }
 
 export function memoryProblems(state: State, members: readonly Member[]): Problem[] {
+  return [...stateProblems(state, members), ...serviceProblems(state)];
+}
+
+function serviceProblems(state: State): Problem[] {
+  const smallest = list(state, resources.nodes)
+    .map(({ metadata: { name } }) => ({ name, budget: budgetOfNode(state, name) ?? Infinity }))
+    .reduce((a, b) => (b.budget < a.budget ? b : a), { name: '', budget: Infinity });
+  if (smallest.budget === Infinity) return [];
+  const bytes = new Map(
+    list<Service>(state, resources.services).map((one) => [
+      `${one.metadata.namespace}/${one.metadata.name}`,
+      ruleBytesOf(state, one),
+    ]),
+  );
+  const leftOut = beyondRuleBudget(bytes, smallest.budget);
+  if (leftOut.length === 0) return [];
+  const named = leftOut
+    .slice(0, budgetLimits.largestNamed)
+    .map((name) => `${name} (${mebibytes(bytes.get(name) ?? 0)})`);
+  const more = leftOut.length > named.length ? ` and ${leftOut.length - named.length} more` : '';
+  const message =
+    `Nodes as small as ${smallest.name} have no memory for the rules of these Services, and don't serve them: ${named.join(', ')}${more}. ` +
+    'Use fewer ports or endpoints, turn session affinity off, or give the nodes more memory.';
+  return [{ reason: 'ServiceTooLarge', subject: 'cluster', message }];
+}
+
+function stateProblems(state: State, members: readonly Member[]): Problem[] {
   const limit = stateLimit(state);
   if (limit === null) return [];
   const bytes = stateBytes(state);

@@ -79,14 +79,7 @@ export function createConnectionBudget(
   };
 }
 
-let known = { count: 0, untilMs: -Infinity };
-
-/** `prlimit` can change the limit on descriptors while the peer runs. */
 export function connectionsMax(): number {
-  const nowMs = performance.now();
-  if (nowMs < known.untilMs) return known.count;
   const byMemory = shareOf('connections', memoryBudget()) / budgetLimits.connectionBytes;
-  const count = Math.floor(Math.min(byMemory, descriptorsMax() * budgetLimits.clientDescriptorsShare));
-  known = { count, untilMs: nowMs + budgetLimits.reviewMs };
-  return count;
+  return Math.floor(Math.min(byMemory, descriptorsMax() * budgetLimits.clientDescriptorsShare));
 }

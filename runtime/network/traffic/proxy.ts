@@ -14,6 +14,7 @@ import type { Backend } from '../../../cluster/ports/traffic.ts';
 import { reach } from '../../streams/flows/dial.ts';
 import { createBalancer } from './balancer.ts';
 import type { BalancedRoute, Balancer } from './balancer.ts';
+import { holdRelaySockets } from './relay-budget.ts';
 
 export interface ProxyOptions {
   readonly hostIP: string;
@@ -89,6 +90,7 @@ function listenTcp(options: ProxyOptions, route: ProxyRoute): Listener {
   };
   const start = (): void => {
     server = createServer({ allowHalfOpen: true }, (client) => {
+      if (!holdRelaySockets(client, 2, options.log)) return void client.resetAndDestroy();
       sockets.add(client);
       client.on('close', () => sockets.delete(client));
       client.on('error', () => client.destroy());
@@ -180,6 +182,7 @@ function listenUdp(options: ProxyOptions, route: ProxyRoute): Listener {
       const backend = listener.pick(listener.route, from.address);
       if (backend === null || clients.size >= udpClientsMax) return;
       const socket = createSocket('udp4');
+      if (!holdRelaySockets(socket, 1, options.log)) return void socket.close();
       socket.on('message', (answer) => front.send(answer, from.port, from.address));
       socket.on('error', () => forget(name));
       // Node hands an error of `connect` to this very callback.

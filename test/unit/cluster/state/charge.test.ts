@@ -9,7 +9,7 @@ import { jsonOnce } from '../../../../cluster/objects/encoded.ts';
 import { hasPacked } from '../../../../cluster/objects/packed.ts';
 import { sizeOf } from '../../../../cluster/objects/size.ts';
 import { createRandom } from '../../../../cluster/random.ts';
-import { chargeOf } from '../../../../cluster/state/charge.ts';
+import { chargeOf, packTightlyBeyond } from '../../../../cluster/state/charge.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { decodeInSteps, encodeState } from '../../../../cluster/state/snapshot.ts';
 import { emptyContents, stateOf } from '../../../../cluster/state/state.ts';
@@ -23,6 +23,25 @@ test('no shape takes more than three times its charge, keys and trees included',
   const output = execFileSync(process.execPath, ['--expose-gc', `${import.meta.dirname}/shapes.ts`, '1']);
   for (const [shape, ratio] of JSON.parse(String(output))) {
     assert.ok(ratio > 0.3 && ratio < 3.2, `${shape}: ${ratio.toFixed(2)} times the charge`);
+  }
+});
+
+test('a state that is too large for its member packs labels and specs too, and reads and counts the same', () => {
+  const shapes = shapesFrom(4);
+  const made = newContents();
+  for (const [n, [resource, make]] of [shapes.labels, shapes['short strings'], shapes['empty items']].entries()) {
+    const written = objectOf(make(), `o${n}`);
+    const stored = copyOf(written);
+    packTightlyBeyond(-1);
+    try {
+      place(made, `${resource}/a/o${n}`, stored);
+    } finally {
+      packTightlyBeyond(Infinity);
+    }
+    assert.ok(hasPacked(stored), `shape ${n} is not packed`);
+    assert.ok(jsonOnce(stored) === JSON.stringify(written) && JSON.stringify(stored) === JSON.stringify(written));
+    assert.is(made.usage.bytes, chargeOf(resource, written));
+    place(made, `${resource}/a/o${n}`, null);
   }
 });
 
