@@ -8,6 +8,7 @@ import { newAuthority } from '../../cluster/api/certificates/selfsigned.ts';
 import { certificateLimits } from '../../cluster/limits/certificates.ts';
 import type { SchedulingPolicy } from '../../cluster/objects/scheduling-policy.ts';
 import { createRandom, hexOf } from '../../cluster/random.ts';
+import { memoryBudgetKey } from '../../cluster/state/capacity.ts';
 import { deviceResource, spotLabel } from './check/audits/placement.ts';
 import type { FaultPlan } from './faults/plan.ts';
 import { worldEpochMs } from './ports/clock.ts';
@@ -26,10 +27,14 @@ export const oldImages: ReadonlyMap<string, number> = new Map(
 
 export function withSetup(config: PeerConfig, { setup, seed }: FaultPlan, number: number): PeerConfig {
   if (setup === undefined) return config;
-  const { scheduler = 'default', authority } = setup,
+  const { scheduler = 'default', authority, budgetBytes } = setup,
     { capacity, labels, founding } = config;
   return {
     ...config,
+    ...(budgetBytes && {
+      heapBytesMax: budgetBytes,
+      nodeInfo: { ...config.nodeInfo, [memoryBudgetKey]: String(budgetBytes) },
+    }),
     labels: { ...labels, 'topology.kubernetes.io/zone': `zone-${number % 3}`, 'example.com/number': String(number) },
     capacity: {
       ...capacity,

@@ -21,7 +21,7 @@ import type { Machine } from '../../sim/world/machine.ts';
 import { driftPpmMax } from '../../sim/world/ports/clock.ts';
 import { planText } from '../../sim/world/report.ts';
 import { runPlan } from '../../sim/swarm/run.ts';
-import { userNames } from '../../sim/world/faults/users.ts';
+import { mixingUserNames, userNames } from '../../sim/world/faults/users.ts';
 import type { World } from '../../sim/world/world.ts';
 import { calmPlan, createScene } from '../scenario/world.ts';
 
@@ -170,7 +170,7 @@ test('each new leader is cut off: one after the other is elected, and none lasts
 });
 
 test('each user is there in some runs and not in others, or all are', () => {
-  for (const name of userNames) {
+  for (const name of mixingUserNames) {
     const on = seeds.filter((seed) => drawPlan(seed, options).users?.includes(name)).length;
     assert.ok(on > 25 && on < 100, `${name} is there in ${on} of 200 runs`);
   }

@@ -9,6 +9,7 @@ import type { Mutant } from './mutant.ts';
 import { networkMutants } from './network.ts';
 import { outcomeMutants } from './outcomes.ts';
 import { raftMutants } from './raft.ts';
+import { reserveMutants } from './reserves.ts';
 import { retryMutants } from './retries.ts';
 import { schedulerMutants } from './scheduler.ts';
 import { volumeMutants } from './volumes.ts';
@@ -18,7 +19,7 @@ import { upgradeMutants } from './upgrade.ts';
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
   ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
-  ...equipmentMutants, ...outcomeMutants,
+  ...equipmentMutants, ...outcomeMutants, ...reserveMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

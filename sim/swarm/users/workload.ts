@@ -68,6 +68,7 @@ import { startPusher } from './pusher.ts';
 import { startTuner } from './tuner.ts';
 import type { WatcherOptions } from './watcher.ts';
 import type { World } from '../../world/world.ts';
+import { startHoarder } from './hoarder.ts';
 
 const deployers = 3, jobbers = 2, registrars = 3, tenants = 1, readers = 1;
 /** Of all machines' processors: what applications ask for together. The rest is for jobs and rollouts. */
@@ -188,6 +189,7 @@ export function startUsers(world: World): readonly string[] {
   user('signer', (client) => startSigner(client, during));
   user('tuner', (client) => startTuner(client, nodes, during));
   user('elector', (client) => startElector(client, world, during));
+  user('hoarder', (client) => startHoarder(client, world, during));
   user('keeper', (client) => startKeeper(client, world, during));
   user('announcer', (client) => startAnnouncer(client, during));
   user('publisher', (client) => startPublisher(client, world, during));

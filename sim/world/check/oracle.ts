@@ -86,6 +86,7 @@ export const oracles = {
   'rights-have-walls': 'a user with rights in one namespace has access there and nowhere else',
   'goes-as-asked': 'a pod gets no more than the grace period that its deletion specifies',
   'nobody-moves-in': 'nothing is created in a terminating namespace',
+  'heals-when-full': 'a client that fills the state holds up no replacement pod, no deletion and nobody else\'s Lease',
   'within-quota': 'no namespace gets more than its quota allows, and the quota says what is used',
   'tolerated-as-told': 'no pod is evicted before its toleration expires, or while every node is down',
   'cordon-lasts': 'a cordoned node stays cordoned until it is uncordoned',

@@ -60,6 +60,7 @@ function planShape(peers: number): Shape<FaultPlan> {
     setup: shaped<ClusterSetup>({
       authority: oneOf(['fresh', 'expiring']), etcFiles: oneOf([true]), scheduler: oneOf(schedulerPolicies),
       previousLevel: integer(1, thisRelease.maxLevel - 1), backend: oneOf(['adaptive', 'wireguard']),
+      budgetBytes: integer(2 ** 24, 2 ** 36),
       equipment: listOf(oneOf(Object.values(equipmentOfUsers))),
     }, 'all'),
     faults: listOf((value, path) => checkFault(value, path, peers)),

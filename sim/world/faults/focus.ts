@@ -5,7 +5,7 @@ import { createRandom, hash32 } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { faultClasses } from './plan.ts';
 import type { FaultClass, PlanOptions } from './plan.ts';
-import { userNames } from './users.ts';
+import { mixingUserNames } from './users.ts';
 
 interface Subject {
   /** Its share of the seeds, against the sum of all weights. */
@@ -154,6 +154,9 @@ const subjects: Readonly<Record<string, Subject>> = {
   },
 };
 
+/** A full cluster. Its other users only need their writes to get through in the end. */
+const full = { oneIn: 16, users: ['deployer-1', 'registrar-1', 'registrar-2', 'daemon', 'singleton', 'watcher-1'] };
+
 const mixed = { weight: 4, minutes: 2 };
 const stressedCount = 3;
 /** Some bugs need time, such as a CronJob's. */
@@ -165,6 +168,10 @@ export type Focus = Pick<PlanOptions, 'minutes' | 'users' | 'classes' | 'stresse
 
 export function drawFocus(seed: number): Focus {
   const random = createRandom(hash32(seed, 0x666f6375));
+  if (createRandom(hash32(seed, 0x66756c6c)).chance(1, full.oneIn)) {
+    const stressed = some<FaultClass>(random, [...hostFaults, 'crash-leader'], 2);
+    return { minutes: 2, users: ['hoarder', ...some(random, full.users, 3)], classes: stressed, stressed };
+  }
   const lots = [mixed, ...Object.values(subjects)].flatMap((each) => Array.from({ length: each.weight }, () => each));
   const subject: Subject | typeof mixed = lots[random.below(lots.length)] ?? mixed;
   const minutes = random.chance(1, long.oneIn) ? long.minutes : subject.minutes;
@@ -174,7 +181,7 @@ export function drawFocus(seed: number): Focus {
   const own = some(random, subject.users, Math.ceil((subject.users.length * 2) / 3));
   // A user that no subject lists is as frequent as in mixed runs.
   const isListed = (name: string): boolean => Object.values(subjects).some(({ users }) => users.includes(name));
-  const users = userNames.filter(
+  const users = mixingUserNames.filter(
     (name) => own.includes(name) || random.chance(1, isListed(name) ? strangersOneIn.users : 4),
   );
   return { minutes, users, classes, stressed };

@@ -20,7 +20,7 @@ import type { Shortage } from '../ports/pressure.ts';
 import { drawSetup } from './setup.ts';
 import type { ClusterSetup } from './setup.ts';
 import type { StorageFault } from './storage.ts';
-import { userNames } from './users.ts';
+import { mixingUserNames } from './users.ts';
 import type { ThrowFault } from './throws.ts';
 
 export const faultClasses = [
@@ -270,4 +270,4 @@ function drawWorkers(seed: number, peers: number): number {
 
 /** Each for itself, so that a new one moves no other. */
 const drawUsers = (seed: number): readonly string[] =>
-  userNames.filter((name) => createRandom(hash32(seed, hashText(name), 3)).chance(...userShare));
+  mixingUserNames.filter((name) => createRandom(hash32(seed, hashText(name), 3)).chance(...userShare));

@@ -1,5 +1,6 @@
 // Draws how a run's cluster is set up. A plan without a setup, as from an earlier release, has none of this.
 
+import { budgetLimits } from '../../../cluster/limits/budget.ts';
 import { createRandom, hash32 } from '../../../cluster/random.ts';
 import { thisRelease } from '../../../cluster/release.ts';
 
@@ -24,6 +25,8 @@ export interface ClusterSetup {
   readonly previousLevel?: number;
   /** Of the pod network. Default: `auto`, which has no WireGuard. */
   readonly backend?: 'adaptive' | 'wireguard';
+  /** Each peer's memory budget. Without one, the state has no limit. */
+  readonly budgetBytes?: number;
   readonly equipment?: readonly (typeof equipmentOfUsers)[keyof typeof equipmentOfUsers][];
 }
 
@@ -42,6 +45,7 @@ export function drawSetup(seed: number, users: 'all' | readonly string[], upgrad
     ...(equipment.length > 0 && { equipment }),
     ...(has('signer') && { authority }),
     ...(has('mounter') && { etcFiles: true }),
+    ...(users !== 'all' && has('hoarder') && { budgetBytes: budgetLimits.unitBytes }),
     ...(scheduler && { scheduler }),
     ...(upgrades && { previousLevel }),
   };

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../../cluster/assert.ts';
 import { until } from '../../e2e/cluster.ts';
+import { shapeCases } from './shapes.ts';
 import { deployments } from './stage.ts';
 
 const core = (resource) => `/api/v1/namespaces/default/${resource}`;
@@ -115,6 +116,8 @@ export const cases = {
       return said;
     },
   },
+
+  ...shapeCases,
 
   /** A NetworkPolicy with 1,000 ranges and 20 ports, on 30 pods. */
   policy: {

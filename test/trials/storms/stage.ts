@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { assert } from '../../../cluster/assert.ts';
 import { removePods } from '../../../runtime/admin/remove-pods.ts';
 import { removePodVolumes } from '../../../runtime/storage/volumes.ts';
 import { connectClient } from '../../e2e/client.ts';
@@ -16,16 +17,18 @@ import { createCgroups } from './cgroups.ts';
 
 export const deployments = '/apis/apps/v1/namespaces/default/deployments';
 
-/** `smallestHeapMb` replaces the heap of the last host. */
-export async function startStage({ shoal, heapMb, cgroupMb, smallestHeapMb, docker = false }) {
+/** `smallestHeapMb` replaces the heap of the last host. `memberMb` is the size of the cgroups if `cgroupMb` is 0. */
+export async function startStage({ shoal, heapMb, cgroupMb, smallestHeapMb, memberMb, docker = false }) {
   const hosts = await startHosts({ lans: [0, 0, 0], docker });
   const peers = hosts.all.map(peerOn);
   const names = peers.map(({ name }) => name);
-  const cgroups = cgroupMb > 0 ? createCgroups(names, cgroupMb) : null;
+  const cgroups = cgroupMb || memberMb ? createCgroups(names, cgroupMb || memberMb) : null;
   const image = docker ? busybox : 'shoal.dev/host:1';
   let term = 0;
   let elections = 0;
   let healthy = [];
+  /** Of processes that were killed on purpose. */
+  const earlierPeaks = new Map();
 
   function start(peer, ...args) {
     const heap = (peer === peers.at(-1) && smallestHeapMb) || heapMb;
@@ -80,9 +83,28 @@ export async function startStage({ shoal, heapMb, cgroupMb, smallestHeapMb, dock
       await Promise.all(peers.map((peer) => start(peer, 'start')));
       await settle();
     },
+    /** Kills a follower with a healthy pod, waits for the pod's replacement, and starts the peer again. */
+    async loseNode() {
+      const hostsOf = (pods) => pods.filter(isRunning).map(({ spec }) => spec.nodeName);
+      const used = hostsOf(await stage.leader.pods('app=healthy'));
+      const victim = peers.find((peer) => apiOf(peer).server !== stage.leader.server && used.includes(peer.name));
+      assert(peakMbOf(victim) > 0, `${victim.name} has died by itself`);
+      earlierPeaks.set(victim, peakMbOf(victim));
+      const killedAtMs = Date.now();
+      await victim.stop('SIGKILL');
+      const isReplaced = async () =>
+        hostsOf(await stage.leader.pods('app=healthy')).filter((name) => name !== victim.name).length === 3;
+      await until('replacement pods', isReplaced, patienceMs);
+      const replacedAtMs = Date.now();
+      await start(victim, 'start');
+      await countElections();
+      await settle();
+      healthy = (await stage.running('healthy', 3)).map(runOf);
+      return { replacedMs: replacedAtMs - killedAtMs, returnedMs: Date.now() - replacedAtMs };
+    },
     async damage() {
       await countElections();
-      const peakMb = peers.map(peakMbOf);
+      const peakMb = peers.map((peer) => peakMbOf(peer) && Math.max(peakMbOf(peer), earlierPeaks.get(peer) ?? 0));
       const lists = await Promise.allSettled(peers.map((peer) => apiOf(peer).pods('app=healthy')));
       const left = lists.find(({ value }) => value !== undefined)?.value.filter(isRunning) ?? [];
       const podsLost = healthy.filter((run) => !left.map(runOf).includes(run)).length;

@@ -1,0 +1,117 @@
+// A greedy client, and the neighbours that it must not harm. It fills the state with ConfigMaps, goes on with Leases and
+// statuses, which a full cluster still takes, and grabs whatever is freed. Meanwhile an application in its namespace loses
+// pods, and a program in another needs Leases.
+
+import { resources } from '../../../cluster/objects/objects.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { stateLimit } from '../../../cluster/state/capacity.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { timeCalm } from '../../world/calm.ts';
+import type { World } from '../../world/world.ts';
+import { messageOf } from './client.ts';
+import type { Call, Result, UserClient, UserOptions } from './client.ts';
+import { inProject, patch, post, remove } from './project.ts';
+import type { Project } from './project.ts';
+
+const home = 'hoard';
+const replicas = 2;
+/** The manual promises a replacement within seconds. */
+const replacementMsMax = 15_000;
+/** The hoard stays for 30 s after the faults, and the checks for a little less. */
+const judgedAfterMs = 28_000;
+const leases = 'coordination.k8s.io/v1';
+
+const isFull = (result: Result | null): boolean => result?.status === 503 && messageOf(result).includes('full');
+
+export function startHoarder(client: UserClient, world: World, options: UserOptions): void {
+  if (world.plan.setup?.budgetBytes === undefined) return;
+  const { history } = world.checker;
+  const isOver = (): boolean => options.nowMs() >= options.untilMs + judgedAfterMs;
+  const pods = (): readonly string[] =>
+    list(history.state, resources.pods, home).flatMap(({ metadata }) =>
+      metadata.deletionTimestamp ? [] : metadata.name,
+    );
+  let count = 0;
+
+  /** Halves its writes at each refusal, and then keeps trying the smallest. */
+  function grab(make: (name: string, text: string) => Call, bytes: number, then?: () => void): void {
+    if (isOver()) return;
+    client.call({ ...make(`h${(count += 1)}`, 'x'.repeat(bytes)), as: 'hoarder' }, (result) => {
+      if (!isFull(result)) return client.later((result?.status ?? 500) < 300 ? 10 : 500, () => grab(make, bytes, then));
+      if (bytes > 256) return grab(make, bytes / 2, then);
+      then?.();
+      client.later(3_000, () => grab(make, bytes * 4));
+    });
+  }
+
+  function hoard(project: Project): void {
+    const { path } = project;
+    const isReady = levelOf(history.state) >= featureLevels.release05 && stateLimit(history.state) !== null;
+    if (isOver()) return;
+    if (!isReady || pods().length < replicas) return client.later(1_000, () => hoard(project));
+    const configMap = (name: string, text: string): Call =>
+      post(path('configmaps'), { metadata: { name }, data: { text } });
+    const lease = (name: string, text: string): Call =>
+      post(path('leases', leases), { metadata: { name, annotations: { text } } });
+    const status = (type: string, message: string): Call => {
+      const condition = { type, message, status: 'True', reason: 'Synced', lastTransitionTime: '2026-01-01T00:00:00Z' };
+      return { ...patch(path('services/notes/status'), { status: { conditions: [condition] } }), patch: 'strategic' };
+    };
+    grab(configMap, 2 ** 17, () => grab(status, 2 ** 14, () => grab(lease, 2 ** 15, () => needHealing(project))));
+  }
+
+  function needHealing({ path }: Project): void {
+    const calmMs = timeCalm(world, ['controllers/replicaset']);
+    let completeAtMs = options.nowMs();
+    const neverFull = (call: Call, then?: () => void): void =>
+      client.call(call, (result) => {
+        if (isFull(result)) world.report('heals-when-full', `${call.method} ${call.path} was refused for lack of room`);
+        then?.();
+      });
+    function look(): void {
+      if (isOver()) return;
+      client.later(1_000, look);
+      if (pods().length >= replicas) completeAtMs = options.nowMs();
+      if (Math.min(calmMs(), options.nowMs() - completeAtMs) > replacementMsMax)
+        world.report(
+          'heals-when-full',
+          `a lost pod in ${home} has had no replacement for ${replacementMsMax / 1000} s`,
+        );
+      if (pods().length < replicas || !client.random.chance(1, 6)) return;
+      neverFull(remove(path(`pods/${pods()[0]}`)));
+      const lock = `/apis/${leases}/namespaces/kube-public/leases`;
+      neverFull({ ...post(lock, { metadata: { name: 'lock' } }), as: 'neighbour' }, () =>
+        neverFull(remove(`${lock}/lock`)),
+      );
+    }
+    look();
+  }
+
+  inProject(client, options, home, 'scratch', (project) => {
+    const setUp = ([call, ...rest]: readonly Call[]): void =>
+      call === undefined ? hoard(project) : project.attempt(call, () => setUp(rest));
+    setUp(firstObjects(project));
+  });
+}
+
+function firstObjects({ path }: Project): readonly Call[] {
+  const apiGroup = 'rbac.authorization.k8s.io';
+  const labels = { app: 'victim' };
+  const spec = { terminationGracePeriodSeconds: 1, containers: [{ name: 'victim', image: 'shoal/victim:1' }] };
+  return [
+    post(`/apis/${apiGroup}/v1/clusterrolebindings`, {
+      metadata: { name: home },
+      roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
+      subjects: ['hoarder', 'neighbour'].map((name) => ({ apiGroup, kind: 'User', name })),
+    }),
+    post(path('services'), {
+      metadata: { name: 'notes' },
+      spec: { type: 'ExternalName', externalName: 'notes.invalid' },
+    }),
+    post(path('replicasets', 'apps/v1'), {
+      metadata: { name: 'victim' },
+      spec: { replicas, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    }),
+  ];
+}
