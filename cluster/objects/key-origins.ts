@@ -14,6 +14,7 @@ export type Keys = 'fields' | 'map' | 'open' | 'custom' | 'set';
 
 /** The group of a custom kind always has a dot in its name. */
 export function keysOf(resource: ResourceName): Keys {
+  if (resource.startsWith('core/')) return 'fields';
   const group = resource.slice(0, resource.indexOf('/'));
   return group.includes('.') && !builtInGroups.has(group) ? 'custom' : 'fields';
 }
