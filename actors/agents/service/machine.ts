@@ -122,7 +122,7 @@ function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table
       }
       const wereLeftOut = leftOut;
       leftOut = new Set(beyondRuleBudget(bytesByKey, budgetBytes));
-      for (const key of [...looked, ...leftOut.symmetricDifference(wereLeftOut)]) {
+      for (const key of new Set([...looked, ...leftOut, ...wereLeftOut])) {
         const routes = leftOut.has(key) ? [] : routesOf(state, key as ObjectKey, from), old = before.get(key);
         if (old === undefined || routes.length === 0) order = null;
         // Unchanged routes stay the same objects, so that the port can skip them.
