@@ -34,9 +34,8 @@ export const volumeMatchingController: ControllerDefinition = {
   keysOf: (_, change) => (affectsMatching(change) || isWaitingClaim(change) ? [matchingKey] : []),
   allKeys: () => [matchingKey],
   reconcile(state, _, { nowWallMs, each = unguarded }) {
-    let free = unboundVolumes(state).filter((volume) =>
-      each.attempt(storage.volumes, volume, () => isReadable(volume)),
-    );
+    let free = unboundVolumes(state);
+    free = free.filter((volume) => each.attempt(storage.volumes, volume, () => isReadable(volume)));
     const steps: Step[] = [];
     for (const claim of waitingClaims(state)) {
       if (free.length === 0 || steps.length === workloadLimits.writesPerRoundMax) break;
