@@ -73,6 +73,8 @@ export const apiLimits = {
   gzipCharsMin: 128 * 1024,
   /** Objects that one command of a deletecollection deletes; what is left is deleted by the next. */
   deletionsPerCommandMax: 1_000,
+  /** And values in those objects. Admission and watches may have to parse them all in one event. */
+  deletedValuesPerCommandMax: 150_000,
   /** Characters of a failed check's reason on the health pages. */
   healthReasonCharsMax: 500,
   /** A generated name, suffix and all: Kubernetes' maxNameLength. */

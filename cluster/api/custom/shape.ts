@@ -29,6 +29,10 @@ export function pruned(value: Json, schema: JsonSchema, unknown: Unknown): Json 
   return keeps(schema) ? passed(value, schema, '', true, unknown) : cut(value, schema, '', true, unknown);
 }
 
+/** It says nothing of what a value holds. Not looking inside spares parsing a packed part. */
+const isOpaque = ({ properties, additionalProperties, items }: JsonSchema): boolean =>
+  properties === undefined && additionalProperties === undefined && items === undefined;
+
 const below = (path: string, field: string): string => path === '' ? field : `${path}.${field}`;
 
 /** What a field's value is to be pruned by: null where the schema says nothing of its fields. */
@@ -59,6 +63,7 @@ function cut(value: Json, schema: JsonSchema | null, path: string, isRoot: boole
 
 /** Keeps what is unknown here; what is known is pruned by its own schema. */
 function passed(value: Json, schema: JsonSchema, path: string, isRoot: boolean, unknown: Unknown): Json {
+  if (isOpaque(schema)) return value;
   if (Array.isArray(value)) {
     const { items } = schema;
     return items === undefined ? value
@@ -84,7 +89,7 @@ function childOf(name: string, schema: JsonSchema): JsonSchema | null {
 
 /** Without the nulls of fields that may not be null; those with a default are left for it. */
 export function withoutNulls(value: Json, schema: JsonSchema | null): Json {
-  if (schema === null) return value;
+  if (schema === null || isOpaque(schema)) return value;
   if (Array.isArray(value)) return mapItems(value, (item) => withoutNulls(item, schema.items ?? null));
   if (!isObject(value)) return value;
   return mapFields(value, (field, name) => {
@@ -101,7 +106,7 @@ export function defaulted(value: Json, schema: JsonSchema | null): Json {
 interface Room { bytes: number }
 
 function fill(value: Json, schema: JsonSchema | null, room: Room): Json {
-  if (schema === null || room.bytes < 0) return value;
+  if (schema === null || isOpaque(schema) || room.bytes < 0) return value;
   if (Array.isArray(value)) return mapItems(value, (item) => fillPlace(item, schema.items ?? null, room));
   if (!isObject(value)) return value;
   const filled = mapFields(value, (field, name) => fillPlace(field, childOf(name, schema), room));

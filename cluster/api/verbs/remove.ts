@@ -35,6 +35,7 @@ import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { isReturnedOnDelete } from '../model/deleted.ts';
+import { valuesOf } from '../../state/charge.ts';
 
 export interface DeleteOptions {
   readonly graceSeconds: number | null;
@@ -136,10 +137,12 @@ export function deleteCollection(writing: Writing): ApiResult | Problem {
   const progress = request.progress
     ?? { objects: list(state, route.resourceName, route.namespace).filter(isPicked), revision: state.revision, done: 0 };
   const ops: Op[] = [], wanted: Callout[] = [];
-  let bytes = 0, { done } = progress;
+  let bytes = 0, values = 0, { done } = progress;
   for (; done < progress.objects.length; done += 1) {
     const picked = progress.objects[done] as KubeObject, object = get(state, keyOf(route.resourceName, picked));
     if (object === null || object.metadata.uid !== picked.metadata.uid || !isPicked(object)) continue;
+    values += valuesOf(object);
+    if (ops.length > 0 && values > limits.deletedValuesPerCommandMax) break;
     const refused = validate(deleted(writing, object, options));
     if (isWanted(refused)) wanted.push(...refused.calls);
     else if (refused !== null) return refused;

@@ -53,6 +53,24 @@ test("an apply that can't fit is refused before it is merged", () => {
   assert.equal(apply('huge', 60_000), { events: 3, status: 413 });
 });
 
+test('a collection of large objects is deleted a few at a time', () => {
+  const data = Object.fromEntries(times(30_000, (at) => [`k${at}`, '']));
+  world.ask({ method: 'POST', path: '/api/v1/namespaces', body: encode({ metadata: { name: 'b' } }) });
+  for (const name of 'abcd') {
+    const metadata = { name, namespace: 'b', uid: name, creationTimestamp: '' };
+    world.write([
+      {
+        op: 'create',
+        key: `core/configmaps/b/${name}`,
+        object: { apiVersion: 'v1', kind: 'ConfigMap', metadata, data },
+      },
+    ]);
+  }
+  const { revision } = world.state();
+  world.ask({ method: 'DELETE', path: '/api/v1/namespaces/b/configmaps' });
+  assert.equal([world.state().revision - revision, world.state().objects.list('core/configmaps', 'b').length], [2, 0]);
+});
+
 test('the bound for that never exceeds what is stored', () => {
   const random = createRandom(5);
   const list = (type, items, more) => ({ type: 'array', 'x-kubernetes-list-type': type, items, ...more });
