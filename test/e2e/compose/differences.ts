@@ -70,6 +70,19 @@ async function upWithCompose(compose: Tool, { interruption }: Step): Promise<voi
   });
 }
 
+/** Compose creates a container on one network and then connects the others. If it is interrupted there, it never does. */
+async function connectMissing({ docker }: HostPeer, project: string, { services, interruption }: Step): Promise<void> {
+  if (interruption === undefined) return;
+  for (const { Id, Labels, NetworkSettings } of await docker.listContainers()) {
+    const { name = '', networks = [] } = services.find((each) => each.name === inCompose(project)(Labels)) ?? {};
+    for (const network of networks.map((each) => `${project}_${each}`)) {
+      if (network in NetworkSettings.Networks) continue;
+      console.log(`${project}: Compose left ${name} off ${network}`);
+      await docker.getNetwork(network).connect({ Container: Id, EndpointConfig: { Aliases: [name] } });
+    }
+  }
+}
+
 async function upWithShoal(shoal: Tool, { interruption }: Step): Promise<void> {
   if (interruption !== undefined) await interrupt(shoal, [...up, '--yes'], interruption.outputs, interruption.signal);
   const { code, stdout, stderr } = await shoal.run([...up, '--yes']);
@@ -94,7 +107,9 @@ export async function differencesIn(
       const interruptions = soFar.filter(({ interruption }) => interruption !== undefined).length;
       for (const folder of [theirs, ours]) folder.write({ 'compose.yaml': fileOf(step) });
       const [expected, actual] = await Promise.all([
-        upWithCompose(theirs.compose, step).then(() => observe(host.docker, inCompose(project), index, names)),
+        upWithCompose(theirs.compose, step)
+          .then(() => connectMissing(host, project, step))
+          .then(() => observe(host.docker, inCompose(project), index, names)),
         upWithShoal(ours.shoal, step).then(() =>
           observe(host.docker, inShoal(project, [...names, ...oneOffs]), index, names),
         ),
