@@ -64,7 +64,9 @@ export async function transfer(
       signal,
     );
   } catch (error) {
-    await target.tidy().catch(() => undefined);
+    await target.tidy().catch(() => {
+      throw new Error(`${(error as Error).message}\nA partial copy may remain in ${target.name} until the next move.`);
+    });
     throw error;
   }
   await target.commit().catch((error: Error) => {

@@ -264,7 +264,7 @@ async function copy(source: Place, target: Place, total: number | undefined, sig
       : /the folder.*(Operation not permitted|Permission denied)/.test(error.message)
         ? '; run this as root, or use an archive'
         : '';
-    throw new Error(`${error.message}${advice}\nNothing in ${target.name} was changed.`);
+    throw new Error(`${error.message}${advice}\nThe files in ${target.name} were not replaced.`);
   });
   progress.done(`Copied ${source.name} to ${target.name} (${sizeText(bytes)}).`);
 }

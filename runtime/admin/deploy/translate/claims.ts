@@ -27,11 +27,10 @@ export function claimOf(
   const existing = surroundings.claims.get(name),
     declared = project.volumes?.[volume];
   if (declared?.external === true) {
+    const byHand =
+      name === objectName(name) ? `create the PersistentVolumeClaim "${name}" in the namespace ${namespace}, ` : '';
     if (existing === undefined)
-      findings.refuse(
-        'external',
-        `bring it with \`shoal compose data import ${volume}\`, create the PersistentVolumeClaim "${name}" in the namespace ${namespace}, or remove this key`,
-      );
+      findings.refuse('external', `bring it with \`shoal compose data import ${volume}\`, ${byHand}or remove this key`);
     return null;
   }
   const extension = extensionOf(declared?.['x-shoal'], ['size', 'class', 'backup'], findings);
