@@ -68,6 +68,7 @@ import { ingressBackendsController } from './controllers/ingress/backends.ts';
 import { certificateCopiesController } from './controllers/ingress/certificate-copies.ts';
 import { createDomainChecks } from './controllers/ingress/domain-checks.ts';
 import { domainClaimsController } from './controllers/ingress/domain-claims.ts';
+import { createZoneController } from './controllers/zone/controller.ts';
 import { isPaused } from './pause.ts';
 import { createRecorder } from '../core/recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
@@ -166,6 +167,7 @@ const controllers: Readonly<Record<string, Define>> = {
   'attach-detach': createAttachmentController,
   'acme': createAcmeController,
   'domain-checks': createDomainChecks,
+  'dns-zone': createZoneController,
 };
 
 export const controllerNames: readonly string[] = Object.keys(controllers);

@@ -9,6 +9,8 @@ export const addLimits = {
   settleMs: 10_000,
   /** A clock that differs by more gets a warning. Tokens allow a minute, and an hour keeps peers apart. */
   clockWarningMs: 120_000,
+  /** Machines between which ports are tried. Each sends to all the others at once. */
+  portHostsMax: 32,
   pollMs: 1_000,
   /** Characters of a command's output that are kept. The largest is the status of a cluster of thousands. */
   outputMax: 16 * 2 ** 20,

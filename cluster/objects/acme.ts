@@ -2,6 +2,7 @@
 // and what the leader records.
 
 import { resourceName } from '../ids.ts';
+import { acmeLimits } from '../limits/acme.ts';
 import { fieldsOf, listAt, textAt, textsAt, withAt } from './fields.ts';
 import type { KubeObject } from './types.ts';
 
@@ -70,6 +71,8 @@ export interface AcmeOrder extends KubeObject {
   /** Where DNS led that is not the cluster. It may be a router that forwards to the cluster. */
   readonly foreignAddresses: readonly string[];
   readonly url?: string;
+  /** Set if its names are proved through DNS: whether lego's Job has been made. */
+  readonly lego?: 'due' | 'started';
   /** The names that made it fail, if the authority said which. */
   readonly culprits?: readonly string[];
   /** Of the certificate that was issued. */
@@ -100,3 +103,10 @@ export function tlsEntriesOf(ingress: KubeObject): readonly { secretName: string
     .filter(({ secretName }) => secretName !== '')
     .map((entry) => (entry.hosts.length > 0 ? entry : { ...entry, hosts: others }));
 }
+
+/** An authority quotes what a stranger's server answered, and this text is printed on terminals. */
+export const brief = (text: string): string =>
+  text
+    .replaceAll(/[\p{C}\s]+/gu, ' ')
+    .slice(0, acmeLimits.detailCharsMax)
+    .replace(/[. ]+$/, '');

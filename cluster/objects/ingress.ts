@@ -20,6 +20,17 @@ export const ingressNames = {
   certificates: 'certificates',
 } as const;
 
+/** The security context of the containers in that namespace. */
+export const unprivileged = {
+  runAsUser: 65532,
+  runAsGroup: 65532,
+  runAsNonRoot: true,
+  readOnlyRootFilesystem: true,
+  allowPrivilegeEscalation: false,
+  capabilities: { drop: ['ALL'] },
+  seccompProfile: { type: 'RuntimeDefault' },
+};
+
 /** Marks that Ingress and the copies. On a copy, it names the original. */
 export const copyAnnotation = 'shoal.dev/copy-of';
 

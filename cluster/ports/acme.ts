@@ -1,13 +1,33 @@
-// The port to an ACME authority (RFC 8555), and for the checks that come before an order.
+// The port to an ACME authority (RFC 8555), for the checks that come before an order, and to read the DNS zone.
 
 import type { AcmeSettings } from '../objects/acme.ts';
+import type { ZoneSettings } from '../objects/zone.ts';
 
 /** Each call gets one reply. All are safe to repeat. */
 export interface AcmePort {
   call(op: string, call: AcmeCall): void;
 }
 
-export type AcmeCall = CheckCall | OrderCall;
+export type AcmeCall = CheckCall | LookupCall | SignCall | OrderCall;
+
+export type DnsQuestion = `${'A' | 'AAAA' | 'CNAME' | 'TXT'} ${string}`;
+/** A name without such records has an empty list, and an unanswered question has no entry. */
+export type DnsAnswers = Readonly<Record<DnsQuestion, readonly string[]>>;
+
+/** Asks the zone's own name servers, which it finds through the resolver. */
+export interface LookupCall {
+  readonly type: 'lookup';
+  readonly zone: Pick<ZoneSettings, 'zone' | 'server'>;
+  readonly resolver: string | undefined;
+  readonly questions: readonly DnsQuestion[];
+}
+
+/** Makes a certificate signing request. */
+export interface SignCall {
+  readonly type: 'sign';
+  readonly names: readonly string[];
+  readonly key: string;
+}
 
 /** Looks up the names, and asks each proxy for the answer to a challenge of each name. */
 export interface CheckCall {
@@ -29,7 +49,9 @@ export type OrderStep =
   | { readonly type: 'accept'; readonly url: string }
   | { readonly type: 'finalize'; readonly url: string; readonly names: readonly string[]; readonly key: string }
   /** Refused unless the certificate is for this key and these names. */
-  | { readonly type: 'download'; readonly url: string; readonly names: readonly string[]; readonly key: string };
+  | { readonly type: 'download'; readonly url: string; readonly names: readonly string[]; readonly key: string }
+  /** The same by the certificate's own URL. */
+  | { readonly type: 'fetch'; readonly url: string; readonly names: readonly string[]; readonly key: string };
 
 /** `pending` needs `accept`. While an order is `validating` or `processing`, it is the authority's turn. */
 export type OrderStatus = 'pending' | 'validating' | 'ready' | 'processing' | 'valid';
@@ -44,6 +66,8 @@ export type AcmeReply =
       /** A node whose proxy gave no answer or a wrong one, and what happened. */
       readonly unanswered: { readonly node: string; readonly detail: string } | null;
     }
+  | { readonly type: 'records'; readonly answers: DnsAnswers }
+  | { readonly type: 'request'; readonly csr: string }
   | { readonly type: 'order'; readonly url: string; readonly status: OrderStatus }
   | { readonly type: 'certificate'; readonly chain: string; readonly notBeforeMs: number; readonly notAfterMs: number }
   /** The order has failed for good. With `challenge`, the authority didn't get a challenge's answer. */

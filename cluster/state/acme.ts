@@ -10,8 +10,10 @@ import type { HeldCertificate } from '../objects/acme-secret.ts';
 import { ingresses, ingressNames } from '../objects/ingress.ts';
 import { resources } from '../objects/objects.ts';
 import type { ConfigMap, KubeObject, Secret } from '../objects/types.ts';
+import { isInZone } from '../objects/zone.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
+import { activeZone, dnsCredentialKey, zoneSettingsKey } from './zone.ts';
 
 export const acmeSettingsKey = objectKey(resources.configMaps, ingressNames.namespace, ingressNames.settings);
 export const acmeAccountKey = objectKey(acmeAccounts, '', 'account');
@@ -21,7 +23,10 @@ export function acmeSettingsOf(state: State): (AcmeSettings & { readonly version
   const stored = get<ConfigMap>(state, acmeSettingsKey);
   const { email, directory, ca, resolver, limits } = stored?.data ?? {};
   if (stored === null || !email || !directory) return null;
-  return { email, directory, ca: ca || undefined, resolver, limits, version: stored.metadata.resourceVersion };
+  const version = [acmeSettingsKey, zoneSettingsKey, dnsCredentialKey]
+    .flatMap((key) => get(state, key)?.metadata.resourceVersion ?? [])
+    .join();
+  return { email, directory, ca: ca || undefined, resolver, limits, version };
 }
 
 /**
@@ -62,7 +67,7 @@ export function wantedCertificates(state: State): ReadonlyMap<string, WantedCert
   let room: number = acmeLimits.namesMax;
   for (const [name, group] of Map.groupBy(requests, (each) => recordName(each.namespace, each.secretName))) {
     const names = [...new Set(group.flatMap(({ hosts }) => hosts))].sort(),
-      refusal = refusalOf(names, room);
+      refusal = refusalOf(names, room, activeZone(state)?.zone);
     if (refusal === null) room -= names.length;
     for (const { namespace, secretName, ingress } of group.slice(0, 1)) {
       wanted.set(name, { namespace, secretName, ingress, names, refusal });
@@ -76,12 +81,17 @@ function isStaying(state: State, { metadata }: KubeObject): boolean {
   return metadata.deletionTimestamp === undefined && namespace?.metadata.deletionTimestamp === undefined;
 }
 
-function refusalOf(names: readonly string[], room: number): string | null {
+function refusalOf(names: readonly string[], room: number, zone: string | undefined): string | null {
   const { certificateNamesMax, namesMax } = acmeLimits,
     wildcard = names.find((name) => name.startsWith('*'));
   if (names.length === 0) return 'Its Ingress names no host. Give its rules one.';
   if (wildcard !== undefined) {
-    return `${wildcard} is a wildcard, which can't be proved over HTTP. List the hosts, or use cert-manager with a DNS challenge.`;
+    if (zone === undefined || !isInZone(wildcard, zone)) {
+      return `${wildcard} is a wildcard, which can't be proved over HTTP. List the hosts, or run \`shoal ingress enable\` with --dns and its --zone.`;
+    }
+    const outside = names.find((name) => !isInZone(name, zone));
+    if (outside !== undefined)
+      return `${outside} is outside the zone ${zone}, so it can't share a wildcard's certificate. Give it another Secret in spec.tls.`;
   }
   if (names.length > certificateNamesMax) {
     return `It has more than ${certificateNamesMax} hosts. Spread them over several entries of spec.tls.`;

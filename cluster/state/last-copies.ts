@@ -1,4 +1,4 @@
-// Whether a node may be drained or removed, as far as the copies of replicated volumes go.
+// Whether a node may be drained or removed, as far as the copies of replicated volumes and its DNS records go.
 
 import { objectKey } from '../ids.ts';
 import type { Op } from '../objects/commands.ts';
@@ -12,6 +12,7 @@ import { get, list } from './query.ts';
 import { allVolumeHealth, volumesRelyingOn } from './replicated-volumes.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 import type { State } from './state.ts';
+import { dnsObstacle } from './zone.ts';
 
 export const volumeText = ({ claim, name }: VolumeHealth): string =>
   claim === null ? `volume ${name}` : `claim ${claim}`;
@@ -33,7 +34,8 @@ export function drainObstacle(state: State, node: Node): string | null {
   const [first, ...others] = allVolumeHealth(state)
     .flatMap((volume) => shortageWithout(state, volume, name) ?? [])
     .sort((a, b) => Number(b.isHopeless) - Number(a.isHopeless));
-  if (first === undefined) return null;
+  if (first === undefined)
+    return dnsObstacle(state, name)?.concat('. To drain anyway, pass --disable-eviction') ?? null;
   const more = others.length === 0 ? '' : ` Other volumes need the node too; see \`shoal volume\`.`;
   return `${first.message}.${more} To drain anyway and let writes wait, pass --disable-eviction`;
 }
@@ -97,13 +99,16 @@ export function leaveObstacle(state: State, name: string): LeaveObstacle | null 
       : `${volumeText(volume)} would have too few good copies for writes`;
     return [{ message, passes: isUp && own.state === 'InSync' && canTakeCopy(state, volume, name) }];
   });
+  const inDns = dnsObstacle(state, name);
+  if (inDns !== null) obstacles.push({ message: inDns, passes: true });
   return obstacles.find(({ passes }) => !passes) ?? obstacles[0] ?? null;
 }
 
-/** A node with copies is cordoned before it leaves, so that two that leave at once don't count on each other. */
+/** A node with copies or DNS records is cordoned first, so that two that leave at once don't count on each other. */
 export function cordonBeforeLeaving(state: State, name: string): Op | null {
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
-  if (node === null || isHandingOver(node) || volumesRelyingOn(state, name, () => Infinity).length === 0) return null;
+  if (node === null || isHandingOver(node)) return null;
+  if (volumesRelyingOn(state, name, () => Infinity).length === 0 && dnsObstacle(state, name) === null) return null;
   return updateOp(resources.nodes, node, { ...node, spec: { ...node.spec, unschedulable: true } });
 }
 

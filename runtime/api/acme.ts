@@ -11,7 +11,11 @@ export function createAcme(deliver: (event: HostEvent<'acme'>) => void): AcmePor
     // A call that the leader has given up on must not overlap with its repetition.
     const signal = AbortSignal.any([closing.signal, AbortSignal.timeout(acmeLimits.callMs)]);
     if (call.type === 'check') return (await import('./acme/check.ts')).check(call, signal);
-    return (await import('./acme/orders.ts')).takeStep(call, signal);
+    if (call.type === 'lookup') return (await import('./acme/lookup.ts')).lookup(call);
+    const { signingRequest, takeStep } = await import('./acme/orders.ts');
+    return call.type === 'sign'
+      ? { type: 'request', csr: await signingRequest(call.names, call.key) }
+      : takeStep(call, signal);
   }
 
   return {

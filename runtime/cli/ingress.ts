@@ -5,6 +5,8 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
+import { isPrivate } from '../../cluster/objects/ipv4.ts';
+import { publicAddressAnnotation } from '../../cluster/objects/zone.ts';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
 import { describeDomain, listDomains } from '../client/domains.ts';
@@ -14,6 +16,9 @@ import { duration, WrongCall } from './arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { acmeSettings, addAcmeFlags } from './ingress/acme-flags.ts';
 import type { AcmeFlags } from './ingress/acme-flags.ts';
+import { addDnsFlags, dnsRequest } from './ingress/dns-flags.ts';
+import type { DnsFlags } from './ingress/dns-flags.ts';
+import { dnsProgramObstacle, installDns, planDns, uninstallDns } from './ingress/dns-installation.ts';
 import { addressesOf, install, installedAcme, obstacleOf, uninstall } from './ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
 import { releaseDomain } from './ingress/release.ts';
@@ -23,7 +28,7 @@ interface WaitFlags extends ClientFlags {
   readonly wait: boolean;
   readonly timeout: number;
 }
-interface EnableFlags extends WaitFlags, AcmeFlags {
+interface EnableFlags extends WaitFlags, AcmeFlags, DnsFlags {
   readonly image: string;
   readonly print?: boolean;
 }
@@ -35,7 +40,7 @@ export function addIngress(program: Command): readonly Command[] {
   const ingress = program
     .command('ingress')
     .description('serve Ingresses with Traefik on ports 80 and 443 of the virtual IP and every node');
-  addAcmeFlags(ingress.command('enable'))
+  addDnsFlags(addAcmeFlags(ingress.command('enable')))
     .description('install or update Traefik')
     .argument('[traefik-flags...]', 'extra flags for Traefik, after --')
     .option('--image <image>', 'the Traefik 3 image', traefikImage)
@@ -77,12 +82,15 @@ async function showDomains(flags: ClientFlags & { readonly namespace?: string })
 
 async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise<void> {
   const options = { image: flags.image, extraArgs, acme: acmeSettings(flags) };
+  const request = dnsRequest(flags);
   if (flags.print === true) {
+    if (request) throw new WrongCall('--print does not work with --dns, whose objects depend on the cluster');
     const objects = ingressManifest({ ...options, isDefault: true });
     return console.log(objects.map((object) => stringify(object, { aliasDuplicateObjects: false })).join('---\n'));
   }
   const client = clientFor(flags),
     className = ingressClass.metadata.name;
+  const dns = request && (await planDns(client, request));
   // Renewals must not end just because a flag was left out.
   const acme = options.acme === undefined ? await installedAcme(client) : options.acme;
   console.log(
@@ -91,13 +99,31 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );
   if (acme) console.log(`Ingresses annotated with ${tlsAcmeAnnotation}=true get certificates from ${acme.directory}.`);
+  if (dns) await installDns(client, dns, (look, done) => waitFor(flags, look, done));
+  if (dns === null) await stopDns(client);
   if (!flags.wait) return;
   await waitFor(flags, () => obstacleOf(client), 'Traefik is ready.');
-  console.log(`Ingresses are served on ports 80 and 443 of ${(await addressesOf(client)).join(', ')}.`);
+  const addresses = await addressesOf(client);
+  console.log(`Ingresses are served on ports 80 and 443 of ${addresses.join(', ')}.`);
+  if (!dns) return;
+  await waitFor(flags, () => dnsProgramObstacle(client), 'external-dns is running.');
+  console.log(
+    `The credential is not checked until a record in ${dns.settings.zone} changes; see \`shoal ingress domains\`.`,
+  );
+  if (addresses.some(isPrivate)) {
+    console.log(
+      `For a node with a private address, name the public one: kubectl annotate node NODE ${publicAddressAnnotation}=ADDRESS`,
+    );
+  }
+}
+
+async function stopDns(client: Client): Promise<void> {
+  if (await uninstallDns(client)) console.log('Shoal no longer writes to DNS. Its records stay as they are.');
 }
 
 async function disable(flags: WaitFlags): Promise<void> {
   const client = clientFor(flags);
+  await stopDns(client);
   if (!(await uninstall(client))) return console.log('Ingress is not enabled.');
   if (!flags.wait) return console.log('Removing Traefik.');
   const obstacle = async (): Promise<string | null> =>

@@ -63,6 +63,7 @@ async function real() {
 function simulated() {
   const heap = createHeap(),
     acme = createSimAcme(heap, { isRouted: (name) => !name.startsWith('silent'), addresses: () => ['10.0.0.1'] });
+  acme.zone.set('A shop.example.test', ['192.0.2.1']);
   acme.dns.set('missing.example.test', null);
   let reply;
   const port = acme.open(({ event }) => (reply = event));
@@ -116,6 +117,19 @@ function contract(title, start) {
     const { notBeforeMs, notAfterMs } = await step({ type: 'download', url, names, key });
     assert.is(Math.round((notAfterMs - notBeforeMs) / 10_000), 18);
     assert.match((await step({ type: 'download', url, names, key: otherKey })).detail, 'for another key');
+  });
+
+  test("a lookup gives a name's records, and an empty list if it has none", async () => {
+    const questions = ['A shop.example.test', 'TXT shop.example.test'];
+    const { answers } = await rig.ask({
+      type: 'lookup',
+      zone: { zone: 'example.test', server: rig.resolver },
+      questions,
+    });
+    assert.equal(
+      questions.map((each) => answers[each]),
+      [[rig.address], []],
+    );
   });
 
   test('a wrong answer to the challenge ends the order, and an unknown order is refused', async () => {

@@ -23,8 +23,8 @@ export function ingressCluster() {
   }
 
   /** Creates what is missing. */
-  function enable(acme) {
-    for (const object of ingressManifest({ image: 'traefik:1', isDefault: true, extraArgs: [], acme })) {
+  function install(objects) {
+    for (const object of objects) {
       const { apiVersion, kind, metadata } = object,
         group = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
       const plural = `${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`;
@@ -37,5 +37,6 @@ export function ingressCluster() {
     }
     scene.pass(6_000);
   }
-  return { scene, call, callAs, enable };
+  const enable = (acme) => install(ingressManifest({ image: 'traefik:1', isDefault: true, extraArgs: [], acme }));
+  return { scene, call, callAs, enable, install };
 }

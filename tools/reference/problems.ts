@@ -100,6 +100,21 @@ const entries: Readonly<Record<Problem['reason'] | 'NoQuorum', Entry>> = {
     fix: 'Read the logs of its last Job. Correct the CronJob, or suspend it.',
     page: 'operating/health.md#applications',
   },
+  DnsBlocked: {
+    meaning: "A record that Shoal didn't make is in a domain's way, or a node's public address is invalid.",
+    fix: 'Delete the record at the provider, or correct what the message names.',
+    page: 'guides/rented-servers.md',
+  },
+  DnsNotUpdated: {
+    meaning: "The zone's records have been wrong or unreadable for 90 seconds.",
+    fix: 'Read the log of external-dns. Usually the credential is wrong.',
+    page: 'guides/rented-servers.md',
+  },
+  DnsPaused: {
+    meaning: 'The cluster has DNS settings but writes no records, as after a restore.',
+    fix: 'Once the original cluster is gone, run `shoal ingress enable` with `--dns` and `--zone`.',
+    page: 'guides/rented-servers.md#after-a-restore',
+  },
   DomainNotServed: {
     meaning:
       'A visit to the domain through the ingress fails, because of its certificate, its route or its application.',

@@ -7,6 +7,7 @@ import { attempt } from '../../core/supervisor.ts';
 import type { CertificateStatus, Problem } from '../../peer/status.ts';
 import { domainProblems } from './domain-problems.ts';
 import { domainStatuses } from './domain-status.ts';
+import { withRecords, zoneProblems } from './zone-status.ts';
 
 export interface FrontDoor {
   readonly certificates: readonly CertificateStatus[];
@@ -22,7 +23,7 @@ export function frontDoorStatus(
 ): FrontDoor {
   const from = <T>(key: string, find: () => readonly T[]): readonly T[] =>
     attempt({ failures }, { name: 'status', key }, find) ?? [];
-  const domains = from('domains', () => domainStatuses(state, stored));
+  const domains = from('domains', () => domainStatuses(state, stored).map((each) => withRecords(state, each)));
   // An expired certificate is one problem, though it also fails the visits.
   const explained = new Set(stored.flatMap(({ state: phase, names }) => (phase === 'Expired' ? names : [])));
   const unexplained = domains.filter(({ host, cause }) => cause !== 'certificate' || !explained.has(host));
@@ -36,6 +37,9 @@ export function frontDoorStatus(
       return message === undefined ? certificate : { ...certificate, state: 'Failing', message };
     }),
     domains: domains.map(({ cause: _, ...domain }) => domain),
-    problems: from('domain problems', () => domainProblems(state, unexplained, nowWallMs)),
+    problems: [
+      ...from('domain problems', () => domainProblems(state, unexplained, nowWallMs)),
+      ...from('zone problems', () => zoneProblems(state, nowWallMs)),
+    ],
   };
 }

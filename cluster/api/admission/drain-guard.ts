@@ -1,4 +1,4 @@
-// `kubectl drain` waits only for pods, so a cordoned node that a volume can't spare gets a pod for it to wait for.
+// `kubectl drain` waits only for pods, so a cordoned node that a volume or DNS can't spare gets a pod to wait for.
 // The pod is created as Succeeded: it never runs, takes no room, and can be evicted although it has no owner.
 
 import { objectKey } from '../../ids.ts';
@@ -35,7 +35,7 @@ export function drainGuardOp(state: State, node: Node, birth: () => Birth): Op |
     spec,
   };
   const pod = podResource.prepareCreate(podResource.defaults(newborn(given, birth())));
-  const message = 'This pod never runs. It makes a drain wait until replicated volumes can spare the node.';
+  const message = 'This pod never runs. It makes a drain wait until replicated volumes and DNS can spare the node.';
   return createOp(resources.pods, { ...pod, status: { phase: 'Succeeded', reason: 'DrainGuard', message } } as Pod);
 }
 

@@ -47,3 +47,10 @@ export function readKeyPair(pem: string): KeyPair | null {
     return null;
   }
 }
+
+/** The private key for programs that don't read PKCS #8. */
+export function sec1PemOf({ secret }: KeyPair): string {
+  const parameters = new ECParameters({ namedCurve: id_secp256r1 });
+  const key = new ECPrivateKey({ privateKey: new OctetString(secret), parameters });
+  return pemOf({ type: 'EC PRIVATE KEY', bytes: new Uint8Array(AsnConvert.serialize(key)) });
+}

@@ -8,6 +8,7 @@ import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/pod-state.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { taskLabel } from '../../../cluster/objects/volume-task.ts';
+import { writesDns } from '../../../cluster/objects/zone.ts';
 import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from './restored-pods.ts';
@@ -57,7 +58,9 @@ export function namespaceObjects(state: State, source: string, target: string): 
     routingGroups.test(object.apiVersion) ||
     (!isBuiltIn(object) && operated.has(object.metadata.uid));
   const isCopy = source !== target;
-  const wanted = all.filter((object) => !isDerived(state, object)).sort((a, b) => rank(a) - rank(b));
+  const wanted = all
+    .filter((object) => !isDerived(state, object) && !writesDns(object))
+    .sort((a, b) => rank(a) - rank(b));
   const objects = wanted
     .filter((object) => !(isCopy && actsAsOriginal(object)))
     .flatMap((saved): RestoredObject | [] => {

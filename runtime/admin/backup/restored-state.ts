@@ -10,6 +10,7 @@ import { controllerOf, keyOf, newborn, resources } from '../../../cluster/object
 import { isActive } from '../../../cluster/objects/pod-state.ts';
 import { claimNamesOf, storage } from '../../../cluster/objects/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { writesDns } from '../../../cluster/objects/zone.ts';
 import { thisRelease } from '../../../cluster/release.ts';
 import { place } from '../../../cluster/state/indexes.ts';
 import type { Making } from '../../../cluster/state/indexes.ts';
@@ -57,6 +58,7 @@ export function restoredState(
 
 function restored(saved: State, key: ObjectKey, object: KubeObject): KubeObject | null {
   const { resource, namespace, name } = splitKey(key);
+  if (writesDns(object)) return null;
   switch (resource) {
     case resources.nodes:
       return null;

@@ -14,6 +14,7 @@ import { obstacleTo, problemOf } from './health.ts';
 import type { ClusterStatus } from './health.ts';
 import { describePlan, hasJoined, planMachine, rankOf } from './plan.ts';
 import type { Plan, Wanted } from './plan.ts';
+import { tryPorts } from './ports.ts';
 import {
   chooseJoinAddress,
   installPackages,
@@ -113,10 +114,21 @@ export async function addMachines(destinations: readonly string[], options: AddO
       rest.length > 0 ? `\nNot changed: ${rest.join(', ')}.` : '',
     );
   }
+  await checkPorts(
+    session,
+    steps.some(({ plan }) => plan.peer === 'join'),
+  );
   const result = await saveKubeconfig(session);
   if (!session.hasCredential && machines.some((machine) => memberOf(machine) !== null))
     print('The cluster issued no new credential; run `shoal certs renew` once it has a quorum.');
   return { ...result, status: await cluster.status() };
+}
+
+async function checkPorts({ machines, options: { print } }: Session, hasNewcomer: boolean): Promise<void> {
+  if (machines.length === 1 && hasNewcomer)
+    print("WireGuard's and the volumes' ports were not checked; name another node too, to try them between the two.");
+  const hosts = machines.map(({ connection, survey }) => ({ connection, ip: survey.settings?.hostIP ?? '' }));
+  for (const warning of await tryPorts(hosts)) print(warning);
 }
 
 async function on<T>(destination: string, work: () => T | Promise<T>, more = ''): Promise<T> {

@@ -4,6 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import acme from 'acme-client';
 import type { Client, Order } from 'acme-client';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
+import { brief } from '../../../cluster/objects/acme.ts';
 import { textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import type { AcmeReply, OrderCall } from '../../../cluster/ports/acme.ts';
 import { AuthorityError, connection } from './transport.ts';
@@ -53,6 +54,13 @@ async function step(session: Session, call: OrderCall): Promise<AcmeReply> {
     const { url } = (await unfinishedOrder(session, call.names)) ?? (await client.createOrder({ identifiers }));
     // The leader records the URL before it looks at the status.
     return { type: 'order', url, status: 'pending' };
+  }
+  if (call.type === 'fetch') {
+    return verified(
+      await client.getCertificate({ status: 'valid', certificate: call.url } as Order),
+      call.names,
+      call.key,
+    );
   }
   const order = await orderAt(client, call.url);
   if (call.type === 'inspect') return progressOf(client, order);
@@ -110,8 +118,11 @@ async function accept(client: Client, order: Order): Promise<void> {
 }
 
 async function finalize(client: Client, order: Order, { names, key }: { names: readonly string[]; key: string }) {
-  const [, csr] = await acme.crypto.createCsr({ altNames: [...names] }, key);
-  await client.finalizeOrder(order, csr);
+  await client.finalizeOrder(order, await signingRequest(names, key));
+}
+
+export async function signingRequest(names: readonly string[], key: string): Promise<string> {
+  return (await acme.crypto.createCsr({ altNames: [...names] }, key))[1].toString();
 }
 
 async function progressOf(client: Client, order: Order): Promise<AcmeReply> {
@@ -143,10 +154,3 @@ function verified(chain: string, names: readonly string[], key: string): AcmeRep
 }
 
 const refused = (detail: string): AcmeReply => ({ type: 'refused', of: 'request', detail: brief(detail) });
-
-/** An authority quotes what a stranger's server answered, and this text is printed on terminals. */
-const brief = (text: string): string =>
-  text
-    .replaceAll(/[\p{C}\s]+/gu, ' ')
-    .slice(0, acmeLimits.detailCharsMax)
-    .replace(/[. ]+$/, '');

@@ -6,6 +6,7 @@ import { textAt } from '../../../cluster/objects/fields.ts';
 import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { DaemonSet } from '../../../cluster/objects/workloads.ts';
+import { writesDns } from '../../../cluster/objects/zone.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import {
@@ -84,7 +85,7 @@ export async function obstacleOf(client: Client): Promise<string | null> {
   const { items: nodes } = await client.list<Node>({ apiVersion: 'v1', kind: 'Node' });
   const { items } = await client.list<Pod>({ apiVersion: 'v1', kind: 'Pod' }, ingressDaemonSet.metadata);
   const down = new Set(nodes.filter((node) => !isReadyNode(node)).map(({ metadata }) => metadata.name));
-  const pods = items.filter((pod) => !isTerminating(pod) && !down.has(pod.spec.nodeName ?? ''));
+  const pods = items.filter((pod) => !isTerminating(pod) && !writesDns(pod) && !down.has(pod.spec.nodeName ?? ''));
   const { observedGeneration, desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = set?.status ?? {};
   const unready = pods.find((pod) => !isReady(pod));
   if (unready !== undefined) return `pod ${unready.metadata.name} is not ready: ${reasonOf(unready)}`;
@@ -95,7 +96,7 @@ export async function obstacleOf(client: Client): Promise<string | null> {
   return isUpdated ? null : 'the pods are being updated';
 }
 
-function reasonOf({ status }: Pod): string {
+export function reasonOf({ status }: Pod): string {
   const waiting = status?.containerStatuses?.[0]?.state?.waiting;
   return (
     status?.message ||

@@ -3,7 +3,7 @@
 
 import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
 import { refusalFlag } from '../../../cluster/objects/domain.ts';
-import { ingressNames } from '../../../cluster/objects/ingress.ts';
+import { ingressNames, unprivileged } from '../../../cluster/objects/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
 export const traefikImage = 'docker.io/library/traefik:v3.7.9';
@@ -19,7 +19,7 @@ export interface ManifestOptions {
   readonly acme?: AcmeSettings | null | undefined;
 }
 
-type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
+export type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
 
 const { namespace, proxy: name } = ingressNames,
   rbac = 'rbac.authorization.k8s.io';
@@ -104,6 +104,12 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
   ];
 }
 
+/** By default Go's client takes 45 s to notice that the member it watches has died, and misses changes meanwhile. */
+export const quickPings = ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOUT_SECONDS'].map((key) => ({
+  name: key,
+  value: '3',
+}));
+
 /** Such a release would refuse the flag for encoded characters, and not start. */
 const isBefore364 = (image: string): boolean => /:v?3\.([0-5]|6\.[0-3])(?!\d)/.test(image);
 
@@ -136,21 +142,12 @@ function container({ image, isDefault, extraArgs, acme }: ManifestOptions): obje
     ],
     ...(acme && { volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }] }),
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
-    // By default Go's client takes 45 s to notice that the member it watches has died, and misses new endpoints meanwhile.
-    env: ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOUT_SECONDS'].map((key) => ({ name: key, value: '3' })),
+    env: quickPings,
     readinessProbe: { httpGet, initialDelaySeconds: 2, periodSeconds: 2, timeoutSeconds: 2 },
     livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },
     // Keeps serving until the node's rules no longer lead to this pod.
     lifecycle: { preStop: { sleep: { seconds: 3 } } },
     resources: { requests: { cpu: '50m', memory: '64Mi' } },
-    securityContext: {
-      runAsUser: 65532,
-      runAsGroup: 65532,
-      runAsNonRoot: true,
-      readOnlyRootFilesystem: true,
-      allowPrivilegeEscalation: false,
-      capabilities: { drop: ['ALL'] },
-      seccompProfile: { type: 'RuntimeDefault' },
-    },
+    securityContext: unprivileged,
   };
 }

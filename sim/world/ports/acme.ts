@@ -4,7 +4,15 @@
 import { objectKey } from '../../../cluster/ids.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { ConfigMap, Service } from '../../../cluster/objects/types.ts';
-import type { AcmeCall, AcmePort, AcmeReply, CheckCall, OrderCall, OrderStatus } from '../../../cluster/ports/acme.ts';
+import type {
+  AcmeCall,
+  AcmePort,
+  AcmeReply,
+  CheckCall,
+  DnsQuestion,
+  OrderCall,
+  OrderStatus,
+} from '../../../cluster/ports/acme.ts';
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -15,6 +23,8 @@ export interface SimAcme {
   open(deliver: (event: HostEvent<'acme'>) => void): AcmePort;
   /** The address of a name, or null for none. A name that is not listed leads to `routerAddress`. */
   readonly dns: Map<string, string | null>;
+  /** The records at the zone's name servers. Neither external-dns nor lego is simulated, so a scenario writes them. */
+  readonly zone: Map<DnsQuestion, readonly string[]>;
   readonly orders: readonly SimOrder[];
   /** Every call that has had its effect, oldest first. Its reply may still be on the way. */
   readonly calls: readonly AcmeCall['type'][];
@@ -103,13 +113,23 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
     }
     if (order.status === 'invalid')
       return { type: 'refused', of: 'challenge', detail: 'connection refused', culprits: order.culprits ?? [] };
-    if (call.type !== 'download' || order.validity === undefined)
+    if ((call.type !== 'download' && call.type !== 'fetch') || order.validity === undefined)
       return { type: 'order', url: call.url, status: order.status };
     if (order.key !== call.key)
       return { type: 'refused', of: 'request', detail: 'it issued a certificate for another key' };
     order.isDownloaded = true;
     const chain = `simulated certificate ${orders.indexOf(order)} for ${order.names.join(' ')}`;
     return { type: 'certificate', chain, ...order.validity };
+  }
+
+  function answer(call: AcmeCall): AcmeReply {
+    if (call.type === 'check') return check(call);
+    if (call.type === 'sign') return { type: 'request', csr: `simulated request for ${call.names.join(' ')}` };
+    if (call.type !== 'lookup') return acme.outage ?? step(call);
+    return {
+      type: 'records',
+      answers: Object.fromEntries(call.questions.map((each) => [each, acme.zone.get(each) ?? []])),
+    };
   }
 
   function issue(order: SimOrder): void {
@@ -123,13 +143,14 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
     orders,
     calls,
     dns: new Map(),
+    zone: new Map(),
     lifetimeMs: 180_000,
     shortLivedUntilMs: Infinity,
     outage: null,
     open: (deliver) => ({
       call: (op, call) =>
         later(latencyMs, () => {
-          const event = call.type === 'check' ? check(call) : (acme.outage ?? step(call));
+          const event = answer(call);
           calls.push(call.type);
           later(latencyMs, () => deliver({ type: 'host', port: 'acme', op, event }));
         }),

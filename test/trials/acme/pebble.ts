@@ -27,6 +27,8 @@ export interface PebbleOptions {
   readonly lifetimeSeconds?: number;
   /** Where it asks for a challenge's answer. */
   readonly httpPort?: number;
+  /** A DNS server to ask instead of its own, as `ip:port`. */
+  readonly dnsServer?: string;
   /** Free ports: for ACME, its management, DNS, and the management of DNS. */
   readonly ports?: readonly [number, number, number, number];
 }
@@ -34,9 +36,10 @@ export interface PebbleOptions {
 /** Runs it on a closed test host, usually the router. */
 export async function startPebble(
   host: Pick<Namespace, 'ip' | 'dir' | 'ok' | 'spawn'>,
-  { lifetimeSeconds = 90 * 86_400, httpPort = 80, ports = [14000, 15000, 8053, 8055] }: PebbleOptions = {},
+  { lifetimeSeconds = 90 * 86_400, httpPort = 80, dnsServer, ports = [14000, 15000, 8053, 8055] }: PebbleOptions = {},
 ): Promise<Pebble> {
-  const [acme, management, resolver = '', dnsManagement = ''] = ports.map((port) => `${host.ip}:${port}`);
+  const [acme, management, ownDns = '', dnsManagement = ''] = ports.map((port) => `${host.ip}:${port}`);
+  const resolver = dnsServer ?? ownDns;
   const save = (name: string, text: string): string => {
     writeFileSync(join(host.dir, name), text);
     return join(host.dir, name);
@@ -60,7 +63,7 @@ export async function startPebble(
     logFile = save('pebble.log', '');
   const unused = ['-http01=', '-https01=', '-tlsalpn01=', '-defaultIPv4=', '-defaultIPv6='];
   const children: readonly ChildProcess[] = [
-    ['pebble-challtestsrv', '-dns01', resolver, '-management', dnsManagement, ...unused],
+    ['pebble-challtestsrv', '-dns01', ownDns, '-management', dnsManagement, ...unused],
     // Every order is validated, and at once.
     ['env', 'PEBBLE_VA_NOSLEEP=1', 'PEBBLE_AUTHZREUSE=0', 'pebble', '-config', config, '-dnsserver', resolver],
   ].map((command) => host.spawn(command, logFile));

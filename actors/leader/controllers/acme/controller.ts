@@ -24,6 +24,14 @@ import { readyProxies } from '../../../../cluster/state/ingress.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
+import {
+  activeZone,
+  dnsCredentialKey,
+  dnsProgramKey,
+  verdictOn,
+  zoneRecordKey,
+  zoneSettingsKey,
+} from '../../../../cluster/state/zone.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
@@ -31,6 +39,8 @@ import { ingressOf } from '../network/balanced-services.ts';
 import { startedAtMs } from './budget.ts';
 import { createCalls } from './calls.ts';
 import type { Conversation } from './calls.ts';
+import { decideByDns, provingZone } from './dns-order.ts';
+import { certificateAnnotation, legoAccountKey, legoRunOf } from './lego.ts';
 import { decide } from './order.ts';
 import type { Situation } from './order.ts';
 import { event, note, stepFor } from './records.ts';
@@ -52,6 +62,11 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
 
   function keysOf(state: State, { type, key, object, previous }: Change): readonly string[] {
     const { resource, namespace, name } = splitKey(key);
+    if (key === zoneSettingsKey || (key === dnsProgramKey && type !== 'MODIFIED'))
+      return [...changedKeys(state), ...allKeys(state)];
+    if (key === zoneRecordKey || key === dnsCredentialKey || key === legoAccountKey) return allKeys(state);
+    const certificate = namespace === ingressNames.namespace && object.metadata.annotations?.[certificateAnnotation];
+    if (certificate) return [recordKey(certificate)];
     switch (resource) {
       case ingresses:
         return requestOf(object) === (type === 'MODIFIED' ? requestOf(previous) : null) ? [] : changedKeys(state);
@@ -87,8 +102,14 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
       const { wanted, settings, order, held } = situation;
       // A pause for a host that fails must not put off the renewal for the others.
       const renewalInMs = held === null ? Infinity : whenLeft(held, acmeLimits.renewalShare) - context.nowWallMs;
-      const topic = [settings.version, order?.metadata.uid, wanted.names, renewalInMs > 0].join();
-      const next = advance(situation, calls.conversation(key, topic), context);
+      const topic = [
+        settings.version,
+        order?.metadata.uid,
+        wanted.names,
+        renewalInMs > 0,
+        dnsProgress(state, situation),
+      ].join();
+      const next = advance(state, situation, calls.conversation(key, topic), context);
       return renewalInMs > 0 && renewalInMs < (next.requeueAfterMs ?? 0)
         ? { ...next, requeueAfterMs: renewalInMs }
         : next;
@@ -108,10 +129,26 @@ const requestOf = (ingress: KubeObject | null): string | null =>
     ? `${ingress.metadata.generation} ${ingress.metadata.deletionTimestamp}`
     : null;
 
-function advance(situation: Situation, conversation: Conversation, context: ReconcileContext): Reconciliation {
+/** What a DNS challenge waits for. A change ends the pause. */
+function dnsProgress(state: State, { zone, order, wanted }: Situation): string {
+  if (zone === null) return '';
+  return order === null
+    ? JSON.stringify(wanted.names.map((name) => verdictOn(state, name)))
+    : legoRunOf(state, order).is;
+}
+
+function advance(
+  state: State,
+  situation: Situation,
+  conversation: Conversation,
+  context: ReconcileContext,
+): Reconciliation {
   const waitMs = conversation.waitMs();
   if (waitMs > 0) return { steps: [], requeueAfterMs: Math.min(waitMs, acmeLimits.lookMs) };
-  const decision = decide(situation, conversation.reply);
+  const { zone } = situation;
+  const decision = zone
+    ? decideByDns(state, situation, zone, conversation.reply)
+    : decide(situation, conversation.reply);
   if (decision.do === 'call') {
     conversation.call(decision.call, () => context.wake?.());
     return nothing;
@@ -140,10 +177,13 @@ function situationOf(state: State, wanted: WantedCertificate | undefined, nowWal
       each.phase === 'open' &&
       each.certificate === recordName(wanted.namespace, wanted.secretName) &&
       each.directory === settings.directory &&
+      (each.lego === undefined || activeZone(state) !== null) &&
       each.names.every((name) => wanted.names.includes(name)) &&
       nowWallMs < startedAtMs(each) + acmeLimits.orderMsMax,
   );
-  return { ...standing, ...frontDoor(state), nowWallMs, wanted, settings, account, orders, order: order ?? null };
+  // An open order ends the way it began.
+  const zone = order === undefined ? provingZone(state, wanted.names) : order.lego ? activeZone(state) : null;
+  return { ...standing, ...frontDoor(state), nowWallMs, wanted, settings, account, orders, order: order ?? null, zone };
 }
 
 /** The leader asks Traefik's pods directly, so the check needs no route from inside to a public address. */

@@ -7,6 +7,7 @@
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import type { AcmeAccount, AcmeOrder, AcmeSettings, OrderFailure } from '../../../../cluster/objects/acme.ts';
 import { dueAtMs, whenLeft } from '../../../../cluster/objects/acme-secret.ts';
+import type { ZoneSettings } from '../../../../cluster/objects/zone.ts';
 import type { AcmeCall, AcmeReply, CheckCall, OrderStep } from '../../../../cluster/ports/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
 import { backoffMs } from '../../../core/backoff.ts';
@@ -21,6 +22,8 @@ export interface Situation extends Standing {
   readonly orders: readonly AcmeOrder[];
   /** This certificate's open order. */
   readonly order: AcmeOrder | null;
+  /** Set if its names are proved through DNS. */
+  readonly zone: ZoneSettings | null;
   readonly proxies: CheckCall['proxies'];
   /** Where Ingresses are served. */
   readonly addresses: readonly string[];
@@ -39,6 +42,7 @@ export type Decision =
     }
   | ({ readonly do: 'open' } & Pick<AcmeOrder, 'names' | 'purpose' | 'foreignAddresses'>)
   | { readonly do: 'record-url'; readonly order: AcmeOrder; readonly url: string }
+  | { readonly do: 'start-lego'; readonly order: AcmeOrder; readonly zone: ZoneSettings; readonly csr: string }
   | { readonly do: 'store'; readonly order: AcmeOrder; readonly certificate: Reply<'certificate'> }
   | {
       readonly do: 'fail';
@@ -59,7 +63,7 @@ export function decide(situation: Situation, reply: AcmeReply | null): Decision 
 
 /** Orders all names if it can, and otherwise those that don't fail, unless the Secret has them already. */
 function beforeOrder(situation: Situation, reply: AcmeReply | null): Decision {
-  const { wanted, record } = situation;
+  const { wanted } = situation;
   if (reply?.type !== 'checked') return check(situation, wanted.names);
   const { missing } = reply,
     inDns = wanted.names.filter((name) => !missing.includes(name));
@@ -67,13 +71,23 @@ function beforeOrder(situation: Situation, reply: AcmeReply | null): Decision {
   const notInDns: Decision =
     missing.length === 0 ? { do: 'wait' } : { do: 'wait', obstacle: noAddress(situation, missing) };
   if (!isNeeded(situation, inDns)) return notInDns;
-  const unanswered = failedProxy(situation, reply);
-  if (unanswered !== null) return unanswered;
+  return failedProxy(situation, reply) ?? openSound(situation, inDns, foreignAddresses, notInDns);
+}
+
+/** Opens an order for these names, or for those of them that aren't backing off. */
+export function openSound(
+  situation: Situation,
+  names: readonly string[],
+  foreignAddresses: readonly string[],
+  otherwise: Decision,
+): Decision {
+  const { record } = situation;
+  if (!isNeeded(situation, names)) return otherwise;
   const isPrompted = record?.failure === undefined || hasChanged(situation, record.failure, foreignAddresses);
   const first =
-    isPrompted || !isBackingOff(situation) ? open(situation, inDns, foreignAddresses, isPrompted) : notInDns;
-  const sound = withoutCulprits(situation, inDns);
-  return first.do === 'open' || sound.length === inDns.length || !isNeeded(situation, sound)
+    isPrompted || !isBackingOff(situation) ? open(situation, names, foreignAddresses, isPrompted) : otherwise;
+  const sound = withoutCulprits(situation, names);
+  return first.do === 'open' || sound.length === names.length || !isNeeded(situation, sound)
     ? first
     : open(situation, sound, foreignAddresses, false);
 }
@@ -154,7 +168,11 @@ function duringOrder(situation: Situation, order: AcmeOrder, reply: AcmeReply | 
   }
 }
 
-function pauseAfter({ record }: Situation, order: AcmeOrder, { of, retryAfterMs = 0 }: Reply<'refused'>): number {
+export function pauseAfter(
+  { record }: Situation,
+  order: AcmeOrder,
+  { of, retryAfterMs = 0 }: Reply<'refused'>,
+): number {
   const count = (record?.failure?.count ?? 0) + 1,
     shouldHaveWorked = order.purpose === 'renewal' || order.foreignAddresses.length === 0;
   if (count === 1 && of === 'challenge' && shouldHaveWorked) return acmeLimits.quickRetryMs;

@@ -12,6 +12,7 @@ import { recordName } from '../../../../cluster/state/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
 import type { Note, ReconcileContext, Step } from '../controller.ts';
+import { legoJobOp } from './lego.ts';
 import type { Decision, Situation } from './order.ts';
 
 type Decided<Do> = Extract<Decision, { do: Do }>;
@@ -28,6 +29,10 @@ export function stepFor(
       return {
         ops: [amend(decision.order, { url: decision.url }), ...note(situation, { obstacle: undefined }, context)],
       };
+    case 'start-lego': {
+      const { order, csr, zone } = decision;
+      return { ops: [amend(order, { lego: 'started' }), legoJobOp(order, csr, situation.settings, zone, context)] };
+    }
     case 'store':
       return store(situation, decision, context);
     case 'fail':
@@ -75,6 +80,7 @@ function open(
       names,
       key: newKeyPair(context.newUid).pem,
       foreignAddresses,
+      ...(situation.zone && { lego: 'due' as const }),
     } as const,
     { uid: context.newUid(), nowWallMs },
   );

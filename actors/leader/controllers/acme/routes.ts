@@ -6,16 +6,21 @@ import { challengePath } from '../../../../cluster/objects/acme.ts';
 export interface RoutedHosts {
   readonly asking: readonly string[];
   readonly certified: readonly string[];
+  /** Hosts below a certified wildcard that have routes of their own and no certificate. They are not redirected. */
+  readonly plain: readonly string[];
 }
 
 /** Traefik ranks the routes of Ingresses by the length of their rules. */
 const priority = 1_000_000;
 
+const matcher = (host: string): string =>
+  host.startsWith('*') ? `HostRegexp(\`^[^.]+${host.slice(1).replaceAll('.', '[.]')}$\`)` : `Host(\`${host}\`)`;
+
 /** The API has validated the hosts as DNS names, so they can't break out of a rule. */
-export function traefikRoutes({ asking, certified }: RoutedHosts): string {
+export function traefikRoutes({ asking, certified, plain }: RoutedHosts): string {
   // Traefik takes an empty section for an error.
   if (asking.length === 0) return '{}';
-  const anyOf = (hosts: readonly string[]): string => hosts.map((host) => `Host(\`${host}\`)`).join(' || ');
+  const anyOf = (hosts: readonly string[]): string => hosts.map(matcher).join(' || ');
   // Nothing else may reach the API this way.
   const isChallenge = `Method(\`GET\`) && PathRegexp(\`^${challengePath.replace('.', '[.]')}[A-Za-z0-9_-]+$\`)`;
   const challenge = {
@@ -26,7 +31,7 @@ export function traefikRoutes({ asking, certified }: RoutedHosts): string {
   };
   const redirect = {
     entryPoints: ['web'],
-    rule: anyOf(certified),
+    rule: plain.length === 0 ? anyOf(certified) : `(${anyOf(certified)}) && !(${anyOf(plain)})`,
     priority,
     middlewares: ['acme-redirect'],
     service: 'noop@internal',

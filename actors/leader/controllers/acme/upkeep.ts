@@ -7,16 +7,19 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import { acmeAccounts, acmeCertificates, acmeOrders } from '../../../../cluster/objects/acme.ts';
 import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/acme.ts';
-import { ingressNames } from '../../../../cluster/objects/ingress.ts';
+import { ingressNames, wildcardOver } from '../../../../cluster/objects/ingress.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap } from '../../../../cluster/objects/types.ts';
 import { acmeAccountKey, acmeSettingsOf, standingOf } from '../../../../cluster/state/acme.ts';
 import type { WantedCertificate } from '../../../../cluster/state/acme.ts';
+import { domainsIn } from '../../../../cluster/state/domains.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
+import { activeZone } from '../../../../cluster/state/zone.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { obsoleteAtMs } from './budget.ts';
+import { legoAccountOps } from './lego.ts';
 import { traefikRoutes } from './routes.ts';
 
 export const routesKey = objectKey(resources.configMaps, ingressNames.namespace, ingressNames.routes);
@@ -32,8 +35,10 @@ export function upkeep(state: State, wanted: Wanted, context: ReconcileContext):
       .filter(({ metadata }) => !wanted.has(metadata.name))
       .map((record) => deleteOp(acmeCertificates, record)),
   ];
+  const account = get<AcmeAccount>(state, acmeAccountKey);
   const ops = [
-    ...(isOn && get(state, acmeAccountKey) === null ? [createOp(acmeAccounts, newAccount(context))] : []),
+    ...(isOn && account === null ? [createOp(acmeAccounts, newAccount(context))] : []),
+    ...(account !== null && activeZone(state) !== null ? legoAccountOps(state, account, context) : []),
     ...routeOps(state, isOn ? [...wanted.values()] : []),
     ...obsolete.slice(0, acmeLimits.ordersOfKind.max),
   ];
@@ -67,7 +72,10 @@ function routeOps(state: State, wanted: readonly WantedCertificate[]): readonly 
     const { secret, held } = standingOf(state, each);
     return secret === null ? [] : each.names.filter((name) => held?.names.includes(name) ?? true);
   });
-  const routes = traefikRoutes({ asking: served.flatMap(({ names }) => names), certified });
+  const plain = [...domainsIn(state).values()]
+    .flatMap(({ host, secrets }) => (secrets.length === 0 && certified.includes(wildcardOver(host)) ? host : []))
+    .slice(0, acmeLimits.namesMax);
+  const routes = traefikRoutes({ asking: served.flatMap(({ names }) => names), certified, plain });
   if (stored.data?.['routes.yaml'] === routes) return [];
   return [updateOp(resources.configMaps, stored, { ...stored, data: { 'routes.yaml': routes } })];
 }

@@ -1,10 +1,11 @@
-// Keeps a guard pod on each cordoned node that a replicated volume can't spare, and on no other.
+// Keeps a guard pod on each cordoned node that a replicated volume or DNS can't spare, and on no other.
 
 import { drainGuardLabel, drainGuardOp } from '../../../../cluster/api/admission/drain-guard.ts';
 import { splitKey } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
+import { zoneRecords } from '../../../../cluster/objects/zone.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { ControllerDefinition } from '../controller.ts';
 import { separateSteps } from '../steps.ts';
@@ -18,9 +19,10 @@ export const drainGuardController: ControllerDefinition = {
   keysOf(state, { key, object }) {
     const { resource } = splitKey(key);
     if (resource === resources.pods) return object.metadata.labels?.[drainGuardLabel] === undefined ? [] : keys;
-    return resource === volumeRecords || (resource === resources.nodes && state.objects.count(volumeRecords) > 0)
-      ? keys
-      : [];
+    const matters = [volumeRecords, zoneRecords].some(
+      (records) => resource === records || (resource === resources.nodes && state.objects.count(records) > 0),
+    );
+    return matters ? keys : [];
   },
   reconcile: (state, _, { newUid, nowWallMs }) => ({
     steps: separateSteps(

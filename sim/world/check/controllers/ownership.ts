@@ -55,7 +55,7 @@ export function createOwnershipOracle(
     const before = previous ?? object;
     if (before.metadata.deletionTimestamp !== undefined) return 'it was to go';
     if (aged.includes(resource)) return 'by age';
-    if (resource === floatingIps || /^_shoal\/(acme|domains)/.test(resource)) return 'the leader made it';
+    if (resource === floatingIps || /^_shoal\/(acme|domains|zones)/.test(resource)) return 'the leader made it';
     if (before.metadata.annotations?.['shoal.dev/copy-of'] !== undefined) return 'the leader made it';
     const owners = before.metadata.ownerReferences ?? [];
     if (owners.length > 0 && !isKept(state, key, before)) return 'its owner decides, or is gone';

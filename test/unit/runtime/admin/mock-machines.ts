@@ -66,6 +66,7 @@ async function run(world, machine, script, { input = [] } = {}) {
   world.scripts.push(script);
   const given = (await Array.fromAsync(input)).join('');
   if (script.includes('say kernel')) return survey(world, machine);
+  if (/shoal_add|\/dev\/udp/.test(script)) return '';
   if (script.includes('/dev/tcp')) return /in (\S+?)[ ;]/.exec(script)[1];
   if (script.includes('certs renew')) {
     if (world.issuesNothing) throw new Error('this peer has no quorum');

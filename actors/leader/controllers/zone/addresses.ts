@@ -1,0 +1,60 @@
+// Chooses the addresses of one domain. An address leaves as soon as its node fails, and returns only after the node
+// has passed for a while, so that a flapping node stays out.
+
+import { zoneLimits } from '../../../../cluster/limits/zone.ts';
+import type { NodeResult } from '../../../../cluster/objects/domain.ts';
+import type { Entrance } from '../../../../cluster/state/zone.ts';
+import { backoffMs } from '../../../core/backoff.ts';
+
+/** By address. A new leader starts without it. */
+export type Track = Map<string, { isPassing: boolean; sinceMs: number; removals: number }>;
+
+export interface Evidence {
+  /** The domain's addresses so far. */
+  readonly listed: readonly string[];
+  readonly entrances: readonly Entrance[];
+  readonly results: readonly NodeResult[];
+}
+
+const { addressesMax, forgiveMs, returnMsMax, returnMsMin } = zoneLimits;
+
+/** Updates `track`. Returns no address only for a domain that has none yet. */
+export function chooseAddresses({ listed, entrances, results }: Evidence, track: Track, nowMs: number): string[] {
+  if (listed.length === 0 && results.length === 0) return [];
+  const isListed = ({ address }: Entrance): boolean => listed.includes(address);
+  const isOpen = ({ isCordoned }: Entrance): boolean => !isCordoned;
+  const passing = entrances.filter((entrance) => {
+    const result = results.find(({ node }) => node === entrance.node);
+    return result === undefined ? isListed(entrance) : result.fault === undefined;
+  });
+  observe(track, new Set(passing.map(({ address }) => address)), listed, nowMs);
+  const isSteady = ({ address }: Entrance): boolean => {
+    const { sinceMs = nowMs, removals = 0 } = track.get(address) ?? {};
+    return nowMs - sinceMs >= backoffMs(Math.max(1, removals), returnMsMin, returnMsMax);
+  };
+  const best = [
+    passing.filter((each) => isOpen(each) && (isListed(each) || isSteady(each))),
+    passing.filter(isOpen),
+    passing.filter(isListed),
+    passing,
+    // A check that fails everywhere says nothing about the nodes.
+    entrances.filter((each) => isOpen(each) && isListed(each)),
+    entrances.filter(isOpen),
+  ].find(({ length }) => length > 0);
+  const chosen = best?.toSorted((a, b) => Number(isListed(b)) - Number(isListed(a))).map(({ address }) => address);
+  return [...new Set(chosen ?? listed)].slice(0, addressesMax).sort();
+}
+
+function observe(track: Track, passing: ReadonlySet<string>, listed: readonly string[], nowMs: number): void {
+  for (const address of new Set([...passing, ...track.keys()])) {
+    const isPassing = passing.has(address);
+    const known = track.get(address);
+    if (known?.isPassing !== isPassing) {
+      const isRemoval = !isPassing && passing.size > 0 && listed.includes(address);
+      track.set(address, { isPassing, sinceMs: nowMs, removals: (known?.removals ?? 0) + Number(isRemoval) });
+    } else if (nowMs - known.sinceMs >= forgiveMs) {
+      if (isPassing) known.removals = 0;
+      else track.delete(address);
+    }
+  }
+}

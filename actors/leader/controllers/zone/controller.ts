@@ -1,0 +1,204 @@
+// Writes the addresses of the zone's domains into one DNSEndpoint, which external-dns carries to the provider, and
+// reads the records back. A domain enters the DNSEndpoint only after a reading has shown that its name is free.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
+import type { ResourceName } from '../../../../cluster/ids.ts';
+import { zoneLimits } from '../../../../cluster/limits/zone.ts';
+import { dnsProviders } from '../../../../cluster/objects/dns-providers.ts';
+import { domainRecords } from '../../../../cluster/objects/domain.ts';
+import type { DomainRecord } from '../../../../cluster/objects/domain.ts';
+import { ingressNames } from '../../../../cluster/objects/ingress.ts';
+import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import { dnsEndpoint, dnsEndpoints, isInZone, zoneRecords } from '../../../../cluster/objects/zone.ts';
+import type { DnsEndpoint, Verdict, ZoneRecord, ZoneSettings } from '../../../../cluster/objects/zone.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
+import { acmeSettingsOf } from '../../../../cluster/state/acme.ts';
+import { domainKey, domainsIn } from '../../../../cluster/state/domains.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
+import {
+  activeZone,
+  dnsEndpointKey,
+  entrancesIn,
+  verdictOn,
+  zoneRecordKey,
+  zoneSettingsOf,
+} from '../../../../cluster/state/zone.ts';
+import type { PeerServices } from '../../../core/services.ts';
+import { createCalls } from '../acme/calls.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controller.ts';
+import { chooseAddresses } from './addresses.ts';
+import type { Track } from './addresses.ts';
+import { judgeReading, questionsAbout, readingOf } from './reading.ts';
+import type { Reading } from './reading.ts';
+
+/** What the leader remembers of a domain. */
+interface Watch {
+  readonly host: string;
+  readonly track: Track;
+  /** When an Ingress last had it. */
+  usedMs: number;
+  targets: readonly string[];
+  /** Absent before the first, and null if the last failed. */
+  reading?: Reading | null;
+  readAtMs: number;
+  wrongSinceMs: number | null;
+}
+
+const { domainsMax, graceMs, hostCharsMax, hostsPerReadMax, lingerMs, readMs, rereadMs } = zoneLimits;
+const blankRecord = { apiVersion: 'v1', kind: 'Zone', metadata: { name: splitKey(zoneRecordKey).name } };
+
+export function createZoneController(services: PeerServices): ControllerDefinition {
+  const calls = createCalls(services);
+  let watches = new Map<string, Watch>();
+  /** When each advertised address was first missing from the zone. */
+  let leftAtMs = new Map<string, number>();
+
+  function reconcile(state: State, _: string, context: ReconcileContext): Reconciliation {
+    const settings = zoneSettingsOf(state);
+    const record = get<ZoneRecord>(state, zoneRecordKey);
+    if (settings === null) {
+      forget();
+      return { steps: record === null ? [] : [{ ops: [deleteOp(zoneRecords, record)] }] };
+    }
+    if (levelOf(state) < featureLevels.release05) return { steps: [], requeueAfterMs: rereadMs };
+    const stored = get<DnsEndpoint>(state, dnsEndpointKey);
+    const refused = chooseTargets(state, settings, stored);
+    const all = [...watches.values()].sort(byHost);
+    const verdicts = [...all.flatMap((watch) => verdictFor(state, watch) ?? []), ...refused].sort(byHost);
+    readDue(state, settings, context);
+    const recordTTL = dnsProviders[settings.provider].ttlSeconds;
+    const endpoints = all
+      .filter(({ targets }) => targets.length > 0)
+      .map(({ host, targets }) => ({ dnsName: host, recordType: 'A', recordTTL, targets }));
+    const advertised = stillAdvertised(record?.advertised ?? [], recordTTL * 1000);
+    // external-dns deletes what is not listed, so the first list must include what an earlier installation published.
+    const isComplete = stored !== null || all.every(({ reading }) => reading);
+    return {
+      steps: [
+        ...(isComplete ? write(dnsEndpoints, stored, dnsEndpoint, { spec: { endpoints } }, context) : []),
+        ...write(zoneRecords, record, blankRecord, { verdicts, advertised }, context),
+      ],
+      requeueAfterMs: rereadMs,
+    };
+  }
+
+  /** Brings `watches` up to date, and returns the domains beyond the limits. */
+  function chooseTargets(state: State, { zone }: ZoneSettings, stored: DnsEndpoint | null): readonly Verdict[] {
+    const nowMs = services.nowMs();
+    const domains = domainsIn(state);
+    const entrances = entrancesIn(state);
+    const published = new Map(stored?.spec.endpoints.map(({ dnsName, targets }) => [dnsName, targets]));
+    const known = watches;
+    const refused: Verdict[] = [];
+    watches = new Map();
+    for (const host of [...new Set([...published.keys(), ...domains.keys()])].filter((each) => isInZone(each, zone))) {
+      if (host.length > hostCharsMax || watches.size >= domainsMax) {
+        const detail = `Shoal publishes at most ${domainsMax} domains, of up to ${hostCharsMax} characters.`;
+        if (refused.length < domainsMax) refused.push({ host, fault: 'blocked', detail });
+        continue;
+      }
+      const watch: Watch = known.get(host) ?? {
+        host,
+        track: new Map(),
+        usedMs: nowMs,
+        targets: [],
+        readAtMs: -Infinity,
+        wrongSinceMs: null,
+      };
+      watches.set(host, watch);
+      if (domains.has(host)) watch.usedMs = nowMs;
+      const listed = published.get(host) ?? watch.reading?.addresses ?? [];
+      const results = get<DomainRecord>(state, domainKey(host))?.results ?? [];
+      const isWanted = nowMs - watch.usedMs < lingerMs && (listed.length > 0 || watch.reading?.foreign === null);
+      watch.targets = isWanted ? chooseAddresses({ listed, entrances, results }, watch.track, nowMs) : [];
+    }
+    return refused;
+  }
+
+  /** The last verdict stands while a change may be on its way. */
+  function verdictFor(state: State, watch: Watch): Verdict | undefined {
+    const { host, reading, targets } = watch;
+    if (!domainsIn(state).has(host)) return undefined;
+    const last = verdictOn(state, host);
+    if (reading === undefined) return last;
+    const found = judgeReading(host, reading, targets);
+    const isCertain = found.fault === undefined || (found.fault === 'blocked' && targets.length === 0);
+    if (isCertain || activeZone(state) === null) {
+      watch.wrongSinceMs = null;
+      return isCertain ? found : undefined;
+    }
+    watch.wrongSinceMs ??= services.nowMs();
+    if (watch.readAtMs - watch.wrongSinceMs >= graceMs) return found;
+    return last?.fault === 'blocked' && found.fault === 'stale' ? undefined : last;
+  }
+
+  function readDue(state: State, settings: ZoneSettings, context: ReconcileContext): void {
+    const conversation = calls.conversation(zoneRecordKey, '');
+    const dueMs = ({ readAtMs, wrongSinceMs }: Watch): number =>
+      readAtMs + (wrongSinceMs !== null && readAtMs - wrongSinceMs < graceMs ? rereadMs : readMs);
+    const due = [...watches.values()]
+      .filter((watch) => dueMs(watch) <= services.nowMs())
+      .sort((a, b) => a.readAtMs - b.readAtMs || 0)
+      .slice(0, hostsPerReadMax);
+    if (due.length === 0 || conversation.waitMs() > 0) return;
+    const questions = [...new Set(due.flatMap(({ host }) => questionsAbout(host, settings)))];
+    conversation.call({ type: 'lookup', zone: settings, resolver: acmeSettingsOf(state)?.resolver, questions }, () => {
+      const { reply } = conversation;
+      for (const watch of due) {
+        watch.reading = readingOf(watch.host, settings, reply?.type === 'records' ? reply.answers : {});
+        watch.readAtMs = services.nowMs();
+      }
+      context.wake?.();
+    });
+  }
+
+  /** An address stays until no domain has had it for one TTL. A domain that can't be read may still have it. */
+  function stillAdvertised(before: readonly string[], ttlMs: number): readonly string[] {
+    const nowMs = services.nowMs();
+    const present = new Set(
+      [...watches.values()].flatMap(({ targets, reading }) => [
+        ...targets,
+        ...(reading?.addresses ?? (targets.length > 0 ? before : [])),
+      ]),
+    );
+    leftAtMs = new Map(before.filter((each) => !present.has(each)).map((each) => [each, leftAtMs.get(each) ?? nowMs]));
+    return [...present, ...[...leftAtMs].flatMap(([address, atMs]) => (nowMs - atMs < ttlMs ? address : []))].sort();
+  }
+
+  function forget(): void {
+    watches.clear();
+    calls.forget(zoneRecordKey);
+  }
+
+  const startsIdle = (state: State): boolean => allKeys(state).length === 0;
+  return { name: 'dns-zone', component: 'ingress-controller', keysOf, allKeys, startsIdle, reconcile, forget };
+}
+
+const byHost = (a: { host: string }, b: { host: string }): number => (a.host < b.host ? -1 : 1);
+
+const allKeys = (state: State): readonly string[] =>
+  zoneSettingsOf(state) === null && get(state, zoneRecordKey) === null ? [] : [zoneRecordKey];
+
+function keysOf(state: State, { key }: Change): readonly string[] {
+  const { resource, namespace } = splitKey(key);
+  const matters = resource === resources.nodes || resource === domainRecords || namespace === ingressNames.namespace;
+  return matters ? allKeys(state) : [];
+}
+
+function write(
+  resource: ResourceName,
+  stored: KubeObject | null,
+  blank: typeof blankRecord,
+  fields: object,
+  { newUid, nowWallMs }: ReconcileContext,
+): readonly Step[] {
+  if (stored === null)
+    return [{ ops: [createOp(resource, newborn({ ...blank, ...fields }, { uid: newUid(), nowWallMs }))] }];
+  const next = { ...stored, ...fields };
+  return sameContent(stored, next) ? [] : [{ ops: [updateOp(resource, stored, next)] }];
+}

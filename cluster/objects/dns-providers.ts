@@ -1,0 +1,56 @@
+// The DNS providers of `--dns`, under lego's names, and how one credential configures both lego and external-dns.
+
+import type { ZoneSettings } from './zone.ts';
+
+export type DnsProviderName = 'cloudflare' | 'digitalocean' | 'rfc2136' | 'route53';
+
+export interface DnsProvider {
+  /** From the environment variables that users set and lego reads, to those that external-dns reads. */
+  readonly variables: Readonly<Record<string, string | null>>;
+  readonly defaults?: Readonly<Record<string, string>>;
+  readonly ttlSeconds: number;
+  /** Whether lego deletes all TXT records of a challenge's name before it adds its own. */
+  readonly replacesChallenges?: boolean;
+  /** For external-dns. */
+  flags(settings: ZoneSettings): readonly string[];
+}
+
+export const dnsProviders: Readonly<Record<DnsProviderName, DnsProvider>> = {
+  cloudflare: {
+    variables: { CF_DNS_API_TOKEN: 'CF_API_TOKEN' },
+    ttlSeconds: 60,
+    flags: () => ['--provider=cloudflare'],
+  },
+  digitalocean: { variables: { DO_AUTH_TOKEN: 'DO_TOKEN' }, ttlSeconds: 30, flags: () => ['--provider=digitalocean'] },
+  rfc2136: {
+    variables: {
+      RFC2136_NAMESERVER: null,
+      RFC2136_TSIG_KEY: 'EXTERNAL_DNS_RFC2136_TSIG_KEYNAME',
+      RFC2136_TSIG_SECRET: 'EXTERNAL_DNS_RFC2136_TSIG_SECRET',
+      RFC2136_TSIG_ALGORITHM: 'EXTERNAL_DNS_RFC2136_TSIG_SECRET_ALG',
+    },
+    defaults: { RFC2136_TSIG_ALGORITHM: 'hmac-sha256' },
+    ttlSeconds: 30,
+    replacesChallenges: true,
+    flags: ({ zone, server = '' }) => [
+      '--provider=rfc2136',
+      `--rfc2136-host=${server.split(':')[0]}`,
+      `--rfc2136-port=${server.split(':')[1]}`,
+      `--rfc2136-zone=${zone}`,
+      // Without zone transfers it sees no records, and so removes none.
+      '--rfc2136-tsig-axfr',
+    ],
+  },
+  route53: {
+    variables: {
+      AWS_ACCESS_KEY_ID: 'AWS_ACCESS_KEY_ID',
+      AWS_SECRET_ACCESS_KEY: 'AWS_SECRET_ACCESS_KEY',
+      AWS_REGION: 'AWS_REGION',
+    },
+    defaults: { AWS_REGION: 'us-east-1' },
+    ttlSeconds: 30,
+    flags: () => ['--provider=aws', '--aws-zone-type=public'],
+  },
+};
+
+export const isDnsProvider = (name: string): name is DnsProviderName => Object.hasOwn(dnsProviders, name);

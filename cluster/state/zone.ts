@@ -1,0 +1,76 @@
+// Reads from the state which DNS zone Shoal keeps, and which nodes can be in it.
+
+import { objectKey } from '../ids.ts';
+import { memoize } from '../memoize.ts';
+import { isReadyNode } from '../objects/conditions.ts';
+import { isDnsProvider } from '../objects/dns-providers.ts';
+import { ingressNames } from '../objects/ingress.ts';
+import { isIpv4, isPrivate } from '../objects/ipv4.ts';
+import { internalAddress } from '../objects/node-network.ts';
+import { resources } from '../objects/objects.ts';
+import { excludeFromBalancersLabel } from '../objects/service-claims.ts';
+import type { ConfigMap, Node } from '../objects/types.ts';
+import { dnsEndpoints, publicAddressAnnotation, zoneNames, zoneRecords } from '../objects/zone.ts';
+import type { Verdict, ZoneRecord, ZoneSettings } from '../objects/zone.ts';
+import { readyProxies } from './ingress.ts';
+import { get, list } from './query.ts';
+import type { State } from './state.ts';
+
+const { namespace } = ingressNames;
+
+export const zoneSettingsKey = objectKey(resources.configMaps, namespace, zoneNames.settings);
+export const dnsCredentialKey = objectKey(resources.secrets, namespace, zoneNames.settings);
+export const dnsProgramKey = objectKey(resources.deployments, namespace, zoneNames.program);
+export const dnsEndpointKey = objectKey(dnsEndpoints, namespace, zoneNames.settings);
+export const zoneRecordKey = objectKey(zoneRecords, '', 'zone');
+
+export function zoneSettingsOf(state: State): ZoneSettings | null {
+  const { provider = '', zone, owner, legoImage, server } = get<ConfigMap>(state, zoneSettingsKey)?.data ?? {};
+  return isDnsProvider(provider) && zone && owner && legoImage ? { provider, zone, owner, legoImage, server } : null;
+}
+
+/** Null unless Shoal may write to the zone. A restored cluster has the settings, but not the program. */
+export const activeZone = (state: State): ZoneSettings | null =>
+  get(state, dnsProgramKey) === null ? null : zoneSettingsOf(state);
+
+const byHost = memoize(({ verdicts }: ZoneRecord) => new Map(verdicts.map((each) => [each.host, each])));
+
+export function verdictOn(state: State, host: string): Verdict | undefined {
+  const record = get<ZoneRecord>(state, zoneRecordKey);
+  return record === null ? undefined : byHost(record).get(host);
+}
+
+export interface Entrance {
+  readonly node: string;
+  readonly address: string;
+  readonly isCordoned: boolean;
+}
+
+/** The ready nodes with a ready proxy. Their own private addresses count only if no node has a public one. */
+export function entrancesIn(state: State): readonly Entrance[] {
+  const proxies = new Set(readyProxies(state, 'web').map(({ node }) => node));
+  const all = list<Node>(state, resources.nodes).flatMap((node) => {
+    const { annotations, labels } = node.metadata;
+    const given = annotations?.[publicAddressAnnotation];
+    const address = given ?? internalAddress(node) ?? '';
+    if (!isIpv4(address) || labels?.[excludeFromBalancersLabel] !== undefined) return [];
+    return { node, address, isGiven: given !== undefined };
+  });
+  const isAllPrivate = all.every(({ address }) => isPrivate(address));
+  return all
+    .filter(({ address, isGiven }) => isGiven || isAllPrivate || !isPrivate(address))
+    .filter(({ node }) => isReadyNode(node) && proxies.has(node.metadata.name))
+    .map(({ node, address }) => ({ node: node.metadata.name, address, isCordoned: node.spec?.unschedulable === true }));
+}
+
+/** Why this node must keep serving for now. Null if DNS leads nobody to it, or no other node could take over. */
+export function dnsObstacle(state: State, name: string): string | null {
+  if (activeZone(state) === null) return null;
+  const entrances = entrancesIn(state);
+  const own = entrances.find(({ node }) => node === name)?.address ?? '';
+  const others = entrances.filter(({ node, isCordoned }) => node !== name && !isCordoned);
+  if (others.length === 0 || others.some(({ address }) => address === own)) return null;
+  return get<ZoneRecord>(state, zoneRecordKey)?.advertised.includes(own) === true
+    ? `the address ${own} of node ${name} has yet to leave DNS and its caches`
+    : null;
+}
