@@ -94,6 +94,7 @@ export interface Problem {
     | 'DnsPaused'
     | 'DomainNotServed'
     | 'DomainShared'
+    | 'GrantNotConfined'
     | 'IngressDown'
     | 'RouteWithoutBackend'
     | 'InternalError'

@@ -8,6 +8,8 @@ export const imageStoreLimits = {
   /** Every member keeps a record of about 2 kB for each image, and a smaller one for each tag. */
   imagesMax: 2_000,
   tagsMax: 4_000,
+  /** The part of each that one namespace may take. */
+  namespaceShare: 1 / 4,
   /** Registries' digests of pushed images. Beyond this, a new image is found only by its tags and its own digest. */
   aliasesMax: 8_000,
   /** The indexes and manifests that a push sends to prove those digests. Real ones have a few kilobytes. */

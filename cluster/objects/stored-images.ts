@@ -23,6 +23,8 @@ export interface Build {
 
 export interface StoredImage extends KubeObject {
   readonly digest: string;
+  /** The namespace that it was pushed for. Without one, all share it. */
+  readonly namespace?: string;
   /** Where it was last pushed to. */
   readonly repository: string;
   readonly builds: readonly Build[];
@@ -47,6 +49,8 @@ export interface ImageTag extends KubeObject {
   /** In full, such as `docker.io/library/app:1`. */
   readonly reference: string;
   readonly digest: string;
+  /** That of its image. */
+  readonly namespace?: string;
   readonly pushedAt: string;
   readonly pushedBy: string;
   /** The images that it stood for when a workload's revision was made, oldest first. */
@@ -72,13 +76,21 @@ export const imageAliases = resourceName('_shoal/imagealiases');
 
 export const imageKey = (digest: string): ObjectKey => objectKey(storedImages, '', hexOfDigest(digest));
 
-export const tagObjectName = (reference: string): string => reference.replaceAll('/', '!');
-export const tagKey = (reference: string): ObjectKey => objectKey(imageTags, '', tagObjectName(reference));
+export const tagObjectName = (reference: string, namespace?: string): string =>
+  `${namespace === undefined ? '' : `${namespace}~`}${reference.replaceAll('/', '!')}`;
+export const tagKey = (reference: string, namespace?: string): ObjectKey =>
+  objectKey(imageTags, '', tagObjectName(reference, namespace));
 export const aliasKey = (reference: string): ObjectKey => objectKey(imageAliases, '', tagObjectName(reference));
 
-/** The image ID if there is one build, and otherwise a digest of their IDs. */
-export function digestOfBuilds(builds: readonly Build[]): string {
-  const ids = builds.map(({ config }) => config.digest).sort(),
+/**
+ * The image ID if there is one build, and otherwise a digest of their IDs. A namespace is part of the digest, so that
+ * nothing pushed for it can stand in for a registry's image or for another namespace's.
+ */
+export function digestOfBuilds(builds: readonly Build[], namespace?: string): string {
+  const ids = builds
+      .map(({ config }) => config.digest)
+      .sort()
+      .concat(namespace ?? []),
     [only] = ids;
   return only !== undefined && ids.length === 1 ? only : `sha256:${bytesToHex(sha256(utf8ToBytes(ids.join('\n'))))}`;
 }

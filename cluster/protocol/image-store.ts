@@ -1,6 +1,6 @@
 // The image store's HTTP API. RBAC and the audit log see its paths as resources of the group images.shoal.dev.
 //
-//     GET    images                               list        an ImageList
+//     GET    images                               list        an ImageList; with ?all, also the namespaces' own images
 //     POST   images/REPO?missing                  create      {blobs} → MissingBlobs
 //     POST   images/REPO?blob=DIGEST&size=N       create      the blob, compressed with zstd → {node}
 //     POST   images/REPO                          create      NewImage → ImageSummary
@@ -9,16 +9,24 @@
 //     DELETE images/REPO?tag=TAG or ?digest=…     delete      with &force even if pods use it
 //     GET    blobs/DIGEST?size=N                  get         between nodes: a stored blob
 //     GET    offers/NAME, exports/NAME            get         between nodes: an image pulled from a registry
+//
+// Below namespaces/NAME/, the `images` routes work on that namespace's own images, and need the rights to its pods.
 
 import type { Build, CopyFailure, ImageBlob } from '../objects/stored-images.ts';
 
 export const imageApi = '/apis/images.shoal.dev/v1/';
 
-export const repositoryPath = (repository: string): string => `${imageApi}images/${encodeURIComponent(repository)}`;
+export const imagesPath = (namespace?: string): string =>
+  `${imageApi}${namespace === undefined ? '' : `namespaces/${encodeURIComponent(namespace)}/`}images`;
+
+export const repositoryPath = (repository: string, namespace?: string): string =>
+  `${imagesPath(namespace)}/${encodeURIComponent(repository)}`;
+
+export const isImagesRoute = (path: string): boolean =>
+  path.startsWith(imageApi) && /^(namespaces\/[^/]+\/)?images/.test(path.slice(imageApi.length));
 
 /** The body of such a request stays unread until it is authorized, and then streams to disk. */
-export const isBlobUpload = (target: string): boolean =>
-  target.startsWith(`${imageApi}images/`) && target.includes('?blob=');
+export const isBlobUpload = (target: string): boolean => isImagesRoute(target) && target.includes('?blob=');
 
 /** Holds fingerprints of the credentials that a pod could pull with. Unlike the query, it stays out of the audit log. */
 export const credentialsHeader = 'x-shoal-credentials';
@@ -42,6 +50,7 @@ export interface NewImage {
 
 export interface ImageSummary {
   readonly digest: string;
+  readonly namespace?: string;
   readonly repository: string;
   readonly tags: readonly { readonly name: string; readonly pushedAt: string; readonly pushedBy: string }[];
   readonly createdAt: string;

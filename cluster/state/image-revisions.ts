@@ -2,14 +2,12 @@
 
 import { resourceName } from '../ids.ts';
 import { imageStoreLimits } from '../limits/image-store.ts';
-import { fullName } from '../objects/image-name.ts';
 import { resources } from '../objects/objects.ts';
-import { tagKey } from '../objects/stored-images.ts';
 import type { FormerImage, ImageTag } from '../objects/stored-images.ts';
 import type { KubeObject } from '../objects/types.ts';
-import { usesByWorkloads } from './images.ts';
+import { tagFor, usesByWorkloads } from './images.ts';
 import type { ImageUse } from './images.ts';
-import { get, list } from './query.ts';
+import { list } from './query.ts';
 import type { State } from './state.ts';
 
 export const revisionsIn = (state: State, namespace: string): readonly KubeObject[] =>
@@ -26,10 +24,14 @@ export const formerImageOf = (
 const isRevisionByTag = ({ user: { kind }, name }: ImageUse): boolean =>
   name.digest === null && (kind === 'ReplicaSet' || kind === 'ControllerRevision');
 
+const tagOf = (state: State, { user, name }: ImageUse): ImageTag | null => tagFor(state, name, user.metadata.namespace);
+
 /** What a tag remembers once it has moved: only the images that a revision ran. */
 export function formerAfterPush(state: State, tag: ImageTag, now: string): readonly FormerImage[] {
   const all = [...(tag.former ?? []), { digest: tag.digest, replacedAt: now }];
-  const uses = usesByWorkloads(state).filter((use) => isRevisionByTag(use) && fullName(use.name) === tag.reference);
+  const uses = usesByWorkloads(state).filter(
+    (use) => isRevisionByTag(use) && tagOf(state, use)?.metadata.name === tag.metadata.name,
+  );
   const needed = new Set(uses.map(({ user }) => formerImageOf(all, user)));
   return all.filter((each) => needed.has(each)).slice(-imageStoreLimits.formerImagesMax);
 }
@@ -37,5 +39,5 @@ export function formerAfterPush(state: State, tag: ImageTag, now: string): reado
 /** The digest that a use needs, whatever happens to tags. */
 export function digestNeededBy(state: State, use: ImageUse): string | null {
   if (!isRevisionByTag(use)) return use.name.digest;
-  return formerImageOf(get<ImageTag>(state, tagKey(fullName(use.name)))?.former, use.user)?.digest ?? null;
+  return formerImageOf(tagOf(state, use)?.former, use.user)?.digest ?? null;
 }

@@ -1,13 +1,15 @@
 // Questions about pushed images: what a name stands for, who has its data, and who uses it.
 
-import { resourceName } from '../ids.ts';
+import { objectKey, resourceName } from '../ids.ts';
 import { imageStoreLimits } from '../limits/image-store.ts';
 import { conditionOf } from '../objects/conditions.ts';
-import { at, listAt, textAt } from '../objects/fields.ts';
+import { at } from '../objects/fields.ts';
+import { confinedLabel } from '../objects/grants.ts';
 import { fullName, parseImageName } from '../objects/image-name.ts';
 import type { ImageName } from '../objects/image-name.ts';
 import { owningPeer } from '../objects/node-network.ts';
 import { resources } from '../objects/objects.ts';
+import { imagesOfSpec } from '../objects/pod-images.ts';
 import { isEnded } from '../objects/pod-state.ts';
 import {
   aliasKey,
@@ -36,11 +38,25 @@ export function pushedImage(state: State, image: string): StoredImage | null {
   return name && imageNamed(state, name);
 }
 
-export function imageNamed(state: State, name: ImageName): StoredImage | null {
-  const digest = withoutAlias(state, name).digest ?? get<ImageTag>(state, tagKey(fullName(name)))?.digest;
+export function imageNamed(state: State, name: ImageName, namespace?: string): StoredImage | null {
+  const digest = withoutAlias(state, name).digest ?? tagFor(state, name, namespace)?.digest;
   const image = digest === undefined ? null : get<StoredImage>(state, imageKey(digest));
   return image?.digest === digest ? image : null;
 }
+
+/** A namespace's own tag hides a shared one. */
+export function tagFor(state: State, name: ImageName, namespace?: string): ImageTag | null {
+  const within = (scope?: string): ImageTag | null => get<ImageTag>(state, tagKey(fullName(name), scope));
+  return namespace === undefined
+    ? within()
+    : (within(namespace) ?? within(confinementOf(state, namespace)) ?? within());
+}
+
+/** The name under which a namespace was confined, if it was. */
+export const confinementOf = (state: State, namespace: string): string | undefined =>
+  namespace === ''
+    ? undefined
+    : get(state, objectKey(resources.namespaces, '', namespace))?.metadata.labels?.[confinedLabel];
 
 /** Puts the store's own digest in place of a registry's, while it has that image. */
 function withoutAlias(state: State, name: ImageName): ImageName {
@@ -141,12 +157,7 @@ export function usesByWorkloads(state: State): ImageUse[] {
 }
 
 function usesIn(state: State, user: KubeObject, path: string): ImageUse[] {
-  const spec = at(user, path);
-  const containers = ['initContainers', 'containers', 'ephemeralContainers'].flatMap((field) => listAt(spec, field));
-  return [
-    ...containers.map((each) => textAt(each, 'image')),
-    ...listAt(spec, 'volumes').map((each) => textAt(each, 'image.reference')),
-  ]
+  return imagesOfSpec(at(user, path))
     .flatMap((image) => parseImageName(image) ?? [])
     .map((name) => ({ user, name: withoutAlias(state, name) }));
 }

@@ -1,14 +1,32 @@
 // Colleagues' access, as ordinary objects: a ServiceAccount for each person, and bindings that carry that name as a
 // label. Unlike a certificate, a token stops working as soon as its ServiceAccount is deleted.
 
-import type { KubeObject, RoleBinding } from '../../cluster/objects/types.ts';
+import {
+  confinedLabel,
+  enforceLabel,
+  grantsNamespace as home,
+  isConfined,
+  isUnconfinedGrant,
+  personLabel,
+  unconfinedAnnotation,
+} from '../../cluster/objects/grants.ts';
+import type { KubeObject, Role, RoleBinding } from '../../cluster/objects/types.ts';
 import type { Client, ObjectInput } from '../../sdk/client.ts';
+import { confine } from './confine.ts';
 
 export interface Grant {
   readonly name: string;
   readonly role: string;
   /** Null for the whole cluster. */
   readonly namespaces: readonly string[] | null;
+}
+
+/** What is left out stays as it is. */
+export interface GrantRequest {
+  readonly name: string;
+  readonly role?: string | undefined;
+  readonly namespaces?: Grant['namespaces'] | undefined;
+  readonly confine?: boolean | undefined;
 }
 
 export interface Person {
@@ -19,8 +37,7 @@ export interface Person {
   readonly expiresAt: string;
 }
 
-const home = 'shoal-access',
-  personLabel = 'shoal.dev/access',
+const firstNamespaceAnnotation = 'shoal.dev/access-namespace',
   expiryAnnotation = 'shoal.dev/access-expires-at',
   rbac = 'rbac.authorization.k8s.io';
 const accounts = { apiVersion: 'v1', kind: 'ServiceAccount' },
@@ -39,42 +56,90 @@ const observer = {
   ].map((rule) => ({ ...rule, verbs: ['get', 'list', 'watch'] })),
 };
 
-export const userNameOf = (name: string): string => `system:serviceaccount:${home}:${name}`;
-
-/** Replaces the person's earlier rights. Earlier tokens stay valid, with the new rights. */
+/** Earlier tokens stay valid, with the new rights. A request that changes no rights only issues a token. */
 export async function grantAccess(
   client: Client,
-  grant: Grant,
+  request: GrantRequest,
   ttlMs: number,
-): Promise<{ token: string; expiresAt: string }> {
-  const { name, role, namespaces } = grant;
-  if ((await client.get(clusterRole(role))) === null)
-    throw new Error(`there is no ClusterRole "${role}"; the usual ones are view, edit, admin and cluster-admin`);
-  for (const namespace of namespaces ?? []) {
-    if ((await client.get(namespaceNamed(namespace))) === null)
-      throw new Error(`there is no namespace "${namespace}"; create it with \`kubectl create namespace ${namespace}\``);
-  }
+): Promise<Grant & { token: string; expiresAt: string; notes: readonly string[] }> {
+  const { name } = request,
+    held = (await bindingsOf(client, name)).filter(({ roleRef }) => roleRef.name !== observer.metadata.name);
+  const grant = completed(request, await client.get(accountOf(name)), held);
+  const asksNothing = [request.role, request.namespaces, request.confine].every((each) => each === undefined);
+  const notes = asksNothing && held.length > 0 ? [] : await setRights(client, grant, held, request.confine);
   await client.apply(namespaceNamed(home));
-  await client.apply(observer);
   const account = await client.apply(accountOf(name));
-
-  const wanted = [
-    bindingOf(name, observer.metadata.name),
-    ...(namespaces ?? [undefined]).map((each) => bindingOf(name, role, each)),
-  ];
-  const keyOf = ({ metadata }: ObjectInput): string => `${metadata.namespace ?? ''}/${metadata.name}`;
-  for (const old of await bindingsOf(client, name))
-    if (!wanted.some((binding) => keyOf(binding) === keyOf(old))) await client.delete(old);
-  for (const binding of wanted) await client.apply(binding);
 
   const { status } = await client.request<{ status: { token: string; expirationTimestamp: string } }>(
     'POST',
     `/api/v1/namespaces/${home}/serviceaccounts/${name}/token`,
     { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: { expirationSeconds: ttlMs / 1000 } },
   );
-  if (status.expirationTimestamp > expiryOf(account))
-    await client.patch(account, { metadata: { annotations: { [expiryAnnotation]: status.expirationTimestamp } } });
-  return { token: status.token, expiresAt: status.expirationTimestamp };
+  const expiresAt = status.expirationTimestamp;
+  const annotations = {
+    [firstNamespaceAnnotation]: grant.namespaces?.[0] ?? null,
+    ...(expiresAt > expiryOf(account) && { [expiryAnnotation]: expiresAt }),
+  };
+  await client.patch(account, { metadata: { annotations } });
+  return { ...grant, token: status.token, expiresAt, notes };
+}
+
+function completed(request: GrantRequest, account: KubeObject | null, held: readonly RoleBinding[]): Grant {
+  const { name } = request,
+    before = held[0]?.roleRef.name,
+    role = request.role ?? before ?? 'edit';
+  if (request.namespaces !== undefined) return { name, role, namespaces: request.namespaces };
+  if (request.role === 'cluster-admin' && before !== role) return { name, role, namespaces: null };
+  if (account !== null && before === undefined)
+    throw new Error(`${name} has no role left to renew; name one with --role and --namespace`);
+  // The first is the kubeconfig's default.
+  const first = account?.metadata.annotations?.[firstNamespaceAnnotation];
+  const namespaces = held
+    .flatMap(({ metadata }) => metadata.namespace ?? [])
+    .sort((a, b) => Number(b === first) - Number(a === first));
+  if (namespaces.length > 0) return { name, role, namespaces };
+  // `edit` everywhere is as good as cluster-admin, so another role applies everywhere only when asked.
+  return { name, role, namespaces: before === role ? null : ['default'] };
+}
+
+/** Without `confining`, only the namespaces in which the role is new are confined. Returns what to tell the user. */
+async function setRights(
+  client: Client,
+  { name, role: roleName, namespaces }: Grant,
+  held: readonly RoleBinding[],
+  confining: boolean | undefined,
+): Promise<string[]> {
+  const role = await client.get<Role>(clusterRole(roleName));
+  if (role === null)
+    throw new Error(`there is no ClusterRole "${roleName}"; the usual ones are view, edit, admin and cluster-admin`);
+  if (namespaces === null && confining === true)
+    throw new Error("a grant for all namespaces can't be confined; name some with --namespace");
+  const wanted = namespaces === null ? [bindingOf(name, roleName)] : [],
+    toConfine: KubeObject[] = [],
+    notes: string[] = [];
+  for (const each of new Set(namespaces)) {
+    const namespace = await client.get(namespaceNamed(each));
+    if (namespace === null)
+      throw new Error(`there is no namespace "${each}"; create it with \`kubectl create namespace ${each}\``);
+    const old = held.find(({ metadata }) => metadata.namespace === each),
+      isKept = confining === undefined && old?.roleRef.name === roleName;
+    const isUnconfined = isKept ? isUnconfinedGrant(old) : confining === false;
+    wanted.push(bindingOf(name, roleName, each, isUnconfined));
+    if (!isKept && !isUnconfined) toConfine.push(namespace);
+    if (confining !== false) continue;
+    notes.push(
+      isConfined(namespace)
+        ? `${each} stays confined. To lift that for everyone, run \`kubectl label namespace ${each} ${confinedLabel}- ${enforceLabel}-\`.`
+        : `${each} is not confined, so whoever runs pods there can take over the nodes.`,
+    );
+  }
+  if (toConfine.length > 0) notes.push(...(await confine(client, role, toConfine, await listBindings(client))));
+
+  await client.apply(observer);
+  const keyOf = ({ metadata }: ObjectInput): string => `${metadata.namespace ?? ''}/${metadata.name}`;
+  for (const old of held) if (!wanted.some((binding) => keyOf(binding) === keyOf(old))) await client.delete(old);
+  for (const binding of [bindingOf(name, observer.metadata.name), ...wanted]) await client.apply(binding);
+  return notes;
 }
 
 /** Returns whether the person had any access. */
@@ -97,16 +162,25 @@ export async function listAccess(client: Client): Promise<Person[]> {
         ({ metadata, roleRef }) =>
           metadata.labels?.[personLabel] === account.metadata.name && roleRef.name !== observer.metadata.name,
       )
-      .map(
-        ({ metadata, roleRef }) => `${roleRef.name} ${metadata.namespace ? `in ${metadata.namespace}` : 'everywhere'}`,
-      ),
+      .map((binding) => {
+        const {
+          metadata: { namespace },
+          roleRef,
+        } = binding;
+        return `${roleRef.name} ${namespace ? `in ${namespace}` : 'everywhere'}${isUnconfinedGrant(binding) ? ' (unconfined)' : ''}`;
+      }),
   }));
 }
 
 const expiryOf = ({ metadata }: KubeObject): string => metadata.annotations?.[expiryAnnotation] ?? '';
 
 /** A binding's role can't change, so it is part of the name. */
-function bindingOf(name: string, role: string, namespace?: string): ObjectInput & Readonly<Record<string, unknown>> {
+function bindingOf(
+  name: string,
+  role: string,
+  namespace?: string,
+  isUnconfined = false,
+): ObjectInput & Readonly<Record<string, unknown>> {
   return {
     apiVersion: `${rbac}/v1`,
     kind: namespace === undefined ? 'ClusterRoleBinding' : 'RoleBinding',
@@ -114,6 +188,7 @@ function bindingOf(name: string, role: string, namespace?: string): ObjectInput 
       name: `${home}:${name}:${role}`,
       labels: { [personLabel]: name },
       ...(namespace !== undefined && { namespace }),
+      ...(isUnconfined && { annotations: { [unconfinedAnnotation]: 'true' } }),
     },
     roleRef: { apiGroup: rbac, kind: 'ClusterRole', name: role },
     subjects: [{ kind: accounts.kind, name, namespace: home }],
@@ -121,8 +196,10 @@ function bindingOf(name: string, role: string, namespace?: string): ObjectInput 
 }
 
 /** Of one person, or of all. */
-async function bindingsOf(client: Client, name?: string): Promise<RoleBinding[]> {
-  const labelSelector = name === undefined ? personLabel : `${personLabel}=${name}`;
+const bindingsOf = (client: Client, name?: string): Promise<RoleBinding[]> =>
+  listBindings(client, name === undefined ? personLabel : `${personLabel}=${name}`);
+
+async function listBindings(client: Client, labelSelector = ''): Promise<RoleBinding[]> {
   const lists = ['ClusterRoleBinding', 'RoleBinding'].map((kind) =>
     client.list<RoleBinding>({ apiVersion: `${rbac}/v1`, kind }, { labelSelector }),
   );

@@ -11,15 +11,17 @@ export function addAccessCommands(program: Command): readonly Command[] {
   const access = program.command('access').description('give colleagues a kubeconfig, and take it back');
   access
     .command('grant')
-    .description("write a kubeconfig for someone; repeat it to change that person's role or to renew")
+    .description('write a kubeconfig for someone; repeat it to renew, which changes only what you name')
     .argument('<name>', 'who it is for, such as ada')
-    .option('--role <name>', 'a ClusterRole, such as view, edit, admin or cluster-admin', 'edit')
+    .option('--role <name>', 'a ClusterRole, such as view, edit, admin or cluster-admin (default: edit)')
     .option(
       '-n, --namespace <name>',
       'where the role applies; repeatable (default: default, and everywhere for cluster-admin)',
       (name, others: string[] = []) => [...others, name],
     )
     .addOption(new Option('-A, --all-namespaces', 'apply the role everywhere').conflicts('namespace'))
+    .option('--confine', "keep the namespaces' pods from the nodes' files and network (default for a new grant)")
+    .option('--no-confine', 'leave the namespaces as they are, and accept that the grant may reach the whole cluster')
     .addOption(
       new Option('--ttl <duration>', 'how long the kubeconfig lasts')
         .argParser(duration)

@@ -4,11 +4,12 @@ import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { yamlText } from '../../cluster/api/output/yaml.ts';
 import { textAt } from '../../cluster/objects/fields.ts';
+import { userNameOf } from '../../cluster/objects/grants.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
-import { grantAccess, listAccess, revokeAccess, userNameOf } from '../admin/access.ts';
+import { grantAccess, listAccess, revokeAccess } from '../admin/access.ts';
 import type { Grant } from '../admin/access.ts';
 import { chooseContext } from '../client/kubeconfig-choice.ts';
 import { pemOf } from '../client/kubeconfig-files.ts';
@@ -19,7 +20,8 @@ import { WrongCall } from './arguments.ts';
 import { table } from './status.ts';
 
 export interface GrantFlags extends ClientFlags {
-  readonly role: string;
+  readonly role?: string;
+  readonly confine?: boolean;
   readonly namespace?: readonly string[];
   readonly allNamespaces?: boolean;
   readonly ttl: number;
@@ -37,7 +39,7 @@ const ttlMsMin = 600_000,
   ttlMsMax = 2 ** 32 * 1000;
 
 export async function grant(name: string, flags: GrantFlags): Promise<void> {
-  const { role, output = `${name}.kubeconfig` } = flags;
+  const { confine, output = `${name}.kubeconfig` } = flags;
   refuseWrongName(name);
   if (flags.ttl < ttlMsMin || flags.ttl > ttlMsMax) throw new WrongCall('--ttl must be from 10m to 49000d');
   if (flags.apiServer !== undefined && URL.parse(flags.apiServer)?.protocol !== 'https:')
@@ -46,16 +48,21 @@ export async function grant(name: string, flags: GrantFlags): Promise<void> {
     throw new Error(`${output} exists; delete it, or name another file with --output`);
   if (output !== '-') accessSync(dirname(output), constants.W_OK);
   const clusters = clustersOf(flags);
-  const namespaces = flags.namespace ?? (flags.allNamespaces === true || role === 'cluster-admin' ? null : ['default']);
-  const wanted = { name, role, namespaces },
-    { token, expiresAt } = await grantAccess(clientFor(flags), wanted, flags.ttl);
+  const request = {
+    name,
+    confine,
+    role: flags.role,
+    namespaces: flags.allNamespaces === true ? null : flags.namespace,
+  };
+  const { role, namespaces, token, expiresAt, notes } = await grantAccess(clientFor(flags), request, flags.ttl);
 
-  const text = kubeconfigFor(wanted, token, clusters);
+  const text = kubeconfigFor({ name, role, namespaces }, token, clusters);
   if (output === '-') process.stdout.write(text);
   else writeFileSync(output, text, { mode: 0o600, flag: 'wx' });
   console.error(
     `${name} has the role ${role} ${namespaces === null ? 'everywhere' : `in ${namespaces.join(', ')}`} until ${expiresAt}.`,
   );
+  for (const note of notes) console.error(note);
   if (output !== '-') console.error(`Send ${output} as you would a password. \`shoal access revoke ${name}\` ends it.`);
   if (clusters.every(isLocal)) console.error('It works only on this machine; give another address with --api-server.');
 }

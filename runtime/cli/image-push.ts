@@ -16,11 +16,13 @@ import { endpointOf } from '../client/kubeconfig.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { WrongCall } from './arguments.ts';
+import { imageScope } from './image-scope.ts';
+import type { ScopeFlags } from './image-scope.ts';
 import { imageName, megabytes } from './image-words.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
 
-export interface PushFlags extends ClientFlags {
+export interface PushFlags extends ScopeFlags {
   readonly as?: string;
   readonly minCopies?: number;
 }
@@ -49,8 +51,9 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
       });
       for (const { names, shown, builds } of pushes) {
         const report = (event: PushEvent): void => show(shown, event, progress, tick);
-        const { digest, copies, copiesWanted } = await pushImage(endpoint, {
+        const { digest, namespace, copies, copiesWanted } = await pushImage(endpoint, {
           names,
+          namespace: await imageScope(flags, 'create', names[0].repository),
           builds,
           read: source.read,
           copiesMin: flags.minCopies,
@@ -58,6 +61,7 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
         });
         for (const each of names)
           progress.done(`pushed ${shortName(fullName(each))}@${digest} to ${copies.join(', ')}`);
+        if (namespace !== undefined) progress.note(`${shown} is for the pods of namespace ${namespace}`);
         if (copies.length < copiesWanted)
           warn(
             `it has ${copies.length} of ${copiesWanted} copies so far; \`shoal status\` reports it until it has all`,
@@ -69,8 +73,8 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
   }
 }
 
-/** Pushes an image of the user's Docker without moving a tag, and returns its digest. */
-export async function pushUntagged(image: string, flags: ClientFlags): Promise<string> {
+/** Pushes an image of the user's Docker without moving a tag, and returns its digest. A colleague's is for `namespace` only. */
+export async function pushUntagged(image: string, flags: ClientFlags, namespace: string): Promise<string> {
   const progress = createProgress(),
     tick = throttled(progress);
   const onRead = (bytes: number): void => tick(`reading ${image}: ${megabytes(bytes)}`);
@@ -81,6 +85,7 @@ export async function pushUntagged(image: string, flags: ClientFlags): Promise<s
     checkNodes(image, builds, await nodesOf(flags), (text) => progress.note(pc.yellow(`warning: ${text}`)));
     const { digest } = await pushImage(endpointOf(flags), {
       names: [{ ...imageName(image), tag: null }],
+      namespace: await imageScope(flags, 'create', imageName(image).repository, namespace),
       builds,
       read: source.read,
       report: (event) => show(image, event, progress, tick),

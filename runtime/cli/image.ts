@@ -6,13 +6,14 @@ import { imageStoreLimits } from '../../cluster/limits/image-store.ts';
 import { isSha256, parseImageName, shortName } from '../../cluster/objects/image-name.ts';
 import type { ImageName } from '../../cluster/objects/image-name.ts';
 import { humanDuration } from '../../cluster/objects/time.ts';
-import { imageApi, repositoryPath } from '../../cluster/protocol/image-store.ts';
+import { imagesPath, repositoryPath } from '../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../cluster/protocol/image-store.ts';
 import { openClient } from '../client/requests.ts';
-import type { ClientFlags } from '../client/requests.ts';
 import { between, WrongCall } from './arguments.ts';
 import { imageName, megabytes } from './image-words.ts';
 import type { PushFlags } from './image-push.ts';
+import { imageScope } from './image-scope.ts';
+import type { ScopeFlags } from './image-scope.ts';
 import { table } from './status.ts';
 
 export function addImageCommands(program: Command, clientFlags: (command: Command) => Command): void {
@@ -45,14 +46,23 @@ export function addImageCommands(program: Command, clientFlags: (command: Comman
       .argument('<name...>', 'NAME:TAG, or NAME@DIGEST to remove an image with all its tags')
       .option('-f, --force', 'remove it even if pods or revisions use it'),
   ).action(remove);
+  for (const command of image.commands)
+    command.option(
+      '-n, --namespace <name>',
+      "that namespace's own images (default: your kubeconfig's, unless you are an administrator)",
+    );
 }
 
-async function list(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
-  const found = await openClient(flags).json<ImageList>('GET', `${imageApi}images`);
+const fetchList = async (flags: ScopeFlags): Promise<ImageList> =>
+  openClient(flags).json<ImageList>('GET', `${imagesPath(await imageScope(flags, 'list'))}?all`);
+
+async function list(flags: ScopeFlags & { readonly output: 'text' | 'json' }): Promise<void> {
+  const found = await fetchList(flags);
   if (flags.output === 'json') return console.log(JSON.stringify(found, null, 2));
   if (found.items.length === 0) return console.error('No images have been pushed; see `shoal image push --help`.');
+  const hasScopes = found.items.some(({ namespace }) => namespace !== undefined);
   const rows = found.items.flatMap(
-    ({ tags, repository, digest, createdAt, platforms, sizeBytes, copies, copiesWanted }) =>
+    ({ tags, namespace = '(all)', repository, digest, createdAt, platforms, sizeBytes, copies, copiesWanted }) =>
       (tags.length > 0 ? tags : [{ name: `${repository}:<none>`, pushedAt: createdAt }]).map(({ name, pushedAt }) => [
         shortName(name),
         digest,
@@ -61,17 +71,18 @@ async function list(flags: ClientFlags & { readonly output: 'text' | 'json' }): 
         humanDuration(Date.now() - Date.parse(pushedAt)),
         `${copies.length}/${copiesWanted}`,
         copies.join(','),
+        ...(hasScopes ? [namespace] : []),
       ]),
   );
   console.log(
     table(
-      ['NAME', 'DIGEST', 'PLATFORM', 'SIZE', 'AGE', 'COPIES', 'NODES'],
+      ['NAME', 'DIGEST', 'PLATFORM', 'SIZE', 'AGE', 'COPIES', 'NODES', ...(hasScopes ? ['NAMESPACE'] : [])],
       rows.sort(([a = ''], [b = '']) => (a < b ? -1 : 1)),
     ),
   );
 }
 
-async function remove(texts: readonly string[], flags: ClientFlags & { readonly force?: boolean }): Promise<void> {
+async function remove(texts: readonly string[], flags: ScopeFlags & { readonly force?: boolean }): Promise<void> {
   const client = openClient(flags);
   /** A digest may be shortened to 12 digits, as in Docker. */
   async function expand(text: string): Promise<ImageName> {
@@ -79,7 +90,7 @@ async function remove(texts: readonly string[], flags: ClientFlags & { readonly 
     if (isSha256(text) || /^sha256:[0-9a-f]{12,}$/.test(text))
       throw new WrongCall(`name the image too, as in NAME@${text}`);
     if (prefix === undefined || parseImageName(name) === null) return imageName(text);
-    const { items } = await client.json<ImageList>('GET', `${imageApi}images`);
+    const { items } = await fetchList(flags);
     const [match, other] = items.filter(({ digest }) => digest.startsWith(prefix));
     if (match === undefined || other !== undefined)
       throw new Error(`${prefix} is not the digest of exactly one image; see \`shoal image list\``);
@@ -89,7 +100,7 @@ async function remove(texts: readonly string[], flags: ClientFlags & { readonly 
     const query = `${digest === null ? `tag=${tag}` : `digest=${digest}`}${flags.force === true ? '&force' : ''}`;
     const { untagged, deleted } = await client.json<{ untagged: string[]; deleted: string | null }>(
       'DELETE',
-      `${repositoryPath(repository)}?${query}`,
+      `${repositoryPath(repository, await imageScope(flags, 'delete', repository))}?${query}`,
     );
     for (const name of untagged) console.log(`untagged ${shortName(name)}`);
     if (deleted !== null) console.log(`deleted ${deleted}`);

@@ -20,6 +20,7 @@ export interface Context {
   readonly name: string;
   readonly cluster: Entry;
   readonly user: Entry | undefined;
+  readonly namespace?: string;
 }
 
 export interface MergedKubeconfig {
@@ -51,7 +52,9 @@ export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
   const find = (list: readonly Entry[], name: string): Entry | undefined => list.find((entry) => entry.name === name);
   const contexts = named.flatMap(({ name, fields }) => {
     const cluster = find(clusters, textAt(fields, 'cluster'));
-    return cluster === undefined ? [] : [{ name, cluster, user: find(users, textAt(fields, 'user')) }];
+    return cluster === undefined
+      ? []
+      : [{ name, cluster, user: find(users, textAt(fields, 'user')), namespace: textAt(fields, 'namespace') }];
   });
   const current = files.map(({ config }) => textAt(config, 'current-context')).find((name) => name !== '');
   const where = paths.join(delimiter);

@@ -10,7 +10,7 @@ import { describeTree, growTree } from '../file-trees.ts';
 import { until } from './cluster.ts';
 import { needingCompose, projectFolder } from './compose/desk.ts';
 import type { ProjectFolder, Tool } from './compose/desk.ts';
-import { patienceMs, startHostCluster } from './host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from './host-cluster.ts';
 import type { HostCluster } from './host-cluster.ts';
 
 const withCompose = needingCompose(test);
@@ -165,5 +165,42 @@ withCompose(
     assert.is(await claims('bare'), 'old');
   },
 );
+
+withCompose('colleagues build, deploy and push images, each in one namespace', async () => {
+  cluster ??= await startHostCluster({ lans: [0] });
+  const host = cluster.peer(1);
+  async function colleague(name: string) {
+    const kubeconfig = `${host.kubeconfig}-${name}`;
+    await host.kubectl('create', 'namespace', name);
+    await host.ok([...shoalCommand, 'access', 'grant', name, '-n', name, '-o', kubeconfig, '--kubeconfig', host.kubeconfig]);
+    return {
+      ...projectFolder(host, kubeconfig, name),
+      image: (...args: string[]) => host.ok([...shoalCommand, 'image', ...args, '--kubeconfig', kubeconfig]),
+      kubectl: (...args: string[]) => host.ok(['kubectl', '--kubeconfig', kubeconfig, ...args]),
+    };
+  }
+  const ada = await colleague('ada'),
+    bob = await colleague('bob');
+  const web = server({ image: 'built:1', build: '.', volumes: ['data:/data'] });
+  ada.write({ 'compose.yaml': { services: { web }, volumes: { data: {} } }, Dockerfile: `FROM ${busybox}\nCOPY mark /data/mark\n`, mark: 'by ada' });
+  await ada.shoal.ok('up', '-d');
+  assert.is(await ada.shoal.ok('exec', '-T', 'web', 'cat', '/data/mark'), 'by ada');
+  assert.match(await refusal(ada.shoal, '-p', 'bob', 'ps'), '--project-name');
+  ada.write({ 'compose.yaml': { services: { web: { ...web, privileged: true } }, volumes: { data: {} } } });
+  assert.match(await refusal(ada.shoal, 'up', '-d'), 'namespace ada is confined');
+
+  const run = ['--image=site:1', '--image-pull-policy=Never', '--restart=Never', '--', 'sh', '-c', 'cat /data/mark 2>/dev/null || echo plain'];
+  await ada.kubectl('run', 'early', ...run);
+  const [pinned = ''] = /site:1@\S+/.exec(await ada.image('push', 'built:1', '--as', 'site:1')) ?? [];
+  await bob.image('push', busybox, '--as', 'site:1');
+  await bob.kubectl('run', 'late', ...run);
+  await until("Ada's image", async () => (await ada.kubectl('logs', 'early')).includes('by ada'), patienceMs);
+  await until("Bob's image", async () => (await bob.kubectl('logs', 'late')).includes('plain'), patienceMs);
+  assert.match(await bob.kubectl('run', 'hers', `--image=${pinned}`).catch(String), "another namespace's image");
+  assert.not.match(await bob.image('list'), /\bada$/m);
+  assert.match(await bob.image('remove', 'site:1', '--force'), 'untagged site:1');
+  assert.match(await ada.image('list'), /^site:1 .* ada$/m);
+  await ada.shoal.ok('down');
+});
 
 test.run();

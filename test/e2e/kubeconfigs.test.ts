@@ -34,7 +34,7 @@ const secretsIn = (namespace: string): string => `GET /api/v1/namespaces/${names
 
 on('a colleague gets a role in one namespace, sees the status, and loses all of it', async (cluster) => {
   const admin = cluster.peer(1).kubeconfig,
-    ada = await grant(cluster, 'ada', 'ada');
+    ada = await grant(cluster, 'ada', 'ada', '--no-confine');
   assert.is(statSync(ada).mode & 0o777, 0o600);
   await until('the role edit', async () => (await codes(ada, secretsIn('default')))[0] === 200, 30_000);
   assert.equal(
@@ -69,7 +69,7 @@ on('a colleague gets a role in one namespace, sees the status, and loses all of 
 
   await shoal(admin, 'access', 'revoke', 'ada');
   assert.match(await shoal(admin, 'access', 'list'), 'Nobody');
-  await grant(cluster, 'ada-3', 'ada');
+  await grant(cluster, 'ada-3', 'ada', '--no-confine');
   for (const file of [ada, again]) assert.equal(await codes(file, 'GET /shoal/v1/status'), [401], file);
 });
 

@@ -156,6 +156,11 @@ const entries: Readonly<Record<Problem['reason'] | 'NoQuorum', Entry>> = {
     fix: 'Change the addresses in the ConfigMap `kube-system/shoal-network`, or bring back a node on their LAN.',
     page: 'guides/floating-ips.md',
   },
+  GrantNotConfined: {
+    meaning: 'A grant for one namespace reaches the nodes or other namespaces.',
+    fix: 'Run `shoal access grant NAME --confine`, or accept it with `--no-confine`.',
+    page: 'operating/colleagues.md#confinement',
+  },
   ImageShortOfCopies: {
     meaning: 'A pushed image is on too few reachable nodes.',
     fix: 'Wait while it is copied. If no copy is left, bring back a node that has one, or push it again.',

@@ -70,8 +70,8 @@ function planOf(state: State): BackupPlan {
     .map((node) => ({ name: node.metadata.name, isReady: isReadyNode(node) }));
   const ready = new Set(nodes.filter(({ isReady }) => isReady).map(({ name }) => name));
   const images = new Map<string, PlannedImage>();
-  for (const { name } of [...usesByPods(state), ...usesByWorkloads(state)]) {
-    const image = imageNamed(state, name);
+  for (const { name, user } of [...usesByPods(state), ...usesByWorkloads(state)]) {
+    const image = imageNamed(state, name, user.metadata.namespace);
     if (image === null || images.has(image.digest)) continue;
     images.set(image.digest, {
       digest: image.digest,

@@ -17,6 +17,7 @@ export function abridged(status: PeerStatus): PeerStatus {
 function restOf(reason: Problem['reason'], [first]: readonly Problem[]): string {
   if (reason === 'BrokenPath') return "paths are broken. See the nodes' PodNetworkHealthy conditions.";
   if (reason === 'ImageShortOfCopies') return 'images are short of copies. See `shoal image list`.';
+  if (reason === 'GrantNotConfined') return 'grants reach beyond their namespaces. See `shoal access list`.';
   if (reason === 'InternalError')
     return 'internal errors have occurred. See `kubectl get events -A --field-selector reason=InternalError`.';
   if (/^(Domain|Route|Certificate)/.test(reason)) return 'domains have this problem. See `shoal ingress domains`.';

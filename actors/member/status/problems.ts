@@ -10,6 +10,7 @@ import type { Failures } from '../../core/failures.ts';
 import { attempt } from '../../core/supervisor.ts';
 import { claimProblems } from './claim-problems.ts';
 import { addressProblems } from './address-problems.ts';
+import { grantProblems } from './grant-problems.ts';
 import { imageProblems } from './image-problems.ts';
 import { domainsOf, natSitesOf, nodeOf } from './member-nodes.ts';
 import { memoryProblems } from './memory-problems.ts';
@@ -52,6 +53,7 @@ export function problemsOf(
     ...from('volumes', () => volumeProblems(state)),
     ...from('claims', () => claimProblems(state)),
     ...from('images', () => imageProblems(state)),
+    ...from('grants', () => grantProblems(state)),
     ...from('runtimes', () => ofRuntimes(state, sorted)),
     ...from('notifications', () => notificationProblems(state)),
   ];

@@ -49,6 +49,10 @@ const streams = ['attach', 'exec', 'portforward'];
  * something in it: `create` is asked for, too. Source: AuthorizePodWebsocketUpgradeCreatePermission, 1.35.
  */
 function needed(attributes: Attributes): readonly Attributes[] {
+  if (isOfResource(attributes) && attributes.group === 'images.shoal.dev' && attributes.namespace !== '') {
+    // Whoever may create a namespace's pods already decides what runs there.
+    return [{ ...attributes, group: '', resource: 'pods', name: '', verb: attributes.verb === 'list' ? 'list' : 'create' }];
+  }
   if (!isOfResource(attributes) || attributes.verb !== 'get') return [attributes];
   const { group, resource, subresource } = attributes;
   const opens = group === '' && resource === 'pods' && streams.includes(subresource);

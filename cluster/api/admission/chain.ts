@@ -13,10 +13,12 @@ import { qosClass } from '../resources/podspec.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
 import { checkClaimResize } from './claim-resize.ts';
+import { checkConfinement } from './confinement.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkDomains, markSharedDomains } from './domains.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
 import { mutatingPolicies } from './mutating.ts';
+import { pinNamespaceImages } from './namespace-images.ts';
 import { nodeRestriction, restrictedNode } from './noderestriction.ts';
 import { mutatingVeto, mutatingWebhooks, newRounds } from './mutatingwebhooks.ts';
 import type { Rounds } from './mutatingwebhooks.ts';
@@ -47,6 +49,8 @@ const builtIn: readonly Plugin[] = [
   { name: 'LimitRanger', mutate: defaultLimits, validate: checkLimits },
   { name: 'ServiceAccount', mutate: withServiceAccount },
   { name: 'NodeRestriction', mutate: restrictedNode, validate: nodeRestriction },
+  { name: 'NamespaceImages', mutate: pinNamespaceImages },
+  { name: 'Confinement', validate: checkConfinement },
   { name: 'PodSecurity', validate: podSecurity },
   { name: 'Priority', mutate: ranked, validate: oneDefault },
   { name: 'DefaultStorageClass and DefaultIngressClass', mutate: withDefaultClass },

@@ -5,13 +5,14 @@
 
 import { sameContent } from '../../canonical.ts';
 import { at, withAt } from '../../objects/fields.ts';
-import { fullName, parseImageName } from '../../objects/image-name.ts';
+import { parseImageName } from '../../objects/image-name.ts';
 import { controllerOf } from '../../objects/objects.ts';
-import { imageKey, tagKey } from '../../objects/stored-images.ts';
+import { imagesOfSpec, mapImages } from '../../objects/pod-images.ts';
+import { imageKey } from '../../objects/stored-images.ts';
 import type { ImageTag } from '../../objects/stored-images.ts';
 import type { KubeObject, PodTemplateSpec } from '../../objects/types.ts';
 import { formerImageOf, revisionsIn } from '../../state/image-revisions.ts';
-import { tagsIn } from '../../state/images.ts';
+import { tagFor, tagsIn } from '../../state/images.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Admission } from '../policy/attributes.ts';
@@ -30,17 +31,17 @@ export function restoreImages({ writing: { route, state }, old, warnings }: Admi
     (each) => controllerOf(each)?.uid === old.metadata.uid && isSameRevision(templateOf(each), template),
   );
   // Going to another tag is also how `kubectl set image` asks for that tag's newest image.
-  const running = imagesOf(before).map(withoutDigest),
+  const running = imagesOfSpec(before.spec).map(withoutDigest),
     undone: string[] = [];
   const next = mapImages(template, (image) => {
     const name = withoutDigest(image),
-      tag = tagNamed(state, name);
+      tag = tagNamed(state, name, route.namespace);
     if (tag === null) return image;
     if (name !== image) {
       const mark = template.metadata?.annotations?.[undoneAnnotation]
         ?.split(',')
         .find((each) => withoutDigest(each) === name);
-      if (mark === undefined || (!imagesOf(before).includes(image) && revision === undefined)) return image;
+      if (mark === undefined || (!imagesOfSpec(before.spec).includes(image) && revision === undefined)) return image;
       if (revision === undefined && mark !== `${name}@${tag.digest}`) return name;
       undone.push(mark);
       return image;
@@ -78,21 +79,7 @@ function isSameRevision(a: PodTemplateSpec | undefined, b: PodTemplateSpec): boo
 
 const withoutDigest = (image: string): string => image.split('@')[0] ?? '';
 
-function tagNamed(state: State, image: string): ImageTag | null {
+function tagNamed(state: State, image: string, namespace: string): ImageTag | null {
   const name = parseImageName(image);
-  return name && get<ImageTag>(state, tagKey(fullName(name)));
-}
-
-const imagesOf = ({ spec }: PodTemplateSpec): string[] =>
-  [...(spec.initContainers ?? []), ...(spec.containers ?? [])].map(({ image = '' }) => image);
-
-function mapImages(template: PodTemplateSpec, change: (image: string) => string): PodTemplateSpec {
-  let next = template;
-  for (const field of ['initContainers', 'containers'] as const) {
-    const containers = template.spec[field]?.map((each) =>
-      each.image ? { ...each, image: change(each.image) } : each,
-    );
-    if (containers !== undefined) next = withAt(next, `spec.${field}`, containers);
-  }
-  return next;
+  return name && tagFor(state, name, namespace);
 }

@@ -1,10 +1,14 @@
 // The routes of the image store (protocol/image-store.ts). They record images and tags in the log, and hand
 // whatever needs an image's data to the node.
 
+import { objectKey } from '../../ids.ts';
+import { limits } from '../../limits.ts';
 import { imageStoreLimits } from '../../limits/image-store.ts';
 import { fullName, hexOfDigest, isSha256, parseImageName, shortName } from '../../objects/image-name.ts';
 import type { ImageName } from '../../objects/image-name.ts';
-import { createOp, deleteOp, newborn, updateOp } from '../../objects/objects.ts';
+import { createOp, deleteOp, newborn, resources, updateOp } from '../../objects/objects.ts';
+import { mapImages } from '../../objects/pod-images.ts';
+import type { Pod } from '../../objects/types.ts';
 import {
   digestOfBuilds,
   imageKey,
@@ -15,7 +19,7 @@ import {
 } from '../../objects/stored-images.ts';
 import type { ImageTag, StoredImage } from '../../objects/stored-images.ts';
 import { rfc3339 } from '../../objects/time.ts';
-import { credentialsHeader, imageApi } from '../../protocol/image-store.ts';
+import { credentialsHeader, imageApi, isImagesRoute } from '../../protocol/image-store.ts';
 import type { ImageTransfer } from '../../protocol/image-store.ts';
 import type { ApiContext, ApiRequest, ApiResponse, ApiResult } from '../../protocol/request.ts';
 import { badRequest, failure, isProblem, methodNotAllowed, noSuchPath, problem } from '../../protocol/status.ts';
@@ -31,8 +35,9 @@ import {
   usesByPods,
   usesByWorkloads,
 } from '../../state/images.ts';
+import type { ImageUse } from '../../state/images.ts';
 import { levelOf } from '../../state/level.ts';
-import { get } from '../../state/query.ts';
+import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
 import { sameContent } from '../../canonical.ts';
@@ -42,19 +47,20 @@ import type { Query } from '../model/query.ts';
 import { plainJson, respond } from '../output/output.ts';
 import { aliasOps } from './image-aliases.ts';
 import { readBlob, readBlobList, readManifests, readNewImage } from './image-requests.ts';
-import { imageList, pushStatus } from './image-summaries.ts';
+import { imageList, imageListFor, pushStatus } from './image-summaries.ts';
 
 interface Asking {
   readonly request: ApiRequest;
   readonly query: Query;
   readonly state: State;
   readonly context: ApiContext;
+  /** Whose images are meant. Without it, the shared ones. */
+  readonly namespace?: string | undefined;
 }
 type Answer = ApiResult | ApiResponse | Problem;
 
 /** Nodes fetch data from each other without a quorum too. It is verified by digest, so it can't be stale. */
-export const isBetweenNodes = (path: string): boolean =>
-  path.startsWith(imageApi) && !path.startsWith(`${imageApi}images`);
+export const isBetweenNodes = (path: string): boolean => path.startsWith(imageApi) && !isImagesRoute(path);
 
 /** The request is already authorized. */
 export function imageRequest(asking: Asking): Answer {
@@ -63,14 +69,19 @@ export function imageRequest(asking: Asking): Answer {
     query,
     state,
   } = asking;
-  const [resource, name, ...rest] = pathSegments(path)?.slice(3) ?? [];
-  if (rest.length > 0) return noSuchPath();
+  const segments = pathSegments(path)?.slice(3) ?? [],
+    namespace = segments[0] === 'namespaces' ? segments[1] : undefined;
+  const [resource, name, ...rest] = segments.slice(namespace === undefined ? 0 : 2);
+  if (rest.length > 0 || (namespace !== undefined && resource !== 'images')) return noSuchPath();
   if (resource === 'images') {
-    if (name === undefined) return method === 'GET' ? json(imageList(state)) : methodNotAllowed();
+    if (name === undefined) {
+      if (method !== 'GET') return methodNotAllowed();
+      return json(namespace === undefined && query.has('all') ? imageList(state) : imageListFor(state, namespace));
+    }
     if (method !== 'POST' && method !== 'DELETE') return methodNotAllowed();
     const target = targetOf(name, query);
     if (isProblem(target)) return target;
-    return method === 'POST' ? push(asking, target) : remove(asking, target);
+    return (method === 'POST' ? push : remove)({ ...asking, namespace }, target);
   }
   if (name === undefined || !['blobs', 'offers', 'exports'].includes(resource ?? '')) return noSuchPath();
   if (method !== 'GET') return methodNotAllowed();
@@ -95,21 +106,20 @@ function targetOf(repository: string, query: Query): ImageName | Problem {
 }
 
 function push(asking: Asking, { repository, tag, digest }: ImageName): Answer {
-  const { request, query, state } = asking;
-  if (levelOf(state) < featureLevels.nodeHealth) {
-    return problem(
-      409,
-      'Conflict',
-      `pushing images needs feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`,
-    );
-  }
+  const { request, query, state, namespace } = asking;
+  const level = namespace === undefined ? featureLevels.nodeHealth : featureLevels.release05;
+  if (levelOf(state) < level)
+    return problem(409, 'Conflict', `pushing images needs feature level ${level}; ${finishUpgradeHint}`);
+  if (namespace !== undefined && get(state, objectKey(resources.namespaces, '', namespace)) === null)
+    return problem(404, 'NotFound', `there is no namespace "${namespace}"`);
   if (repository.startsWith('shoal.dev/'))
     return badRequest('names under shoal.dev/ are reserved for built-in images; choose another');
   if (request.query.startsWith('blob=')) return blobTransfer('upload', query.get('blob') ?? '', query);
   if (query.has('missing')) return missingBlobs(asking);
   if (digest === null) return createImage(asking, repository);
   const image = get<StoredImage>(state, imageKey(digest));
-  if (image === null) return problem(404, 'NotFound', `image ${digest} is not in the store; push it again`);
+  if (image === null || image.namespace !== namespace)
+    return problem(404, 'NotFound', `image ${digest} is not in the store; push it again`);
   return tag === null ? json(pushStatus(state, image)) : setTag(asking, repository, tag, image);
 }
 
@@ -130,10 +140,10 @@ function missingBlobs({ request, state }: Asking): Answer {
 }
 
 /** The image has no tag yet, so no pod gets it before it has its copies. */
-function createImage({ request, state, context }: Asking, repository: string): Answer {
+function createImage({ request, state, context, namespace }: Asking, repository: string): Answer {
   const given = readNewImage(request);
   if (isProblem(given)) return given;
-  const digest = digestOfBuilds(given.builds),
+  const digest = digestOfBuilds(given.builds, namespace),
     stored = get<StoredImage>(state, imageKey(digest));
   const pushed = { ...given, repository, touchedAt: rfc3339(context.nowWallMs), failures: [] };
   if (stored !== null) {
@@ -144,13 +154,15 @@ function createImage({ request, state, context }: Asking, repository: string): A
     const image = { ...stored, ...pushed };
     return command([updateOp(storedImages, stored, image)], pushStatus(state, image));
   }
-  if (imagesIn(state).length >= imageStoreLimits.imagesMax) return storeIsFull(`${imageStoreLimits.imagesMax} images`);
+  const full = lackOfRoom(imagesIn(state), 'images', namespace);
+  if (full !== null) return full;
   const image: StoredImage = newborn(
     {
       apiVersion: 'shoal.dev/v1',
       kind: 'Image',
       metadata: { name: hexOfDigest(digest) },
       digest,
+      ...(namespace !== undefined && { namespace }),
       ...pushed,
       assigned: [],
       copies: [],
@@ -160,16 +172,28 @@ function createImage({ request, state, context }: Asking, repository: string): A
   return command([createOp(storedImages, image)], pushStatus(state, image));
 }
 
-function setTag({ request, state, context }: Asking, repository: string, tag: string, image: StoredImage): Answer {
+function setTag(
+  { request, state, context, namespace }: Asking,
+  repository: string,
+  tag: string,
+  image: StoredImage,
+): Answer {
   const reference = `${repository}:${tag}`;
   if (image.copies.length === 0) return problem(409, 'Conflict', `no node has a copy of ${image.digest} yet`);
-  const stored = get<ImageTag>(state, tagKey(reference)),
+  const stored = get<ImageTag>(state, tagKey(reference, namespace)),
     now = rfc3339(context.nowWallMs);
-  if (stored === null && tagsIn(state).length >= imageStoreLimits.tagsMax)
-    return storeIsFull(`${imageStoreLimits.tagsMax} tags`);
+  const full = stored === null ? lackOfRoom(tagsIn(state), 'tags', namespace) : null;
+  if (full !== null) return full;
   const history =
     stored === null || stored.digest === image.digest ? {} : { former: formerAfterPush(state, stored, now) };
-  const fields = { reference, digest: image.digest, pushedAt: now, pushedBy: request.user.name, ...history };
+  const fields = {
+    reference,
+    digest: image.digest,
+    ...(namespace !== undefined && { namespace }),
+    pushedAt: now,
+    pushedBy: request.user.name,
+    ...history,
+  };
   const birth = { uid: context.uid(), nowWallMs: context.nowWallMs };
   const tagging =
     stored !== null
@@ -177,7 +201,12 @@ function setTag({ request, state, context }: Asking, repository: string, tag: st
       : createOp(
           imageTags,
           newborn(
-            { apiVersion: 'shoal.dev/v1', kind: 'ImageTag', metadata: { name: tagObjectName(reference) }, ...fields },
+            {
+              apiVersion: 'shoal.dev/v1',
+              kind: 'ImageTag',
+              metadata: { name: tagObjectName(reference, namespace) },
+              ...fields,
+            },
             birth,
           ),
         );
@@ -185,19 +214,43 @@ function setTag({ request, state, context }: Asking, repository: string, tag: st
     stored === null || stored.digest === image.digest ? null : get<StoredImage>(state, imageKey(stored.digest));
   // Writing the image too makes this conflict with its removal, so that a tag never points at nothing.
   const touches = [image, ...(replaced === null ? [] : [replaced])].map((each) => touch(each, now));
-  const aliases = aliasOps(state, context, { repository, image, manifests: readManifests(request) });
-  return command([tagging, ...touches, ...aliases], {
+  // An alias would apply in every namespace.
+  const pins =
+    namespace === undefined
+      ? aliasOps(state, context, { repository, image, manifests: readManifests(request) })
+      : pinWaitingPods(state, namespace, reference, image.digest);
+  return command([tagging, ...touches, ...pins], {
     name: reference,
     digest: image.digest,
     replaced: replaced?.digest ?? null,
   });
 }
 
+/** Admission couldn't pin the pods that were created before the first push. */
+function pinWaitingPods(state: State, namespace: string, reference: string, digest: string): Op[] {
+  const pin = (image: string): string => {
+    const name = parseImageName(image);
+    return name !== null && fullName(name) === reference ? `${image}@${digest}` : image;
+  };
+  return list<Pod>(state, resources.pods, namespace)
+    .flatMap((pod) => {
+      const pinned = pod.status?.phase === 'Pending' ? mapImages(pod, pin) : pod;
+      return pinned === pod ? [] : updateOp(resources.pods, pod, pinned);
+    })
+    .slice(0, limits.collectedPerCommand);
+}
+
 /** A tag takes its image along unless that has other tags, or a pod or a revision needs it. A digest takes all its tags. */
-function remove({ query, state, context }: Asking, name: ImageName): Answer {
-  const image = name.tag === null && name.digest === null ? null : imageNamed(state, name),
+function remove({ query, state, context, namespace }: Asking, name: ImageName): Answer {
+  const image = name.tag === null && name.digest === null ? null : imageNamed(state, name, namespace),
     shown = shortName(fullName(name));
   if (image === null) return problem(404, 'NotFound', `image "${shown}" is not in the store; see \`shoal image list\``);
+  if (image.namespace !== namespace)
+    return problem(
+      404,
+      'NotFound',
+      `image "${shown}" was not pushed for ${namespace === undefined ? 'all namespaces' : `namespace ${namespace}`}; see \`shoal image list\``,
+    );
   const tags = tagsIn(state).filter(({ digest }) => digest === image.digest);
   const removed = tags.filter(({ reference }) => name.digest !== null || reference === fullName(name));
   const foreign = removed.find(({ reference }) => parseImageName(reference)?.repository !== name.repository);
@@ -209,17 +262,19 @@ function remove({ query, state, context }: Asking, name: ImageName): Answer {
   const uses = usesByPods(state),
     pinned = [...uses, ...usesByWorkloads(state)].filter((use) => digestNeededBy(state, use) === image.digest);
   const removedNames = new Set(removed.map(({ reference }) => reference));
-  const [broken] = [
-    ...uses.filter((use) => removedNames.has(fullName(use.name))),
-    ...(name.digest === null ? [] : pinned),
-  ];
+  // A namespace's pods are pinned, but their successors need the tag.
+  const needsTag = ({ user, name: used }: ImageUse): boolean =>
+    namespace === undefined
+      ? removedNames.has(fullName(used))
+      : user.metadata.namespace === namespace && removedNames.has(fullName({ ...used, digest: null }));
+  const [broken] = [...uses.filter(needsTag), ...(name.digest === null ? [] : pinned)];
   if (broken !== undefined && !flag(query, 'force')) {
-    const { namespace, name: user } = broken.user.metadata,
+    const { namespace: home, name: user } = broken.user.metadata,
       kind = uses.includes(broken) ? 'pod' : broken.user.kind;
     return problem(
       409,
       'Conflict',
-      `${kind} ${namespace}/${user} uses ${shown} and could not restart without it; delete the ${kind}, or use --force`,
+      `${kind} ${home}/${user} uses ${shown} and could not restart without it; delete the ${kind}, or use --force`,
     );
   }
   const deletes = removed.length === tags.length && (name.digest !== null || pinned.length === 0);
@@ -245,7 +300,19 @@ function command(ops: readonly Op[], answer: object): ApiResult {
   return { type: 'command', ops, pending: { render } };
 }
 
-const storeIsFull = (limit: string): Problem =>
-  problem(403, 'Forbidden', `the store holds its limit of ${limit}; remove some with \`shoal image remove\``);
+function lackOfRoom(
+  records: readonly (StoredImage | ImageTag)[],
+  what: 'images' | 'tags',
+  namespace?: string,
+): Problem | null {
+  const max = imageStoreLimits[`${what}Max`],
+    share = max * imageStoreLimits.namespaceShare;
+  const full = (holder: string, limit: number): Problem =>
+    problem(403, 'Forbidden', `${holder} holds its limit of ${limit} ${what}; remove some with \`shoal image remove\``);
+  if (records.length >= max) return full('the store', max);
+  const hasItsShare = namespace !== undefined && records.filter((each) => each.namespace === namespace).length >= share;
+  return hasItsShare ? full(`namespace ${namespace}`, share) : null;
+}
+
 const transfer = (request: ImageTransfer): ApiResult => ({ type: 'image-transfer', transfer: request });
 const json = (value: object): ApiResponse => respond(200, JSON.stringify(value), plainJson);

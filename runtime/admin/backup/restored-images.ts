@@ -15,7 +15,7 @@ export function restoredImages(saved: State, contents: ClaimSources['contents'])
   const records = new Map<ObjectKey, KubeObject>();
   for (const image of imagesIn(saved))
     if (digests.has(image.digest)) records.set(imageKey(image.digest), { ...image, ...placement });
-  for (const tag of tagsIn(saved)) if (digests.has(tag.digest)) records.set(tagKey(tag.reference), tag);
+  for (const tag of tagsIn(saved)) if (digests.has(tag.digest)) records.set(tagKey(tag.reference, tag.namespace), tag);
   for (const alias of aliasesIn(saved)) if (digests.has(alias.digest)) records.set(aliasKey(alias.reference), alias);
   return records;
 }

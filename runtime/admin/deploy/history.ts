@@ -30,17 +30,22 @@ const recordIn = (namespace: string): Manifest => ({
  * says whose it is, and the later of the two gets a suffix. A record of release 0.4.0 goes to whoever deploys next.
  */
 export async function namespaceFor(client: Client, project: string): Promise<string> {
-  const ownerOf = (namespace: string): Promise<string> =>
+  const ownerOf = (namespace: string): Promise<string | null> =>
     client.get(recordIn(namespace)).then(
       (record) => textAt(record, 'data.project'),
       (error: unknown) => {
-        if (error instanceof ApiError && error.code === 403) return '';
+        if (error instanceof ApiError && error.code === 403) return null;
         throw error;
       },
     );
   const plain = objectName(project),
     suffixed = objectName(`${plain}-${hashOf(project)}`);
   const [owner, other] = await Promise.all([ownerOf(plain), ownerOf(suffixed)]);
+  if (owner === null && other === null)
+    throw new Error(
+      `you have no access to the namespace ${plain}, where the project ${project} runs; ` +
+        `name your own with --project-name, or ask for \`shoal access grant YOU --namespace ${plain}\``,
+    );
   return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
 }
 

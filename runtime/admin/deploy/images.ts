@@ -7,7 +7,7 @@ import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { imageConfigOf } from '../../../cluster/objects/image-config.ts';
 import type { ImageConfig } from '../../../cluster/objects/image-config.ts';
 import { fullName, parseImageName } from '../../../cluster/objects/image-name.ts';
-import { imageApi } from '../../../cluster/protocol/image-store.ts';
+import { imagesPath } from '../../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../../cluster/protocol/image-store.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
@@ -45,18 +45,25 @@ export interface LocalImage {
 export const imageNameOf = ({ name, services }: Project, service: string): string =>
   services[service]?.image ?? `${name}-${service}`.toLowerCase();
 
+/** A colleague may read only the namespace's list, and release 0.4.0 has only the shared one. */
+export async function storedImagesFor(client: Client, namespace: string): Promise<ImageList['items']> {
+  const lists = [imagesPath(namespace), imagesPath()].map((path) =>
+    client.request<ImageList>('GET', path).catch(() => ({ items: [] })),
+  );
+  return (await Promise.all(lists)).flatMap(({ items }) => items);
+}
+
 export async function pinImages(
   client: Client,
   compose: Compose,
   project: Project,
-  given: Omit<ImageSources, 'stored' | 'local' | 'registryDigest'> & { readonly build: boolean },
+  given: Omit<ImageSources, 'local' | 'registryDigest'> & { readonly build: boolean },
 ): Promise<ReadonlyMap<string, string>> {
   const services = Object.entries(project.services);
   const built = services.filter(([, { build }]) => build !== undefined).map(([name]) => name);
   if (built.length > 0 && given.build)
     await compose.build(built, { platform: await foreignPlatform(client), pull: given.pull });
-  const { items: stored } = await client.request<ImageList>('GET', `${imageApi}images`).catch(() => ({ items: [] }));
-  const sources = { ...given, stored, local: inspectLocal, registryDigest: compose.digestOf };
+  const sources = { ...given, local: inspectLocal, registryDigest: compose.digestOf };
   const pinned = new Map<string, string>();
   // Built ones go first, since another service may name the same image.
   for (const [name, service] of services.toSorted(

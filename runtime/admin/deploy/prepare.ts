@@ -7,7 +7,7 @@ import type { Compose } from './compose.ts';
 import { lastDeployed, readHistory } from './history.ts';
 import { createImageReader } from './image-configs.ts';
 import type { ImageReader, ReadImage } from './image-configs.ts';
-import { imageNameOf, inspectLocal, pinImages } from './images.ts';
+import { imageNameOf, inspectLocal, pinImages, storedImagesFor } from './images.ts';
 import { findIn, workloadsIn, wouldRestart } from './installed.ts';
 import { preflight } from './preflight.ts';
 import { settleClass } from './storage-class.ts';
@@ -150,13 +150,18 @@ async function resolveImages(
   }
   const asked = Object.entries(request.project.services).filter(([name]) => services.includes(name));
   const project = { ...request.project, services: Object.fromEntries(asked) };
+  const stored = await storedImagesFor(client, namespace);
   const pinned = await pinImages(client, compose, project, {
+    stored,
     running: [...live, ...current.map(({ workload }) => workload)].map(imageIn),
     pull,
     build: push !== undefined && request.build !== false,
     nodesCanPin: facts.hasComposeFeatures,
     async push(image) {
-      const digest = await (push ?? digestIfPushed)(image);
+      // An administrator's push and a colleague's give one image two digests, which is no reason for a restart.
+      const running = await digestIfPushed(image),
+        sent = (await push?.(image)) ?? running;
+      const digest = stored.some((each) => each.digest === running && each.copies.length > 0) ? running : sent;
       pushed.add(`${image}@${digest}`);
       return digest;
     },

@@ -19,6 +19,8 @@ import type { Post } from './store-client.ts';
 export interface Push {
   /** Without a tag, the image is known only by its digest. */
   readonly names: readonly [ImageName, ...ImageName[]];
+  /** Without it, all namespaces share the image. */
+  readonly namespace?: string | undefined;
   readonly builds: readonly (Build & { readonly manifests?: readonly string[] })[];
   read(blob: ImageBlob): Chunks;
   /** Succeed with this many copies. By default, with as many as the nodes that are up can hold. */
@@ -61,7 +63,7 @@ export async function pushImage(endpoint: Endpoint, push: Push): Promise<PushedI
 
 async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
   const [first] = push.names,
-    path = repositoryPath(first.repository);
+    path = repositoryPath(first.repository, push.namespace);
   const uploadedTo = await upload(post, path, push);
   const builds = push.builds.map(({ platform, config, layers }) => ({ platform, config, layers }));
   const image = await awaitCopies(post, await post<PushedImage>(path, { builds, uploadedTo } satisfies NewImage), push);
@@ -69,7 +71,8 @@ async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
     .filter((text) => text.length <= imageStoreLimits.manifestLengthMax)
     .slice(0, imageStoreLimits.manifestsMax);
   for (const { repository, tag } of push.names)
-    if (tag !== null) await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`, { manifests });
+    if (tag !== null)
+      await post(`${repositoryPath(repository, push.namespace)}?digest=${image.digest}&tag=${tag}`, { manifests });
   return image;
 }
 
@@ -109,7 +112,7 @@ async function* counted(chunks: Chunks, count: (bytes: number) => void): AsyncGe
 async function awaitCopies(
   post: Post,
   created: PushedImage,
-  { names: [name], copiesMin = Infinity, report }: Push,
+  { names: [name], namespace, copiesMin = Infinity, report }: Push,
 ): Promise<PushedImage> {
   let image = created,
     workingAtMs = performance.now();
@@ -133,7 +136,7 @@ async function awaitCopies(
       );
     }
     await sleep(pollMs);
-    image = await post<PushedImage>(`${repositoryPath(name.repository)}?digest=${image.digest}`);
+    image = await post<PushedImage>(`${repositoryPath(name.repository, namespace)}?digest=${image.digest}`);
   }
   return image;
 }

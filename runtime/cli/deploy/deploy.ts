@@ -61,7 +61,7 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     project,
     namespace,
     services,
-    push: flags.dryRun === true ? undefined : (image) => pushUntagged(image, flags),
+    push: flags.dryRun === true ? undefined : (image) => pushUntagged(image, flags, namespace),
     build: flags.build !== false,
     pull: flags.pull === true,
     recreate: flags.forceRecreate === true,

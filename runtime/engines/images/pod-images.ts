@@ -64,7 +64,9 @@ export interface PodImages {
   pull(image: string, credentials?: readonly RegistryCredential[], signal?: AbortSignal): Promise<Pulled>;
 }
 
-const loadedName = ({ config }: Build): string => `shoal.dev/loaded:${hexOfDigest(config.digest)}`;
+/** A namespace's image has a name of its own, so that it is verified even if the engine has an image of that ID. */
+const loadedName = ({ config }: Build, stored?: StoredImage): string =>
+  `shoal.dev/loaded:${hexOfDigest(stored?.namespace === undefined ? config.digest : stored.digest)}`;
 /** Each attempt may download a whole image. */
 const lendersTriedMax = 3;
 
@@ -93,7 +95,7 @@ export function podImages(
       // Without a build for this node it is a name that no image has, so that no other image of that tag runs.
       const build = buildFor(stored.builds, architecture);
       return {
-        name: build === null ? 'shoal.dev/loaded:none' : loadedName(build),
+        name: build === null ? 'shoal.dev/loaded:none' : loadedName(build, stored),
         ref: `${name.repository}@${stored.digest}`,
       };
     }
@@ -115,9 +117,9 @@ export function podImages(
     pullAndRecord({ ...own, store: { ...engine, pull } }, image);
 
   const loader =
-    (image: string, signal: AbortSignal): Load<{ id: string; name: string }> =>
+    (image: string, signal: AbortSignal, stored?: StoredImage): Load<{ id: string; name: string }> =>
     async (build, archive) => {
-      const name = loadedName(build);
+      const name = loadedName(build, stored);
       return {
         name,
         id: await recorded(image, async () => (await idOf(name)) || engine.load(name, archive(name), signal)),
@@ -132,9 +134,9 @@ export function podImages(
           `linux/${architecture}; push an image for that platform, or select nodes by the label kubernetes.io/arch`,
       );
     }
-    const id = await idOf(loadedName(build));
+    const id = await idOf(loadedName(build, stored));
     if (id !== '') return recorded(image, async () => id);
-    return (await (await store()).fetch(stored, build, signal, loader(image, signal))).id;
+    return (await (await store()).fetch(stored, build, signal, loader(image, signal, stored))).id;
   }
 
   async function pullFromRegistry(

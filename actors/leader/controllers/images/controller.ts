@@ -1,14 +1,14 @@
 // Assigns each pushed image to nodes, replaces the copies of lost nodes, and removes images that nothing names.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { splitKey } from '../../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { domainLabels } from '../../../../cluster/log/domains.ts';
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { imageKey, storedImages } from '../../../../cluster/objects/stored-images.ts';
+import { imageKey, imageTags, storedImages } from '../../../../cluster/objects/stored-images.ts';
 import type { StoredImage } from '../../../../cluster/objects/stored-images.ts';
 import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
@@ -99,7 +99,13 @@ function removeUnused(state: State, { nowWallMs }: ReconcileContext): Reconcilia
       ? []
       : [...usesByPods(state), ...usesByWorkloads(state)].map((use) => digestNeededBy(state, use)),
   );
-  const ops = expired.filter(({ digest }) => !pinned.has(digest)).map((image) => deleteOp(storedImages, image));
+  const orphans = tagsIn(state).filter(
+    ({ namespace }) => namespace !== undefined && get(state, objectKey(resources.namespaces, '', namespace)) === null,
+  );
+  const ops = [
+    ...orphans.map((tag) => deleteOp(imageTags, tag)),
+    ...expired.filter(({ digest }) => !pinned.has(digest)).map((image) => deleteOp(storedImages, image)),
+  ];
   return {
     steps: ops.length === 0 ? [] : [{ ops: ops.slice(0, limits.collectedPerCommand) }],
     requeueAfterMs: untaggedCheckMs,

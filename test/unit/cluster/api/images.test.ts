@@ -10,9 +10,9 @@ import { imageProblems, lastImageCopyOn } from '../../../../actors/member/status
 import { handle } from '../../../../cluster/api/handle.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { keyOf, newborn, resources } from '../../../../cluster/objects/objects.ts';
-import { imageKey } from '../../../../cluster/objects/stored-images.ts';
-import { imageApi, repositoryPath } from '../../../../cluster/protocol/image-store.ts';
-import { aliasesIn, pushedImage } from '../../../../cluster/state/images.ts';
+import { digestOfBuilds, imageKey } from '../../../../cluster/objects/stored-images.ts';
+import { imageApi, imagesPath, repositoryPath } from '../../../../cluster/protocol/image-store.ts';
+import { aliasesIn, imagesIn, pushedImage } from '../../../../cluster/state/images.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
@@ -235,6 +235,41 @@ test("a pod that pins a registry's digest gets the pushed image, if the manifest
   collect(1e9);
   push(two);
   assert.equal(aliasesIn(state), []);
+});
+
+test("a colleague can't read, move, remove or stand in for others' images, and his go with his namespace", () => {
+  const { state, add, ask, push, collect } = world(5),
+    user = { name: 'ada', groups: [] };
+  const [shop, books] = ['shop', 'books'].map((name) => repositoryPath('docker.io/library/app', name));
+  for (const name of ['shop', 'books']) add(resources.namespaces, { metadata: { name } });
+  add(resources.clusterRoles, { metadata: { name: 'r' }, rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['*'] }] });
+  add(resources.roleBindings, { metadata: { name: 'r', namespace: 'shop' }, roleRef: { kind: 'ClusterRole', name: 'r' }, subjects: [{ kind: 'User', name: 'ada' }] });
+  push(one);
+  const body = { builds: buildsOf(two), uploadedTo: ['a'] };
+  const [own, foreign] = ['shop', 'books'].map((name) => digestOfBuilds(body.builds, name));
+  ask('POST', books, '', { body });
+  for (const [status, ...request] of [
+    [403, 'POST', app, ''],
+    [403, 'POST', books, ''],
+    [403, 'GET', imagesPath('books'), ''],
+    [404, 'GET', `${imageApi}namespaces/shop/blobs/${one}`, 'size=1'],
+    [404, 'POST', shop, `digest=${foreign}&tag=mine`],
+    [404, 'DELETE', shop, `digest=${foreign}`],
+    [404, 'DELETE', shop, 'tag=latest'],
+    [200, 'POST', shop, ''],
+  ])
+    assert.is(ask(...request, { user, body }), status, request.join(' '));
+  place(state, imageKey(own), { ...get(state, imageKey(own)), copies: ['a'] });
+  assert.is(ask('POST', shop, `digest=${own}&tag=latest`, { user }), 200);
+  assert.equal([pushedImage(state, 'app').digest, pushedImage(state, `app@${two}`)], [one, null]);
+
+  const left = () => imagesIn(state).map(({ digest }) => digest).sort();
+  collect(7_200_000);
+  assert.equal(left(), [one, own].sort());
+  place(state, objectKey(resources.namespaces, '', 'shop'), null);
+  collect(7_200_000);
+  collect(7_800_000);
+  assert.equal(left(), [one]);
 });
 
 test.run();
