@@ -1,9 +1,13 @@
 // 200 domains, of which 20 break in five ways. The others must fail no request of a client that verifies certificates,
-// and each of the 20 must be named with its cause. Needs root, Docker, pebble and traefik.
+// and each of the 20 must be named with its cause. It also prints what the checks cost. Needs root, Docker, pebble and
+// traefik.
 
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
+import { cpuMs } from '../../bench/process.ts';
 import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
+import { runningPeer } from '../../runtime/host/pid.ts';
 import { until } from '../e2e/cluster.ts';
 import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { service, webSpec, workload } from '../e2e/three-hosts/fixtures.ts';
@@ -50,6 +54,23 @@ function expectDomains(what, isRight) {
   return until(what, look, 200_000);
 }
 
+/** Without visitors, and for a whole round of checks. */
+async function sayIdleCpu(when) {
+  const proxyOn = async ({ docker }) => {
+    const { Id } = (await docker.listContainers()).find(({ Command }) => Command.startsWith('/traefik'));
+    return (await docker.getContainer(Id).inspect()).State.Pid;
+  };
+  const pids = [
+    ...peers.map(({ kubeconfig }) => runningPeer(dirname(kubeconfig))),
+    ...(await Promise.all(peers.map(proxyOn))),
+  ];
+  const before = pids.map((pid) => cpuMs(pid)),
+    windowMs = 60_000;
+  await sleep(windowMs);
+  const shares = pids.map((pid, at) => `${((100 * (cpuMs(pid) - before[at])) / windowMs).toFixed(1)}%`);
+  say(`share of a core ${when}: peers ${shares.slice(0, 3).join(', ')}; Traefik ${shares.slice(3).join(', ')}`);
+}
+
 let pebble;
 try {
   pebble = await startPebble(router);
@@ -65,6 +86,7 @@ try {
   );
   for (const host of [...good, ...hosts('misspelt', 4), ...hosts('unrouted', 4)]) await pebble.point(host, first.ip);
   for (const host of hosts('astray', 4)) await pebble.point(host, router.ip);
+  await sayIdleCpu('without domains');
   await apply([workload('Deployment', 'web', webSpec()), service('web', 'web')]);
   await apply(Array.from({ length: 20 }, (_, at) => shared(at)));
   say('applied 180 domains');
@@ -98,6 +120,7 @@ try {
   const failed = statuses.filter((status) => status !== '200');
   say(`all 20 are named, and ${failed.length} of ${statuses.length} requests to the others failed`);
   assert.equal(failed, []);
+  await sayIdleCpu('with 200 domains');
 } finally {
   console.log((await shoal('ingress', 'domains').catch(String)).replaceAll(/^.* is served over .*\n?/gm, ''));
   say(`${pebble?.orders()} orders`);
