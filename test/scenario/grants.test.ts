@@ -4,7 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { userNameOf } from '../../cluster/objects/grants.ts';
 import { grantAccess, listAccess } from '../../runtime/admin/access.ts';
+import { tokenKeysObject } from '../../runtime/peer/authority.ts';
 import { createClient } from '../../sdk/client.ts';
+import { simNetworkConfig } from '../../sim/world/ports/pod-network.ts';
 import { calmPlan, createScene } from './world.ts';
 
 const namespace = (name) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
@@ -31,7 +33,8 @@ async function refused(promise, pattern) {
 }
 
 async function cluster() {
-  const scene = createScene(calmPlan(1, 1));
+  const nodes = [{ name: 'peer-1', voter: true, config: { founding: [tokenKeysObject(), simNetworkConfig] } }];
+  const scene = createScene(calmPlan(1, 1, { formed: true }), { nodes });
   scene.form();
   scene.pass(3_000);
   function clientWith(extra) {
@@ -58,7 +61,12 @@ async function cluster() {
     grant: (request = {}) => grantAccess(owner, { name: 'ada', ...request }, 600_000),
     rights: async () => (await listAccess(owner)).flatMap(({ rights }) => rights).join(', '),
     level: async (name) => (await owner.get(namespace(name))).metadata.labels['pod-security.kubernetes.io/enforce'],
-    problems: () => scene.leader().life.peer.status().problems.flatMap(({ reason, message }) => (reason === 'GrantNotConfined' ? message : [])).join('\n'),
+    problems: () =>
+      scene
+        .leader()
+        .life.peer.status()
+        .problems.flatMap(({ reason, message }) => (reason === 'GrantNotConfined' ? message : []))
+        .join('\n'),
   };
 }
 
@@ -79,20 +87,31 @@ test("an editor's pods and workloads stay within the namespace", async () => {
 
 test('a grant that would stop workloads names each once, and changes nothing', async () => {
   const { scene, owner, grant, rights, level, problems } = await cluster();
-  for (const each of [deployment('agent', nodeFiles), deployment('stopped', nodeFiles, 0), deployment('web', podSpec())])
+  for (const each of [
+    deployment('agent', nodeFiles),
+    deployment('stopped', nodeFiles, 0),
+    deployment('web', podSpec()),
+  ])
     await owner.create(each);
   scene.pass(3_000);
-  await refused(grant({ namespaces: ['books', 'shop'] }), /workloads:\n  Deployment agent needs hostPath.*\n  Deployment stopped needs .*\nNothing/);
+  await refused(
+    grant({ namespaces: ['books', 'shop'] }),
+    /workloads:\n  Deployment agent needs hostPath.*\n  Deployment stopped needs .*\nNothing/,
+  );
   assert.equal([await rights(), await level('books')], ['', undefined]);
   await grant({ namespaces: ['shop'], confine: false });
   await grant({ namespaces: ['shop', 'books'] });
-  assert.equal([await rights(), await level('shop'), await level('books'), problems()], ['edit in books, edit in shop (unconfined)', undefined, 'baseline', '']);
+  assert.equal(
+    [await rights(), await level('shop'), await level('books'), problems()],
+    ['edit in books, edit in shop (unconfined)', undefined, 'baseline', ''],
+  );
 });
 
 test('a way out of the namespace refuses a grant, and is a problem if it comes later', async () => {
   const { owner, grant, problems } = await cluster();
   await owner.create(namespace('shoal-ingress'));
-  for (const name of ['kube-system', 'shoal-ingress']) await refused(grant({ namespaces: [name] }), /part of the cluster/);
+  for (const name of ['kube-system', 'shoal-ingress'])
+    await refused(grant({ namespaces: [name] }), /part of the cluster/);
   await refused(grant({ role: 'cluster-admin', namespaces: ['shop'] }), /own labels/);
   await grant({ namespaces: ['shop'] });
   await owner.create(binding({ name: 'robot', namespace: 'books' }, 'edit', { name: 'robot', namespace: 'shop' }));
