@@ -92,7 +92,8 @@ export const proxyNamesOf = memoize((ingress: KubeObject): readonly string[] => 
   return [
     ...routesOf(ingress).flatMap(({ host, path, service, port }) => [
       `backend ${joined(`${namespace}-${service}-${port}`)}`,
-      `route ${joined(`${namespace}-${name}-${host}${path}`)}`,
+      // Within one Ingress, Traefik tells equal names apart by appending a hash.
+      `route ${joined(`${namespace}-${name}-${host}${path}`).replace(/-[0-9a-f]{20}$/, '')}`,
     ]),
     ...tlsEntriesOf(ingress).map(({ secretName }) => `Secret ${namespace}-${secretName}`),
   ];

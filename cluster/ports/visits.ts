@@ -20,6 +20,8 @@ export interface VisitRequest {
 export interface VisitResult {
   /** Why the visit ended early. */
   readonly error?: string;
+  /** It ended after the proxy had accepted the connection and completed the handshake. */
+  readonly wasConnected?: boolean;
   readonly certificate?: {
     /** In base64, as in PEM but without line breaks. */
     readonly text: string;

@@ -69,8 +69,12 @@ const usersOfProxyNames = memoize((all: readonly KubeObject[]) =>
   ),
 );
 
-/** An Ingress of another namespace for which Traefik already uses this name. */
-export function proxyNameRival(state: State, name: string, namespace: string): KubeObject | null {
+/** Another Ingress for which Traefik already uses this name. Those of one namespace may share backends and Secrets. */
+export function proxyNameRival(state: State, name: string, { metadata }: KubeObject): KubeObject | null {
   const first = usersOfProxyNames(list(state, ingresses)).get(name)?.[0]?.ingress;
-  return first === undefined || first.metadata.namespace === namespace ? null : first;
+  if (first === undefined) return null;
+  const isOwn =
+    first.metadata.namespace === metadata.namespace &&
+    (first.metadata.name === metadata.name || !name.startsWith('route '));
+  return isOwn ? null : first;
 }

@@ -34,8 +34,10 @@ async function visitThrough(proxy: Visit['proxies'][number], { host, isTls }: Vi
     : connect(address);
   const timer = setTimeout(() => socket.destroy(new Error('no answer in time')), domainLimits.visitMs);
   socket.on('error', () => undefined).unref();
+  let wasConnected = false;
   try {
     await once(socket, isTls ? 'secureConnect' : 'connect');
+    wasConnected = true;
     const served = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
     const result = served === undefined ? {} : { certificate: describe(served, host) };
     if (proxy.request === null) return result;
@@ -49,7 +51,7 @@ async function visitThrough(proxy: Visit['proxies'][number], { host, isTls }: Vi
     return { ...result, status: response.statusCode ?? 0 };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return { error: code ?? message };
+    return { error: code ?? message, wasConnected };
   } finally {
     clearTimeout(timer);
     socket.destroy();

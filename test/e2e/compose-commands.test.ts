@@ -172,7 +172,18 @@ withCompose('colleagues build, deploy and push images, each in one namespace', a
   async function colleague(name: string) {
     const kubeconfig = `${host.kubeconfig}-${name}`;
     await host.kubectl('create', 'namespace', name);
-    await host.ok([...shoalCommand, 'access', 'grant', name, '-n', name, '-o', kubeconfig, '--kubeconfig', host.kubeconfig]);
+    await host.ok([
+      ...shoalCommand,
+      'access',
+      'grant',
+      name,
+      '-n',
+      name,
+      '-o',
+      kubeconfig,
+      '--kubeconfig',
+      host.kubeconfig,
+    ]);
     return {
       ...projectFolder(host, kubeconfig, name),
       image: (...args: string[]) => host.ok([...shoalCommand, 'image', ...args, '--kubeconfig', kubeconfig]),
@@ -182,14 +193,26 @@ withCompose('colleagues build, deploy and push images, each in one namespace', a
   const ada = await colleague('ada'),
     bob = await colleague('bob');
   const web = server({ image: 'built:1', build: '.', volumes: ['data:/data'] });
-  ada.write({ 'compose.yaml': { services: { web }, volumes: { data: {} } }, Dockerfile: `FROM ${busybox}\nCOPY mark /data/mark\n`, mark: 'by ada' });
+  ada.write({
+    'compose.yaml': { services: { web }, volumes: { data: {} } },
+    Dockerfile: `FROM ${busybox}\nCOPY mark /data/mark\n`,
+    mark: 'by ada',
+  });
   await ada.shoal.ok('up', '-d');
   assert.is(await ada.shoal.ok('exec', '-T', 'web', 'cat', '/data/mark'), 'by ada');
   assert.match(await refusal(ada.shoal, '-p', 'bob', 'ps'), '--project-name');
   ada.write({ 'compose.yaml': { services: { web: { ...web, privileged: true } }, volumes: { data: {} } } });
   assert.match(await refusal(ada.shoal, 'up', '-d'), 'namespace ada is confined');
 
-  const run = ['--image=site:1', '--image-pull-policy=Never', '--restart=Never', '--', 'sh', '-c', 'cat /data/mark 2>/dev/null || echo plain'];
+  const run = [
+    '--image=site:1',
+    '--image-pull-policy=Never',
+    '--restart=Never',
+    '--',
+    'sh',
+    '-c',
+    'cat /data/mark 2>/dev/null || echo plain',
+  ];
   await ada.kubectl('run', 'early', ...run);
   const [pinned = ''] = /site:1@\S+/.exec(await ada.image('push', 'built:1', '--as', 'site:1')) ?? [];
   await bob.image('push', busybox, '--as', 'site:1');

@@ -70,6 +70,7 @@ test("no route of the ingress leads a colleague to another namespace's domain", 
     [/may use the wildcard/, ingress('a', { rules: [own], tls: [{ hosts: ['*.example.org'] }] })],
     [/without a host/, site('', '/login')],
     [/default backend/, ingress('a', { defaultBackend: own.http.paths[0].backend })],
+    [/backtick/, site('dev.example.com', '/a`b')],
     [/pathmatcher must be/, ingress('a', { rules: [own] }, matcher)],
   ]) {
     refuses(pattern, 'POST', ingresses('dev'), object);
@@ -158,6 +159,29 @@ test('a domain is Serving once it was visited, and only a failure that lasts is 
   broken.set(ip, { error: 'ECONNREFUSED' });
   scene.pass(40_000);
   assert.equal([problems(), domain('shop.example.com').nodes], [['IngressDown node/peer-2'], ['peer-1', 'peer-3']]);
+});
+
+test("not even an administrator's Ingress replaces another's route or backend", () => {
+  const { call, create } = cluster();
+  create(ingresses('prod'), ingress('a', { rules: [rule('b.c.example.com', '/', 'a-web')] }));
+  for (const [namespace, name, host, backend, pattern] of [
+    ['prod-a', 'x', 'x.example.com', 'web', /backend prod-a-web-80/],
+    ['prod-a', 'b', 'c.example.com', 'other', /route prod-a-b-c-example-com/],
+    ['prod', 'a-b', 'c.example.com', 'other', /route prod-a-b-c-example-com/],
+  ])
+    assert.match(
+      call('POST', ingresses(namespace), ingress(name, { rules: [rule(host, '/', backend)] })).object.message,
+      pattern,
+    );
+  create(ingresses('prod'), ingress('second', { rules: [rule('d.example.com', '/', 'a-web')] }));
+});
+
+test('a check path that hangs is a problem of its domain, and not of every proxy', () => {
+  const { scene, create, problems } = cluster();
+  scene.world.visits.broken.set('shop.example.com', { error: 'no answer in time', wasConnected: true });
+  create(ingresses('prod'), ingress('site', { rules: [rule('shop.example.com')] }, { 'shoal.dev/check-path': '/' }));
+  scene.pass(40_000);
+  assert.equal(problems(), ['DomainNotServed domain/shop.example.com']);
 });
 
 test('a misspelt backend is one problem', () => {

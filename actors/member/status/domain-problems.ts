@@ -117,11 +117,11 @@ function whyEmpty(state: State, service: Service, route: IngressRoute): string |
 function sharingProblem(state: State, ingress: KubeObject): readonly Problem[] {
   const { namespace = '', name } = ingress.metadata;
   for (const proxyName of servedIngresses(state).length > 0 ? proxyNamesOf(ingress) : []) {
-    const { metadata } = proxyNameRival(state, proxyName, namespace) ?? {};
+    const { metadata } = proxyNameRival(state, proxyName, ingress) ?? {};
     if (metadata === undefined) continue;
     const text =
       `and Ingress ${metadata.namespace}/${metadata.name} both have what Traefik calls the ${proxyName}, ` +
-      'so one of them replaces the other. Rename it in one of the two namespaces.';
+      'so one of them replaces the other. Rename it in one of them.';
     return [problemOf(ingress, 'DomainShared', text)];
   }
   if (sharesDomains(ingress)) return [];

@@ -15,6 +15,7 @@ import {
   sharingAnnotation,
 } from '../../state/domain-owners.ts';
 import type { Overlap } from '../../state/domain-owners.ts';
+import { servedIngresses } from '../../state/ingress.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { authorize } from '../access/authorize.ts';
@@ -46,6 +47,8 @@ export function checkDomains(write: Admission): Problem | null {
     const refusal = hostRefusal(state, object, old) ?? clash ?? secretsRefusal(state, object, old);
     return refusal === null ? null : denied(write, refusal);
   }
+  // Unlike sharing, a clash is never meant. Other controllers may not have it.
+  if (clash !== null && servedIngresses(state).length > 0) return denied(write, clash);
   const overlap = addedOverlap(state, object, old);
   if (overlap !== undefined) write.warnings.push(`${belongs(overlap)}, and this Ingress now shares it`);
   if (clash !== null) write.warnings.push(clash);
@@ -94,6 +97,9 @@ function hostRefusal(state: State, object: KubeObject, old: KubeObject | null): 
   if (matcher !== undefined && (old === null || !matchers(old).includes(matcher))) {
     return 'the annotation router.pathmatcher must be Path, PathPrefix or PathRegexp';
   }
+  // Some of its releases do the same with a path, between backticks.
+  const paths = (ingress: KubeObject): readonly string[] => routesOf(ingress).map(({ path }) => path);
+  if (added(paths, object, old).some((path) => path.includes('`'))) return "a path can't contain a backtick";
   const inUse = new Set(list(state, ingresses, namespace).flatMap(hostsOf));
   for (const host of [...widenedHosts(object, old), ...added(hostsOf, object, old)]) {
     if (host === '') return 'only an administrator may add a rule without a host or a default backend; name a host';
@@ -112,11 +118,10 @@ function hostRefusal(state: State, object: KubeObject, old: KubeObject | null): 
 }
 
 function nameClash(state: State, object: KubeObject, old: KubeObject | null): string | null {
-  const { namespace = '' } = object.metadata;
-  const name = added(proxyNamesOf, object, old).find((each) => proxyNameRival(state, each, namespace) !== null);
+  const name = added(proxyNamesOf, object, old).find((each) => proxyNameRival(state, each, object) !== null);
   return name === undefined
     ? null
-    : `Traefik joins names with hyphens, and another namespace already has its ${name}; rename it`;
+    : `Traefik joins names with hyphens, and another Ingress already has its ${name}; rename it`;
 }
 
 const secretNamesOf = (ingress: KubeObject): readonly string[] =>

@@ -76,6 +76,9 @@ export function judgeVisit(
   return proxies.map(({ node, request }, at): NodeResult => {
     const result = results[at] ?? { error: 'no answer in time' },
       { error, status = 0 } = result;
+    // One application that hangs, or one invalid path, says nothing about the proxy.
+    if (error !== undefined && result.wasConnected && request?.method === 'GET')
+      return { node, fault: 'application', detail: `the request for its check path fails (${error})` };
     if (error !== undefined) return { node, fault: 'connection', detail: `the connection fails (${error})` };
     if (request?.method === 'OPTIONS' && status === 404) {
       return { node, fault: 'route', detail: 'Traefik has no route for it' };

@@ -242,8 +242,15 @@ test("a colleague can't read, move, remove or stand in for others' images, and h
     user = { name: 'ada', groups: [] };
   const [shop, books] = ['shop', 'books'].map((name) => repositoryPath('docker.io/library/app', name));
   for (const name of ['shop', 'books']) add(resources.namespaces, { metadata: { name } });
-  add(resources.clusterRoles, { metadata: { name: 'r' }, rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['*'] }] });
-  add(resources.roleBindings, { metadata: { name: 'r', namespace: 'shop' }, roleRef: { kind: 'ClusterRole', name: 'r' }, subjects: [{ kind: 'User', name: 'ada' }] });
+  add(resources.clusterRoles, {
+    metadata: { name: 'r' },
+    rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['*'] }],
+  });
+  add(resources.roleBindings, {
+    metadata: { name: 'r', namespace: 'shop' },
+    roleRef: { kind: 'ClusterRole', name: 'r' },
+    subjects: [{ kind: 'User', name: 'ada' }],
+  });
   push(one);
   const body = { builds: buildsOf(two), uploadedTo: ['a'] };
   const [own, foreign] = ['shop', 'books'].map((name) => digestOfBuilds(body.builds, name));
@@ -263,7 +270,10 @@ test("a colleague can't read, move, remove or stand in for others' images, and h
   assert.is(ask('POST', shop, `digest=${own}&tag=latest`, { user }), 200);
   assert.equal([pushedImage(state, 'app').digest, pushedImage(state, `app@${two}`)], [one, null]);
 
-  const left = () => imagesIn(state).map(({ digest }) => digest).sort();
+  const left = () =>
+    imagesIn(state)
+      .map(({ digest }) => digest)
+      .sort();
   collect(7_200_000);
   assert.equal(left(), [one, own].sort());
   place(state, objectKey(resources.namespaces, '', 'shop'), null);
