@@ -10,7 +10,9 @@ export const featureLevels = {
   podResize: 2,
   /** Release 0.3.0: peers exchange that release's messages, such as the results of their health checks. */
   nodeHealth: 3,
-  /** Release 0.4.0: the records and messages behind checked volume copies and the state's limit. */
+  /** Release 0.4.0: checked volume copies, the cluster's backup schedule, and the state's limit. */
+  release04: 4,
+  /** @deprecated The name under which 0.4.0 exported `release04`. */
   checkedCopies: 4,
   /** Release 0.5.0: the records, messages and rules of that release. `docs/operating/upgrading.md` lists them. */
   release05: 5,
@@ -55,7 +57,7 @@ export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number)
 export function nonceWithLevels(nonce: string, { minLevel, maxLevel }: LevelRange, budgetBytes: number = 0): string {
   const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
   const units = Math.min(0xfff, Math.floor(budgetBytes / budgetLimits.unitBytes));
-  const budget = maxLevel < featureLevels.checkedCopies ? '' : hex(units, 3);
+  const budget = maxLevel < featureLevels.release04 ? '' : hex(units, 3);
   const suffix = budget + nonceMarker + hex(minLevel, 2) + hex(maxLevel, 2);
   return nonce.slice(0, -suffix.length) + suffix;
 }
@@ -66,7 +68,7 @@ export function levelsInNonce(nonce: string): LevelRange {
 }
 
 export function budgetInNonce(nonce: string): number | null {
-  if (levelsInNonce(nonce).maxLevel < featureLevels.checkedCopies) return null;
+  if (levelsInNonce(nonce).maxLevel < featureLevels.release04) return null;
   return parseInt(nonce.slice(-15, -12), 16) * budgetLimits.unitBytes || null;
 }
 

@@ -107,7 +107,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
     }),
     ...(usage && { usage: (wanted, done) => usage(wanted, guarded(done)) }),
     ...(callouts && {
-      callouts: { ...callouts, ask: (thinking, calls, done) => callouts.ask(thinking, calls, guarded(done)) },
+      callouts: { ...callouts, ask: (progress, calls, done) => callouts.ask(progress, calls, guarded(done)) },
     }),
   };
 

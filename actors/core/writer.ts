@@ -37,7 +37,7 @@ export interface Writer {
 interface Review {
   readonly op: Op;
   readonly old: KubeObject | null;
-  readonly thinking: Thinking;
+  readonly progress: Thinking;
   readonly done: (result: Op | Problem) => void;
   /** Runs a step of the review, unless a step for the same command has thrown. */
   readonly guard: (work: () => void) => void;
@@ -82,7 +82,7 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
       evaluate({
         op,
         old: get(state, op.key),
-        thinking: newReviewThinking(),
+        progress: newProgress(),
         guard,
         done(result) {
           results[at] = result;
@@ -105,7 +105,7 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
     else services.submit(allowed, term, (outcome) => done(outcome.ok ? refusalOf(refusal) : outcome));
   }
 
-  const newReviewThinking = (): Thinking =>
+  const newProgress = (): Thinking =>
     newThinking(
       requestId(`${name}/${term}/review-${(reviews += 1)}`),
       () => ({
@@ -118,7 +118,7 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
     );
 
   function evaluate(review: Review): void {
-    const result = admitOp(services.state(), review.op, review.old, author, review.thinking.context());
+    const result = admitOp(services.state(), review.op, review.old, author, review.progress.context());
     if (!isWanted(result) || callouts === undefined) return review.done(result);
     waiting.push({ review, calls: result.calls });
     askNext();
@@ -129,9 +129,9 @@ export function createWriter(services: PeerServices, term: Term, name: string, a
       const next = waiting.shift();
       if (next === undefined) return;
       const { review, calls } = next,
-        { id } = review.thinking;
+        { id } = review.progress;
       asking.add(id);
-      callouts?.ask(review.thinking, calls, (result) => {
+      callouts?.ask(review.progress, calls, (result) => {
         asking.delete(id);
         if (stopped) return;
         review.guard(() => {

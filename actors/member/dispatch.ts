@@ -126,7 +126,7 @@ export function createMemberDispatcher(core: Core, recipients: MemberRecipients)
   }
 
   function joinFrame(from: PeerId, frame: Uint8Array): void {
-    if (isWorkerFrame(frame)) return workers?.frame('door', from, frame);
+    if (isWorkerFrame(frame)) return workers?.frame('stranger', from, frame);
     const decoded = decodeMessage(frame);
     if (isRefusal(decoded) || decoded.kind !== 'join') core.trace('wire', 'refused', { from, why: 'not a join' });
     else membership.joinMessage(from, decoded.message);

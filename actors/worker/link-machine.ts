@@ -50,7 +50,7 @@ export const linkMachine = setup({
       const halfMs = backoffMs(rounds, workerLimits.retryMs, workerLimits.retryMsMax) / 2;
       return halfMs + deps.below(halfMs + searchSpreadMs);
     },
-    patience: ({ context }) => workerLimits.dialPatienceMs + context.searchSpreadMs / 4,
+    dialTimeout: ({ context }) => workerLimits.dialPatienceMs + context.searchSpreadMs / 4,
     grace: ({ context }) => workerLimits.cutOffMs + 2 * context.spreadMs,
   },
   actions: {
@@ -91,7 +91,7 @@ export const linkMachine = setup({
                 { target: 'pausing', actions: 'countRound' },
               ],
             },
-            dialling: { entry: 'dial', after: { patience: dialNext }, on: { failed: dialNext } },
+            dialling: { entry: 'dial', after: { dialTimeout: dialNext }, on: { failed: dialNext } },
           },
         },
         syncing: { on: { updated: 'attached', lost: { target: 'searching', actions: 'searchLater' } } },

@@ -1,7 +1,7 @@
 // Limits of joining a cluster.
 
 export const joinLimits = {
-  /** Strangers between their first message and their answer, at one door. */
+  /** Strangers between their first message and their answer, at one member. */
   doorHandshakesMax: 64,
   doorHandshakeMs: 30_000,
   /** Who was taken out may hear of it for this long: several announcements of the feed, and a repair. */
@@ -10,6 +10,6 @@ export const joinLimits = {
   askIntervalMs: 15_000,
   /** A dial, and a question. */
   askTimeoutMs: 4_000,
-  /** Without an answer for this long the joiner gives up on this door. */
+  /** Without an answer for this long the joiner gives up on this member. */
   joinTimeoutMs: 15_000,
 } as const;

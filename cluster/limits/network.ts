@@ -26,7 +26,7 @@ export const networkLimits = {
   streamSilenceMsMax: 16_000,
   /** How often links are looked after: keepalives, redials, strangers that stay too long. */
   linkTendMs: 1_000,
-  /** Strangers connected at once; a door is knocked at by few. */
+  /** Strangers connected at once; few machines join at the same time. */
   strangersMax: 16,
   /** A stranger says something on the join protocol within this long, or its connection is closed. */
   strangerSilenceMsMax: 3_000,
@@ -35,7 +35,7 @@ export const networkLimits = {
   /** A stranger is a member by then or it is closed and may dial again. */
   joinDurationMsMax: 60_000,
   joinFrameBytesMax: 64 * 1024,
-  /** A door tells whom it lets in of all members with their addresses: half of this for a thousand. */
+  /** A joiner is sent all members and their addresses. A thousand members take half of this. */
   doorFrameBytesMax: 2 * 1024 * 1024,
   joinQueueBytesMax: 2 * 1024 * 1024 + 64 * 1024,
   /** Bytes handed to a stream in one call; the rest waits in the queue, where it can be counted. */

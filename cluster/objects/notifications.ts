@@ -19,7 +19,7 @@ export type Receiver = (typeof receivers)[number];
 /** The Secret's keys. An empty one is not set. The URLs must never appear in a status, a log or an error. */
 export interface NotifySettings extends Readonly<Record<Receiver | 'name', string>> {
   /** Changes with the webhook, so that a new one hears of the problems that the old one knew. */
-  readonly audience: number;
+  readonly webhookGeneration: number;
 }
 
 export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => {
@@ -27,7 +27,7 @@ export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => 
     new TextDecoder().decode(Uint8Array.from(atob(textAt(secret, `data.${key}`)), (c) => c.charCodeAt(0))).trim();
   const webhook = read('webhook');
   const name = read('name').slice(0, notificationLimits.nameCharsMax);
-  return { webhook, heartbeat: read('heartbeat'), name, audience: hashText(secret.metadata.uid + webhook) };
+  return { webhook, heartbeat: read('heartbeat'), name, webhookGeneration: hashText(secret.metadata.uid + webhook) };
 });
 
 /** Null unless it is an HTTP or HTTPS URL. */
@@ -54,6 +54,7 @@ export interface NotificationRecord extends KubeObject {
 }
 
 export interface Sent {
+  /** The `webhookGeneration` that this record is about. The key is stored, so it keeps its name. */
   readonly audience: number;
   /** The problems whose start has gone into a message, but not their end. */
   readonly open: readonly OpenProblem[];

@@ -44,10 +44,7 @@ export function nextLimit(state: State, budgetBytes: number): number {
 
 /** The largest state that a member with this budget can hold. */
 export const capacityOf = (budgetBytes: number): number =>
-  Math.min(
-    wholeMebibytes(budgetBytes * budgetLimits.stateShare),
-    stateBytesMax(featureLevels.checkedCopies, budgetBytes),
-  );
+  Math.min(wholeMebibytes(budgetBytes * budgetLimits.stateShare), stateBytesMax(featureLevels.release04, budgetBytes));
 
 /** The limit before feature level 4. Releases before level 3 refuse a snapshot of over 1 GiB. */
 export function stateBytesMax(level: number, heapBytesMax: number = 0): number {

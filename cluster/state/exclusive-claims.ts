@@ -65,7 +65,7 @@ export const isWaitingForClaim = ({ status }: Pod): boolean =>
 export function withSingleReplicaMark(state: State, set: ReplicaSet, pod: Pod): Pod {
   const owner = controllerOf(set);
   const { namespace = '', annotations } = pod.metadata;
-  if (owner?.kind !== 'Deployment' || levelOf(state) < featureLevels.checkedCopies) return pod;
+  if (owner?.kind !== 'Deployment' || levelOf(state) < featureLevels.release04) return pod;
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, owner.name));
   if ((deployment?.spec.replicas ?? 1) > 1) return pod;
   const mayBeReplicated = writtenClaimsOf(pod).some((name) => {

@@ -23,7 +23,7 @@ interface NotifyFlags extends ClientFlags {
   readonly off?: boolean;
 }
 
-type Settings = Omit<NotifySettings, 'audience'>;
+type Settings = Omit<NotifySettings, 'webhookGeneration'>;
 
 const secretsPath = `/api/v1/namespaces/${notifySecret.namespace}/secrets`;
 const secretPath = `${secretsPath}/${notifySecret.name}`;

@@ -31,7 +31,7 @@ export function withWorkers(
   plan: FaultPlan,
   machine: Machine,
   recovery: DiskRecovery,
-  door: () => string,
+  joinAddress: () => string,
 ): PeerConfig {
   if (plan.workers === undefined) return config;
   if (machine.isWorker) {
@@ -39,7 +39,10 @@ export function withWorkers(
     return {
       ...config,
       founding: [],
-      join: hasObjects && !machine.blank ? null : { address: door(), token: `${workerToken.id}.${workerToken.secret}` },
+      join:
+        hasObjects && !machine.blank
+          ? null
+          : { address: joinAddress(), token: `${workerToken.id}.${workerToken.secret}` },
     };
   }
   if (machine.promotion) return { ...config, founding: [], join: machine.promotion };

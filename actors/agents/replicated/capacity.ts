@@ -63,7 +63,7 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
 
 /** Null if they can't be listed, or not reported yet. */
 export function findLeftovers(services: PeerServices, done: (files: readonly CopyFile[] | null) => void): void {
-  if (levelOf(services.state()) < featureLevels.checkedCopies) return done(null);
+  if (levelOf(services.state()) < featureLevels.release04) return done(null);
   callEngine(services, { call: 'list-copies' }, (reply) => {
     if (!reply.ok) return done(null);
     const unused = (reply.files ?? []).filter((file) => !isInUse(services.state(), services.self.name, file));

@@ -1,4 +1,4 @@
-// What the members' door has to know about workers: their names are taken, and a promoted one has a token of its own.
+// What a member's join has to know about workers: their names are taken, and a promoted one has a token of its own.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';

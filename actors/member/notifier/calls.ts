@@ -23,14 +23,14 @@ export function callReceiver(
   const url = receiverUrl(target);
   if (url === null || callouts === undefined) return done('its URL must start with https:// or http://');
   const call = calloutTo(url, body);
-  const thinking = newThinking(requestId(`notify/${newUid()}`), () => ({
+  const progress = newThinking(requestId(`notify/${newUid()}`), () => ({
     nowWallMs: 0,
     uid: newUid,
     suffix: newUid,
     peer: { ready: true, notReadyReason: '', serverAddress: '' },
   }));
-  callouts.ask(thinking, [call], () => {
-    const answer = thinking.answers.get(call.key);
+  callouts.ask(progress, [call], () => {
+    const answer = progress.answers.get(call.key);
     if (answer === undefined) return done(failures.timeout);
     done(failureOf(answer.result), answer.result.ok ? answer.result.status : undefined);
   });

@@ -61,8 +61,8 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
     const settings = notifySettingsIn(secret);
     const term = sources.leadingTerm();
     reviewQuorum(settings);
-    if (reporter?.term !== term || reporter.audience !== settings.audience)
-      reporter = term === null ? null : createReporter(services, term, settings.audience);
+    if (reporter?.term !== term || reporter.webhookGeneration !== settings.webhookGeneration)
+      reporter = term === null ? null : createReporter(services, term, settings.webhookGeneration);
     reporter?.review(settings, sources.status().problems);
   }
 

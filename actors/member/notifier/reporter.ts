@@ -23,19 +23,19 @@ import { afterAcceptance, afterRefusal, isOwnerUninformed, nextRetry, superseded
 
 export interface Reporter {
   readonly term: Term;
-  readonly audience: number;
+  readonly webhookGeneration: number;
   review(settings: NotifySettings, problems: readonly Problem[]): void;
 }
 
-export function createReporter(services: PeerServices, term: Term, audience: number): Reporter {
+export function createReporter(services: PeerServices, term: Term, webhookGeneration: number): Reporter {
   const stored = (): NotificationRecord | null => get(services.state(), notificationRecordKey);
   const webhook = createChannel(services, 'webhook');
   const heartbeat = createChannel(services, 'heartbeat');
   const inherited = stored()?.sent;
   let sent: Sent =
-    inherited?.audience === audience
+    inherited?.audience === webhookGeneration
       ? inherited
-      : { audience, open: [], outbox: null, failures: { webhook: null, heartbeat: null } };
+      : { audience: webhookGeneration, open: [], outbox: null, failures: { webhook: null, heartbeat: null } };
   let changes: readonly Change[] = [];
   let recent: readonly Sending[] = [];
   let lastBeat = { url: '', atMs: 0 };
@@ -110,7 +110,7 @@ export function createReporter(services: PeerServices, term: Term, audience: num
 
   return {
     term,
-    audience,
+    webhookGeneration,
     review(settings, problems) {
       // A heartbeat promises that silence is good news, so there is none while a message waits.
       if (settings.heartbeat === '') setFailure('heartbeat', null);

@@ -22,7 +22,7 @@ export function keepStateLimit(
   function review(): void {
     if (leading === null || own === undefined) return;
     core.arm('state-limit', budgetLimits.reviewMs, review);
-    if (isWriting || levelOf(core.state) < featureLevels.checkedCopies) return;
+    if (isWriting || levelOf(core.state) < featureLevels.release04) return;
     const smallest = Math.min(own, ...liveMembers().map((name) => budgetOfNode(core.state, name) ?? Infinity));
     const bytes = nextLimit(core.state, smallest);
     if (bytes === stateLimit(core.state)) return;

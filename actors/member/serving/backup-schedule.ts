@@ -85,7 +85,7 @@ function planOf(state: State): BackupPlan {
 
 /** Below level 4, nodes can neither check a repository nor send images. */
 function planBeforeUpgrade(state: State): BackupPlan {
-  const why = `that needs feature level ${featureLevels.checkedCopies}; ${finishUpgradeHint}`;
+  const why = `that needs feature level ${featureLevels.release04}; ${finishUpgradeHint}`;
   const plan = planOf(state);
   const names = plan.images.map(({ name }) => name);
   return {

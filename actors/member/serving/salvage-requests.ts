@@ -42,8 +42,8 @@ const conflict = (message: string): Problem => problem(409, 'Conflict', message)
 
 /** `request` should be a `SalvageRequest`. */
 export function planSalvage(state: State, request: unknown, birth: () => Birth): Plan | Problem {
-  if (levelOf(state) < featureLevels.checkedCopies)
-    return conflict(`a salvage needs feature level ${featureLevels.checkedCopies}; ${finishUpgradeHint}`);
+  if (levelOf(state) < featureLevels.release04)
+    return conflict(`a salvage needs feature level ${featureLevels.release04}; ${finishUpgradeHint}`);
   const volume = textAt(request, 'volume');
   const record = recordOf(state, volume);
   const source = findSource(state, volume, textAt(request, 'node'), textAt(request, 'id'));

@@ -91,7 +91,7 @@ export function parseRepository(value: unknown): Repository | null {
   return { location, password, environment: Object.fromEntries(variables), id: textAt(value, 'id') || null };
 }
 
-export function levelProblem(state: State, level: number = featureLevels.checkedCopies): Problem | null {
+export function levelProblem(state: State, level: number = featureLevels.release04): Problem | null {
   return levelOf(state) < level
     ? problem(409, 'Conflict', `this needs feature level ${level}; ${finishUpgradeHint}`)
     : null;

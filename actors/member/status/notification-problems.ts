@@ -15,7 +15,7 @@ import type { Problem } from '../../peer/status.ts';
 export function notificationProblems(state: State): Problem[] {
   const secret = get(state, notifySecretKey);
   const sent = get<NotificationRecord>(state, notificationRecordKey)?.sent;
-  if (secret === null || sent?.audience !== notifySettingsIn(secret).audience) return [];
+  if (secret === null || sent?.audience !== notifySettingsIn(secret).webhookGeneration) return [];
   const failing = receivers.flatMap((receiver): Problem[] => {
     const failure = sent.failures[receiver];
     const message =

@@ -17,7 +17,7 @@ import { passesFromWorker, passesToWorker } from '../../../cluster/workers/relay
 import type { StreamMessage } from '../../../cluster/workers/relay.ts';
 import type { Core } from '../../core/core.ts';
 import type { Cluster } from './cluster.ts';
-import { createWorkerDoor } from './door.ts';
+import { createWorkerAdmission } from './admission.ts';
 import { createHealthFeed } from './health-feed.ts';
 import { createPromotions } from './promotions.ts';
 import { createReports } from './reports.ts';
@@ -32,7 +32,7 @@ export interface WorkerServer extends Pick<Roster, 'get'> {
   /** Null for a peer that is no worker. */
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null } | null;
   /** A frame of the workers' codec: on the join protocol, from a worker, or from another member. */
-  frame(channel: 'door' | 'worker' | 'member', from: PeerId, frame: Uint8Array): void;
+  frame(channel: 'stranger' | 'worker' | 'member', from: PeerId, frame: Uint8Array): void;
   /** Passes a frame of the members' protocol on to a worker. Returns false if the peer is none. */
   relay(to: PeerId, frame: Uint8Array): boolean;
   applied(applied: readonly Applied[]): void;
@@ -74,7 +74,7 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
         .map(({ id }) => id)
         .filter((id) => id !== core.self && cluster.liveness(id).status !== 'dead'),
   });
-  const door = createWorkerDoor(core, cluster, {
+  const admission = createWorkerAdmission(core, cluster, {
     nameOf: (peer) => roster.get(peer)?.name,
     attach: (worker, request) => activate().attach(worker, request),
   });
@@ -193,9 +193,9 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
     return true;
   }
 
-  function atDoor(from: PeerId, message: WorkerMessage): boolean {
+  function fromStranger(from: PeerId, message: WorkerMessage): boolean {
     if (message.type !== 'handshake' && message.type !== 'attach') return false;
-    door(from, message);
+    admission(from, message);
     return true;
   }
 
@@ -208,7 +208,7 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
     },
     frame(channel, from, frame) {
       const message = decodeWorkerMessage(frame),
-        take = channel === 'door' ? atDoor : channel === 'worker' ? fromWorker : fromMember;
+        take = channel === 'stranger' ? fromStranger : channel === 'worker' ? fromWorker : fromMember;
       if (isRefusal(message)) core.trace('wire', 'refused', { from, why: message.refused });
       else if (!take(from, message)) core.trace('wire', 'refused', { from, why: `unexpected ${message.type}` });
     },

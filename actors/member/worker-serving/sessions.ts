@@ -20,7 +20,7 @@ import type { Core } from '../../core/core.ts';
 import { attempt, contain } from '../../core/supervisor.ts';
 import { knownMembers } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
-import type { Attach } from './door.ts';
+import type { Attach } from './admission.ts';
 import type { HealthFeed } from './health-feed.ts';
 import { internalError, issueCertificate, issueToken, requestsOf, write } from './requests.ts';
 import { startTransfer } from './transfer.ts';

@@ -30,7 +30,7 @@ export function compare(paths: VolumePaths, call: CompareCall, work: Work): Prom
     const members = await publicationsOf(paths, votersOf(paths, call, keys));
     const witnesses: Hashes[] = [];
     for (const witness of call.witnesses) {
-      const published = await blaming(
+      const published = await attributeErrorsTo(
         witness.node,
         fetchPublication({ ...witness, keys }, sizeBytes, commandTimeoutMs),
       );
@@ -61,7 +61,7 @@ export function vote(paths: VolumePaths, call: VoteCall, work: Work): Promise<St
       const range = blockRange(block, hashBlockBytes, sizeBytes);
       const held = await Promise.all(
         voters.map(async (voter, at) => {
-          await blaming(voter.node, readRange(voter.value, range, scratch(`${at}`), call.stallMs));
+          await attributeErrorsTo(voter.node, readRange(voter.value, range, scratch(`${at}`), call.stallMs));
           return { ...voter, value: await readFile(scratch(`${at}`)) };
         }),
       );
@@ -77,14 +77,16 @@ export function vote(paths: VolumePaths, call: VoteCall, work: Work): Promise<St
         }
         await writeFile(scratch('wanted'), wanted);
         work.signal.throwIfAborted();
-        await blaming(
+        await attributeErrorsTo(
           node,
           request(remote, `write -s ${scratch('wanted')} ${range.start} ${range.length}`, call.stallMs),
         );
       }
       work.advance(index + 1, blocks.length);
     }
-    await Promise.all(voters.map(({ node, value }) => blaming(node, request(value, 'flush', commandTimeoutMs))));
+    await Promise.all(
+      voters.map(({ node, value }) => attributeErrorsTo(node, request(value, 'flush', commandTimeoutMs))),
+    );
     return { verdict: { outvoted: [...outvoted].sort(), undecidedBytes, blocks: [], savedIn } };
   });
 }
@@ -144,7 +146,7 @@ async function publicationsOf(paths: VolumePaths, voters: readonly Voter[]): Pro
     const value =
       found.length === 0
         ? ownPublication(paths)
-        : await blaming(voter.node, fetchPublication(voter.value, sizeBytes, commandTimeoutMs));
+        : await attributeErrorsTo(voter.node, fetchPublication(voter.value, sizeBytes, commandTimeoutMs));
     found.push({ ...voter, value });
   }
   return found;
@@ -155,7 +157,7 @@ const withHashes = (ballot: Ballot<Publication>): Ballot<Hashes> => ({
   value: partOf(ballot.value, 'hashes'),
 });
 
-const blaming = <Result>(node: string, work: Promise<Result>): Promise<Result> =>
+const attributeErrorsTo = <Result>(node: string, work: Promise<Result>): Promise<Result> =>
   work.catch(({ message }: Error) => {
     throw new EngineError(null, message, node);
   });

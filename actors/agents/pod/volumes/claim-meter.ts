@@ -113,7 +113,7 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
           `The volume holds ${mebibytes(use.usedBytes)} on node ${node}, more than its size of ${volumeSize(volume)}`,
         );
     }
-    if (levelOf(services.state()) >= featureLevels.checkedCopies && hasDrifted(recordedUse(volume), use)) {
+    if (levelOf(services.state()) >= featureLevels.release04 && hasDrifted(recordedUse(volume), use)) {
       next = withAt(next, 'metadata.annotations', { ...next.metadata.annotations, [useAnnotation]: useText(use) });
       if (!isOver && fullnessOf(use) !== null) warn('VolumeNearlyFull', `The volume ${fullnessOf(use)}`);
     }

@@ -70,9 +70,9 @@ test('a flood of one reason leaves room for the others', () => {
 test('a call follows its URL, and its failure quotes none of it', () => {
   function call(url) {
     const seen = {};
-    const ask = (thinking, [callout], done) => {
+    const ask = (progress, [callout], done) => {
       Object.assign(seen, callout.request, callout.addresses[0]);
-      thinking.answers.set(callout.key, { result: { ok: false, failure: { reason: 'broken', detail: url } } });
+      progress.answers.set(callout.key, { result: { ok: false, failure: { reason: 'broken', detail: url } } });
       done();
     };
     callReceiver({ callouts: { ask }, newUid: () => '' }, url, null, (failure) => (seen.failure = failure));

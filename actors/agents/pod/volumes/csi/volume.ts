@@ -25,7 +25,7 @@ import type { InUseReport } from './in-use.ts';
 import { ownNode } from './own-node.ts';
 import { attachmentObstacle, mountRequest } from './requests.ts';
 
-/** A pod's wish for a volume. */
+/** A pod's request for a volume. */
 export interface Use {
   readonly pod: Pod;
   readonly source: CsiSource;

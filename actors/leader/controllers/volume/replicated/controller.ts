@@ -183,7 +183,7 @@ function factsOf(
     recoveries: epochOf(state.term),
     canMovePodsTo: (node) => canMovePodsTo(state, scheduledPodsOf(state, claim), node),
     suffix,
-    checksCopies: levelOf(state) >= featureLevels.checkedCopies,
+    checksCopies: levelOf(state) >= featureLevels.release04,
     wallMs: nowWallMs,
     redundancy:
       typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,

@@ -12,7 +12,7 @@ export function reviewRetention(state: State, record: VolumeRecord, hasVolume: b
   const { retained, ...rest } = record;
   if (retained === undefined) {
     const isDue = !hasVolume && record.phase !== 'deleted' && record.attachment === null;
-    if (!isDue || levelOf(state) < featureLevels.checkedCopies) return null;
+    if (!isDue || levelOf(state) < featureLevels.release04) return null;
     return { ...rest, phase: 'deleted', copies: [], retained: record.copies.map(stopped) };
   }
   const remaining = retained.filter(({ node }) => nodeFacts(state, node).presence !== 'gone');

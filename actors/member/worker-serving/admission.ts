@@ -26,20 +26,20 @@ import type { Cluster } from './cluster.ts';
 
 export type Attach = Extract<DoorMessage, { type: 'attach' }>;
 
-export interface DoorHooks {
+export interface AdmissionHooks {
   /** The name under which this peer is a worker, if it is one. */
   nameOf(peer: PeerId): string | undefined;
   attach(worker: PeerId, request: Attach): void;
 }
 
-export function createWorkerDoor(
+export function createWorkerAdmission(
   core: Core,
   cluster: Cluster,
-  hooks: DoorHooks,
+  hooks: AdmissionHooks,
 ): (from: PeerId, message: DoorMessage) => void {
   const secretOf = (id: string): Secret | null =>
     get<Secret>(core.state, objectKey(resources.secrets, 'kube-system', `bootstrap-token-${id}`));
-  const door = createDoor({
+  const handshakes = createDoor({
     self: core.self,
     findToken(id) {
       const secret = secretOf(id);
@@ -66,7 +66,7 @@ export function createWorkerDoor(
   }
 
   function step(event: DoorEvent): void {
-    for (const effect of stepDoor(door, event, core.now(), core.ports.clock.wallMs(), core.random)) {
+    for (const effect of stepDoor(handshakes, event, core.now(), core.ports.clock.wallMs(), core.random)) {
       if (effect.type === 'send') answer(effect.to, effect.message);
       else if (effect.type === 'admit')
         whenFresh(
@@ -97,7 +97,7 @@ export function createWorkerDoor(
   }
 
   function admit({ peer, name }: Extract<DoorEffect, { type: 'admit' }>): void {
-    const nonce = door.guests.get(peer)?.handshake.joinerNonce;
+    const nonce = handshakes.guests.get(peer)?.handshake.joinerNonce;
     if (nonce === undefined) return;
     const obstacle = levelMismatch(levelsInNonce(nonce), levelOf(core.state)) ?? obstacleTo(peer, name);
     if (obstacle !== null) return refuse(peer, obstacle, false);
@@ -133,7 +133,7 @@ export function createWorkerDoor(
   }
 
   function admitted(peer: PeerId): void {
-    if (door.guests.delete(peer)) send(peer, { type: 'admitted', members: knownMembers(cluster.members()) });
+    if (handshakes.guests.delete(peer)) send(peer, { type: 'admitted', members: knownMembers(cluster.members()) });
   }
 
   function attach(from: PeerId, request: Attach): void {
