@@ -1,17 +1,15 @@
 // Tells the cluster of the failures that this peer contains: an Event on each object, and a list on its Node.
 
-import { objectKey } from '../../cluster/ids.ts';
 import { supervisionLimits } from '../../cluster/limits/supervision.ts';
 import { failuresAnnotation, toPublish } from '../../cluster/objects/node-failures.ts';
-import { resources, updateOp } from '../../cluster/objects/objects.ts';
-import type { KubeObject, Node } from '../../cluster/objects/types.ts';
-import { get } from '../../cluster/state/query.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { setup } from 'xstate';
 import type { Failure } from '../core/failures.ts';
 import { createRecorder } from '../core/recorder.ts';
 import { startRoot } from '../core/root.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { Agent } from './agent.ts';
+import { annotateOp, ownNode } from './own-node.ts';
 
 export interface FailureReport extends Agent {
   /** Without an object, the Event goes to the Node. */
@@ -46,26 +44,23 @@ export function createFailureReport(services: PeerServices): FailureReport {
   const { clock, self } = services;
   const recorder = createRecorder(services, 'supervisor', self.name);
   const actor = startRoot(reportMachine, { id: 'failure-report', clock, input: { publish } });
-  const ownNode = (): Node | null => get<Node>(services.state(), objectKey(resources.nodes, '', self.name));
   const review = (): void => actor.send({ type: 'changed' });
 
   function publish(): void {
-    const node = ownNode();
+    const node = ownNode(services);
     const failures = toPublish(services.failures?.current() ?? []);
     const wanted = failures.length === 0 ? undefined : JSON.stringify(failures);
-    const { [failuresAnnotation]: current, ...others } = node?.metadata.annotations ?? {};
-    if (wanted === undefined && current === undefined) return actor.send({ type: 'clean' });
-    if (node === null || wanted === current || services.isStale?.() === true) return actor.send({ type: 'written' });
-    const annotations = wanted === undefined ? others : { ...others, [failuresAnnotation]: wanted };
-    const next = { ...node, metadata: { ...node.metadata, annotations } };
-    services.submit([updateOp(resources.nodes, node, next)], null, () => actor.send({ type: 'written' }));
+    const op = annotateOp(node, failuresAnnotation, wanted);
+    if (wanted === undefined && op === null) return actor.send({ type: 'clean' });
+    if (op === null || services.isStale?.() === true) return actor.send({ type: 'written' });
+    services.submit([op], null, () => actor.send({ type: 'written' }));
   }
 
   return {
     start: review,
     caughtUp: review,
     failed({ name, message }, object) {
-      const about = object ?? ownNode();
+      const about = object ?? ownNode(services);
       const text = `Shoal's ${name} on ${self.name} failed and will try again: ${message}`;
       if (about !== null) recorder.event(about, 'Warning', 'InternalError', text);
       review();

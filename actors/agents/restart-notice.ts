@@ -1,16 +1,17 @@
 // Tells the leader that this node is restarting, so that its pods aren't evicted during an upgrade or a reboot.
 // The notice is an annotation on the Node, so it survives a change of leader.
 
-import { objectKey } from '../../cluster/ids.ts';
+import { assign, raise, setup, stateIn } from 'xstate';
 import { failoverLimits } from '../../cluster/limits/failover.ts';
 import { conditionOf } from '../../cluster/objects/conditions.ts';
-import { resources, updateOp } from '../../cluster/objects/objects.ts';
 import { restartAnnotation } from '../../cluster/objects/outages.ts';
 import { isActive } from '../../cluster/objects/pod-state.ts';
 import type { Node } from '../../cluster/objects/types.ts';
-import { get, podsOnNode } from '../../cluster/state/query.ts';
+import { podsOnNode } from '../../cluster/state/query.ts';
+import { startRoot } from '../core/root.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { Agent } from './agent.ts';
+import { annotateOp, ownNode } from './own-node.ts';
 
 export interface RestartNotice extends Agent {
   /** The kubelet can run pods. */
@@ -19,16 +20,71 @@ export interface RestartNotice extends Agent {
   announce(done: () => void): void;
 }
 
+type Phase = 'starting' | 'running' | 'stopping';
+
+interface Dependencies {
+  /** Sends `unchanged`, or else `submitted` and later `committed` or `refused`. */
+  publish(phase: Phase): void;
+}
+
+type NoticeEvent =
+  | { readonly type: 'start' | 'ready' | 'review' | 'unchanged' | 'submitted' | 'committed' | 'refused' }
+  | { readonly type: 'announce'; done(): void };
+
+const publishAs = (phase: Phase) => ({ guard: 'mayWrite', actions: { type: 'publish', params: phase } }) as const;
+
+const noticeMachine = setup({
+  types: {
+    input: {} as Dependencies,
+    context: {} as Dependencies & { readonly done?: () => void },
+    events: {} as NoticeEvent,
+  },
+  guards: { mayWrite: stateIn({ write: 'idle' }) },
+  actions: {
+    review: raise({ type: 'review' }),
+    publish: ({ context }, phase: Phase) => context.publish(phase),
+    keepCallback: assign(({ event }) => (event.type === 'announce' ? { done: event.done } : {})),
+    callBack: ({ context }) => context.done?.(),
+  },
+}).createMachine({
+  id: 'restart-notice',
+  context: ({ input }) => input,
+  type: 'parallel',
+  states: {
+    peer: {
+      initial: 'new',
+      states: {
+        new: { on: { start: 'starting', announce: { actions: ({ event }) => event.done() } } },
+        starting: { entry: 'review', on: { review: publishAs('starting'), ready: 'running', announce: 'stopping' } },
+        running: { entry: 'review', on: { review: publishAs('running'), announce: 'stopping' } },
+        stopping: {
+          entry: ['keepCallback', 'review'],
+          on: { review: publishAs('stopping') },
+          initial: 'announcing',
+          states: {
+            announcing: { on: { unchanged: 'released' }, after: { [failoverLimits.restartNoticeMs]: 'released' } },
+            released: { entry: 'callBack' },
+          },
+        },
+      },
+    },
+    write: {
+      initial: 'idle',
+      states: {
+        idle: { entry: 'review', on: { submitted: 'pending' } },
+        pending: { on: { committed: 'committed', refused: 'backingOff' } },
+        committed: { after: { 0: 'idle' } },
+        backingOff: { after: { [failoverLimits.restartNoticeRetryMs]: 'idle' } },
+      },
+    },
+  },
+});
+
 export function createRestartNotice(services: PeerServices): RestartNotice {
   const { self, clock } = services;
-  const key = objectKey(resources.nodes, '', self.name);
-  let phase: 'idle' | 'starting' | 'running' | 'stopping' = 'idle';
-  let writing = false;
-  let retryTimer: unknown = null,
-    stopTimer: unknown = null;
-  let announced: (() => void) | null = null;
+  const actor = startRoot(noticeMachine, { id: 'restart-notice', clock, input: { publish } });
 
-  function wantedNotice(node: Node): string | undefined {
+  function wantedNotice(node: Node, phase: Phase): string | undefined {
     const current = node.metadata.annotations?.[restartAnnotation];
     const hasPods = (): boolean => podsOnNode(services.state(), self.name).some(isActive);
     const ready = conditionOf(node.status?.conditions, 'Ready')?.status;
@@ -39,57 +95,22 @@ export function createRestartNotice(services: PeerServices): RestartNotice {
     return ready === 'False' && hasPods() ? 'starting' : current;
   }
 
-  function sync(): void {
-    if (phase === 'idle' || writing) return;
-    const node = get<Node>(services.state(), key);
-    if (node === null || services.isStale?.() === true) return finish();
-    const { [restartAnnotation]: current, ...others } = node.metadata.annotations ?? {};
-    const wanted = wantedNotice(node);
-    if (wanted === current) return finish();
-    const annotations = wanted === undefined ? others : { ...others, [restartAnnotation]: wanted };
-    const next = { ...node, metadata: { ...node.metadata, annotations } };
-    writing = true;
-    services.submit([updateOp(resources.nodes, node, next)], null, ({ ok }) => {
-      retryTimer = clock.setTimeout(
-        () => {
-          writing = false;
-          sync();
-        },
-        ok ? 0 : failoverLimits.restartNoticeRetryMs,
-      );
-    });
-  }
-
-  function finish(): void {
-    const done = announced;
-    announced = null;
-    done?.();
+  function publish(phase: Phase): void {
+    const node = services.isStale?.() === true ? null : ownNode(services);
+    const op = node && annotateOp(node, restartAnnotation, wantedNotice(node, phase));
+    if (op === null) return actor.send({ type: 'unchanged' });
+    actor.send({ type: 'submitted' });
+    services.submit([op], null, ({ ok }) => actor.send({ type: ok ? 'committed' : 'refused' }));
   }
 
   return {
-    start() {
-      if (phase === 'idle') phase = 'starting';
-      sync();
-    },
-    caughtUp: sync,
-    ready() {
-      if (phase === 'starting') phase = 'running';
-      sync();
-    },
+    start: () => actor.send({ type: 'start' }),
+    caughtUp: () => actor.send({ type: 'review' }),
+    ready: () => actor.send({ type: 'ready' }),
     changes({ nodes }) {
-      if (nodes.has(self.name)) sync();
+      if (nodes.has(self.name)) actor.send({ type: 'review' });
     },
-    announce(done) {
-      if (phase === 'idle') return done();
-      if (phase === 'stopping') return;
-      phase = 'stopping';
-      announced = done;
-      stopTimer = clock.setTimeout(finish, failoverLimits.restartNoticeMs);
-      sync();
-    },
-    stop() {
-      phase = 'idle';
-      for (const timer of [retryTimer, stopTimer]) if (timer !== null) clock.clearTimeout(timer);
-    },
+    announce: (done) => (actor.snapshot().status === 'active' ? actor.send({ type: 'announce', done }) : done()),
+    stop: actor.stop,
   };
 }

@@ -1,13 +1,11 @@
 // Publishes on the Node whether it can hold floating addresses, so that the leader lists only nodes that can.
 
-import { objectKey } from '../../../cluster/ids.ts';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
 import { supportAnnotation } from '../../../cluster/objects/floating-ip.ts';
 import type { FloatingIpSupport } from '../../../cluster/objects/floating-ip.ts';
-import { resources, updateOp } from '../../../cluster/objects/objects.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
-import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { createSingleWriter } from '../../core/single-writer.ts';
+import { annotateOp, ownNode } from '../own-node.ts';
 
 export interface SupportReport {
   set(support: FloatingIpSupport): void;
@@ -22,18 +20,12 @@ export function createSupportReport(services: PeerServices): SupportReport {
   const retryAtMs = new Map<string, number>();
   let inspected: FloatingIpSupport | null = null;
   let text: string | null = null;
-  let isWriting = false;
+  const write = createSingleWriter((ops, done) => services.submit(ops, null, done));
 
   function sync(): void {
-    const node = get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
-    if (isWriting || text === null || node === null || node.metadata.annotations?.[supportAnnotation] === text) return;
-    const annotations = { ...node.metadata.annotations, [supportAnnotation]: text };
-    isWriting = true;
-    services.submit(
-      [updateOp(resources.nodes, node, { ...node, metadata: { ...node.metadata, annotations } })],
-      null,
+    write(
+      () => (text === null ? null : annotateOp(ownNode(services), supportAnnotation, text)),
       (outcome) => {
-        isWriting = false;
         if (!outcome.ok && outcome.refusal.reason === 'Conflict') sync();
       },
     );

@@ -15,6 +15,7 @@ import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { createSingleWriter } from '../../core/single-writer.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { withPathConditions } from './conditions.ts';
 import { withPlace } from './place.ts';
@@ -51,8 +52,8 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     skipped: readonly string[] = [];
   /** Counts of rounds: in all, and in a row for the others. */
   const rounds = { all: 0, closed: 0, unheard: 0, isolated: 0 };
+  const writer = createSingleWriter((ops, done) => services.submit(ops, null, done));
   let timer: unknown = null,
-    isWriting = false,
     contacts = host.ports.network?.contacts?.();
 
   function runRound(): void {
@@ -119,11 +120,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
 
   /** A write that fails is repeated after the next round. */
   function write(node: Node, next: Node): void {
-    if (next === node || isWriting) return;
-    isWriting = true;
-    services.submit([updateOp(resources.nodes, node, next)], null, () => {
-      isWriting = false;
-    });
+    writer(() => (next === node ? null : updateOp(resources.nodes, node, next)));
   }
 
   return {

@@ -6,22 +6,20 @@ import { isWorkerNode, workerRecords } from '../../../cluster/objects/workers.ts
 import { get } from '../../../cluster/state/query.ts';
 import { workerNamed } from '../../../cluster/state/workers.ts';
 import type { Core } from '../../core/core.ts';
+import { createSingleWriter } from '../../core/single-writer.ts';
 import type { Cluster } from './cluster.ts';
 
 export function createPromotions(core: Core, cluster: Cluster): { tick(): void } {
-  let isWriting = false;
+  const write = createSingleWriter((ops, done) => cluster.submit(ops, done));
   return {
     tick() {
-      if (isWriting || !cluster.leads()) return;
+      if (!cluster.leads()) return;
       for (const { id, name } of cluster.members()) {
         const record = workerNamed(core.state, name),
           node = record && get(core.state, objectKey(resources.nodes, '', name));
         // Until the new member has registered, it may restart and need the record's token again.
         if (record === null || (record.peer === id && node !== null && isWorkerNode(node))) continue;
-        isWriting = true;
-        return cluster.submit([deleteOp(workerRecords, record)], () => {
-          isWriting = false;
-        });
+        return write(() => deleteOp(workerRecords, record));
       }
     },
   };
