@@ -2,10 +2,11 @@
 //
 // One helper takes the requests in turn. If one takes long, the helper is left to it and a new one takes the rest.
 
-import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import type { ContainerMount } from '../../../cluster/ports.ts';
+import { startHelperProcess } from '../../host/helper-process.ts';
+import type { HelperProcess } from '../../host/helper-process.ts';
 import type { Outcome } from '../../storage/volumes/worker-protocol.ts';
 import type { Bind } from './mount-plan.ts';
 
@@ -17,12 +18,10 @@ export interface PlanRequest {
 /** A helper's first message is `ready`. */
 export type PlanReply = 'ready' | Outcome<Bind[]>;
 
-interface Helper {
-  /** Sends the request, if there is one, and rejects if the helper exits before its next message. */
-  next(request?: PlanRequest): Promise<PlanReply>;
-  isAlive(): boolean;
-  end(): void;
-}
+type Helper = HelperProcess<PlanRequest, PlanReply>;
+
+/** A helper has one call at a time, so all share an id. */
+const callId = 0;
 
 const program = join(import.meta.dirname, `planner-main${extname(import.meta.filename)}`);
 
@@ -35,17 +34,18 @@ export function planInHelper(request: PlanRequest, signal: AbortSignal): Promise
     queue = queue
       .then(async () => {
         signal.throwIfAborted();
-        if (current?.isAlive() !== true) await (current = startHelper()).next();
+        const helper = current ?? startHelper();
+        if (current === null) await (current = helper).expect(callId);
         signal.throwIfAborted();
-        const helper = current;
-        signal.addEventListener('abort', helper.end);
+        signal.addEventListener('abort', helper.kill);
+        helper.send(request);
         const answered = helper
-          .next(request)
+          .expect(callId)
           .then((reply) => resolve(reply as Outcome<Bind[]>), reject)
-          .finally(() => signal.removeEventListener('abort', helper.end));
+          .finally(() => signal.removeEventListener('abort', helper.kill));
         if (await settlesWithin(answered, volumeLimits.turnWaitMs)) return;
         current = null;
-        void answered.then(helper.end);
+        void answered.then(helper.kill);
       })
       .catch(reject);
   });
@@ -64,40 +64,14 @@ export function settlesWithin(work: Promise<unknown>, timeoutMs: number): Promis
 }
 
 function startHelper(): Helper {
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program], {
-    cwd: '/',
-    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-  });
-  let pending: PromiseWithResolvers<PlanReply> | null = null,
-    alive = true;
-  const idle = setTimeout(() => pending === null && end(), volumeLimits.workerIdleMs).unref();
-
-  function end(): void {
-    alive = false;
-    clearTimeout(idle);
-    child.kill('SIGKILL');
-    child.channel?.unref();
-    pending?.reject(new Error('the process that plans mounts exited'));
-  }
-
-  child
-    .on('disconnect', end)
-    .on('error', () => alive && end())
-    .on('message', (reply: PlanReply) => {
-      pending?.resolve(reply);
-      pending = null;
-      idle.refresh();
-      child.channel?.unref();
-    })
-    .unref();
-  return {
-    end,
-    isAlive: () => alive,
-    next(request) {
-      pending = Promise.withResolvers();
-      child.channel?.ref();
-      if (request !== undefined) child.send(request, (error) => error !== null && end());
-      return pending.promise;
+  const helper: Helper = startHelperProcess({
+    title: 'the process that plans mounts',
+    args: [program],
+    idleMs: volumeLimits.workerIdleMs,
+    onMessage: (reply: PlanReply) => helper.answer(callId, reply),
+    onEnd() {
+      if (current === helper) current = null;
     },
-  };
+  });
+  return helper;
 }

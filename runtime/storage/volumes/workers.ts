@@ -3,13 +3,13 @@
 // A call takes one file at a time, and a worker has a thread for each of its calls. When all of them are taken,
 // another worker starts, so no number of hung calls holds up a healthy one.
 
-import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import type { VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
+import { startHelperProcess } from '../../host/helper-process.ts';
 import type { NodeStorage } from './node-storage.ts';
-import { outcomeOf, settle } from './worker-protocol.ts';
-import type { FromWorker, Service, ToWorker, WorkerSetup } from './worker-protocol.ts';
+import { outcomeOf } from './worker-protocol.ts';
+import type { FromWorker, Outcome, Service, ToWorker, WorkerSetup } from './worker-protocol.ts';
 
 const program = join(import.meta.dirname, `worker-main${extname(import.meta.filename)}`);
 
@@ -38,56 +38,35 @@ function startWorker(storage: NodeStorage, retire: () => void): Worker {
     pods: storage.podPath(),
     engine: engine?.unpack ? 'unpacks' : engine ? 'erases' : 'none',
   };
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, JSON.stringify(setup)], {
-    cwd: '/',
-    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    env: { ...process.env, UV_THREADPOOL_SIZE: String(volumeLimits.workerCallsMax) },
+  const helper = startHelperProcess<ToWorker, FromWorker, Outcome<VolumeResult>>({
+    title: 'the volume worker',
+    args: [program, JSON.stringify(setup)],
+    env: { UV_THREADPOOL_SIZE: String(volumeLimits.workerCallsMax) },
+    idleMs: volumeLimits.workerIdleMs,
+    onMessage: receive,
+    onEnd: retire,
   });
-  const calls = new Map<number, PromiseWithResolvers<VolumeResult> & { onProgress(): void }>();
-  const idle = setTimeout(() => calls.size === 0 && end('was idle'), volumeLimits.workerIdleMs).unref();
+  const progressListeners = new Map<number, () => void>();
   let sent = 0;
-
-  // A failure to send shows as `disconnect`.
-  const send = (message: ToWorker): void => void child.send?.(message, () => undefined);
-
-  function end(cause: string): void {
-    retire();
-    clearTimeout(idle);
-    if (child.connected) child.disconnect();
-    for (const call of calls.values()) call.reject(new Error(`the volume worker ${cause}`));
-    calls.clear();
-  }
 
   function receive(message: FromWorker): void {
     const { id } = message;
-    if (message.type === 'serve') {
-      void outcomeOf(serve(storage, message.service, message.args)).then((outcome) =>
-        send({ type: 'served', id, outcome }),
-      );
-    } else if (message.type === 'progress') {
-      calls.get(id)?.onProgress();
-    } else {
-      settle(calls.get(id), message.outcome);
-      calls.delete(id);
-      idle.refresh();
-      if (calls.size === 0) child.channel?.unref();
-    }
+    if (message.type === 'done') return helper.answer(id, message.outcome);
+    if (message.type === 'progress') return progressListeners.get(id)?.();
+    void outcomeOf(serve(storage, message.service, message.args)).then((outcome) =>
+      helper.send({ type: 'served', id, outcome }),
+    );
   }
 
-  child
-    .on('message', receive)
-    .on('disconnect', () => end('exited'))
-    .on('error', ({ message }) => end(`failed: ${message}`))
-    .unref();
   return {
-    isFull: () => calls.size >= volumeLimits.workerCallsMax,
-    run(call, onProgress) {
-      const pending = { ...Promise.withResolvers<VolumeResult>(), onProgress };
-      sent += 1;
-      calls.set(sent, pending);
-      child.channel?.ref();
-      send({ type: 'call', id: sent, call });
-      return pending.promise;
+    isFull: () => progressListeners.size >= volumeLimits.workerCallsMax,
+    async run(call, onProgress) {
+      const id = (sent += 1);
+      progressListeners.set(id, onProgress);
+      helper.send({ type: 'call', id, call });
+      const outcome = await helper.expect(id).finally(() => progressListeners.delete(id));
+      if ('error' in outcome) throw new Error(outcome.error);
+      return outcome.value;
     },
   };
 }
