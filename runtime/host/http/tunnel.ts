@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { connect, isIP, isIPv4, isIPv6 } from 'node:net';
+import { connect, isIP, isIPv6 } from 'node:net';
 import type { Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import type { OutboundAddress } from '../../../cluster/ports.ts';
@@ -48,52 +48,21 @@ async function httpTunnel(proxy: URL, { host, port }: OutboundAddress, signal: A
   throw new Error(`it answered ${statusCode} ${statusMessage}`);
 }
 
-const socks = { version: 5, noLogin: 0, password: 2, connect: 1, ipv4: 1, name: 3, ipv6: 4 } as const;
-
-async function socksTunnel(proxy: URL, { host, port }: OutboundAddress, signal: AbortSignal): Promise<Socket> {
-  const socket = connect({ ...addressOf(proxy), signal });
-  const counted = (text: string): number[] => [Buffer.byteLength(text), ...Buffer.from(text)];
-  const exchange = (bytes: readonly number[], replyBytes: number): Promise<Buffer> => {
-    socket.write(Uint8Array.from(bytes));
-    return read(socket, replyBytes);
-  };
+async function socksTunnel(proxy: URL, destination: OutboundAddress, signal: AbortSignal): Promise<Socket> {
+  const { SocksClient } = await import('socks');
+  // The library takes no signal, so it gets a socket that does. An abort after the handshake must not go unhandled.
+  const socket = connect({ ...addressOf(proxy), signal }).on('error', () => {});
   try {
-    const methods = proxy.username === '' ? [socks.noLogin] : [socks.noLogin, socks.password];
-    const [version, method] = await exchange([socks.version, methods.length, ...methods], 2);
-    if (version !== socks.version) throw new Error('it is not a SOCKS5 proxy');
-    if (method === socks.password) {
-      const [, refused] = await exchange(
-        [1, ...counted(unescape(proxy.username)), ...counted(unescape(proxy.password))],
-        2,
-      );
-      if (refused !== 0) throw new Error('it refused the user name or password');
-    } else if (method !== socks.noLogin) throw new Error('it requires a login');
-    const address = isIPv4(host) ? [socks.ipv4, ...host.split('.').map(Number)] : [socks.name, ...counted(host)];
-    const [, failure, , type, first = 0] = await exchange(
-      [socks.version, socks.connect, 0, ...address, port >> 8, port & 0xff],
-      5,
-    );
-    if (failure !== 0) throw new Error(`it could not connect (SOCKS reply ${failure})`);
-    // The rest of the proxy's own address, and its port.
-    await read(socket, (type === socks.ipv4 ? 3 : type === socks.ipv6 ? 15 : first) + 2);
+    await once(socket, 'connect');
+    await SocksClient.createConnection({
+      command: 'connect',
+      destination,
+      proxy: { ...addressOf(proxy), type: 5, userId: unescape(proxy.username), password: unescape(proxy.password) },
+      existing_socket: socket,
+    });
     return socket;
   } catch (error) {
     socket.destroy();
     throw error;
   }
-}
-
-function read(socket: Socket, bytes: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const closed = (): void => reject(new Error('it closed the connection'));
-    const attempt = (): void => {
-      const data = socket.read(bytes) as Buffer | null;
-      if (data === null) return;
-      socket.off('readable', attempt).off('close', closed);
-      if (data.length === bytes) resolve(data);
-      else closed();
-    };
-    socket.on('readable', attempt).once('close', closed).once('error', reject);
-    attempt();
-  });
 }
