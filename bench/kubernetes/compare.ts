@@ -3,6 +3,7 @@
 
 import { availableParallelism } from 'node:os';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import { messageOf } from '../../cluster/error-message.ts';
 import { openApi } from './api.ts';
 import { compareMemory } from './memory.ts';
 import { printReport } from './report.ts';
@@ -54,7 +55,7 @@ async function compare(kubeconfig: string, wanted: readonly string[], options: O
         pairs.push(pair);
       }
     } catch (error) {
-      console.error(`${part} failed: ${error instanceof Error ? error.message : String(error)}`);
+      console.error(`${part} failed: ${messageOf(error)}`);
       process.exitCode = 1;
     }
   }

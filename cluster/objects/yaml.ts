@@ -5,6 +5,7 @@
 
 import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar, isSeq } from 'yaml';
 import type { CST, Document, Node, Pair, YAMLMap } from 'yaml';
+import { messageOf } from '../error-message.ts';
 import { limits } from '../limits.ts';
 import { isObject } from './json.ts';
 import type { Json, JsonObject } from './json.ts';
@@ -48,7 +49,7 @@ export function readYaml(input: Uint8Array | string, tokensMax = Infinity): read
       .filter(({ value }) => value !== null);
   } catch (error) {
     const { line, col } = lines.linePos(error instanceof Unreadable ? error.offset : 0);
-    return { error: error instanceof Error ? error.message : String(error), line, column: col };
+    return { error: messageOf(error), line, column: col };
   }
 }
 

@@ -4,6 +4,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { messageOf } from '../../cluster/error-message.ts';
 import { probeLimits } from '../../cluster/limits/probes.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type { ProbeAction, ProbeRequest, ProbeResult, ProbesPort } from '../../cluster/ports/probes.ts';
@@ -60,7 +61,7 @@ async function attempt(options: ProbesOptions, request: ProbeRequest, signal: Ab
       timeout,
     ]);
   } catch (error) {
-    return failure(`${describe(action)}: ${error instanceof Error ? error.message : String(error)}`);
+    return failure(`${describe(action)}: ${messageOf(error)}`);
   }
 }
 

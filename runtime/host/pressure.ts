@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { StatsFs } from 'node:fs';
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { messageOf } from '../../cluster/error-message.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type {
   Disk,
@@ -181,7 +182,7 @@ export function createPressure(options: PressureOptions): PressurePort {
           if (unit === 'bytes') diskBytes[id] = [...shares.values()].reduce((a, b) => a + b, 0);
         }
       } catch (error) {
-        diskErrors[id] = error instanceof Error ? error.message : String(error);
+        diskErrors[id] = messageOf(error);
       }
     }
     const disks = Object.fromEntries(

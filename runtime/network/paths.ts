@@ -2,6 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { backoffMs } from '../../actors/core/backoff.ts';
+import { messageOf } from '../../cluster/error-message.ts';
 import { pathLimits } from '../../cluster/limits/paths.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { pathProbePort, probeAddress } from '../../cluster/objects/node-network.ts';
@@ -68,8 +69,7 @@ export function createPaths(options: PathsOptions): Paths | null {
       // An attempt starts several programs, so on an overloaded host it must not follow the last at once.
       nextCheckMs = performance.now() + backoffMs(++failures, pathLimits.reopenMs, pathLimits.reopenMsMax);
       // The first attempt can meet the link of the previous run, which the kernel is still removing.
-      if (failures === 2)
-        warn(`can't probe the pod network: ${error instanceof Error ? error.message : String(error)}`);
+      if (failures === 2) warn(`can't probe the pod network: ${messageOf(error)}`);
     }
   }
 

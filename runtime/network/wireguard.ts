@@ -4,6 +4,7 @@
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { messageOf } from '../../cluster/error-message.ts';
 import type { WireguardHost } from '../../cluster/objects/node-wireguard.ts';
 import { hasProgram } from '../host/command.ts';
 import { writeOwnFile } from '../host/ownership.ts';
@@ -46,7 +47,7 @@ export function createWireguard(names: KernelNames, dir: string | undefined, pee
     try {
       keys = routing !== undefined && hasWireguardTools() ? (keys ?? loadKeys(dir)) : null;
     } catch (error) {
-      problem = `${keyFile} can't be read or written: ${error instanceof Error ? error.message : String(error)}`;
+      problem = `${keyFile} can't be read or written: ${messageOf(error)}`;
     }
     if (keys === null) problem ??= missingTools;
     const isNeeded = routing?.backend === 'wireguard' || topology.detours.length > 0;

@@ -1,6 +1,7 @@
 // Turns a policy into the filters and scores to run. A policy is user code, so every answer is checked, and a
 // failure becomes a PolicyError, which leaves one pod Pending instead of crashing the leader.
 
+import { messageOf } from '../../../cluster/error-message.ts';
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
 import { filters } from './filters.ts';
@@ -92,7 +93,7 @@ function guarded<T>(onError: SchedulingPolicy['onError'], run: () => T): T {
   try {
     return run();
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     guarded(undefined, () => onError?.(message));
     throw new PolicyError(`the scheduling policy failed: ${clip(message)}`, { cause: error });
   }

@@ -3,6 +3,7 @@
 
 import { EventEmitter, once } from 'node:events';
 import { sameContent } from '../../../cluster/canonical.ts';
+import { messageOf } from '../../../cluster/error-message.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import type { Lan } from '../../../cluster/objects/node-lans.ts';
@@ -317,7 +318,7 @@ export class Kernel {
       this.#failures.delete(what);
       return true;
     } catch (error) {
-      const message = `can't ${what}: ${error instanceof Error ? error.message : String(error)}`;
+      const message = `can't ${what}: ${messageOf(error)}`;
       this.#failures.set(what, message);
       this.#options.warn(message);
       return false;

@@ -1,5 +1,6 @@
 // Sets up the paths that need more than a plain route: the WireGuard device, its routes and its firewall rules.
 
+import { messageOf } from '../../../cluster/error-message.ts';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import { trialAddress } from '../../../cluster/objects/node-network.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
@@ -81,7 +82,7 @@ export function createOverlay(names: KernelNames, peerPort: number | undefined):
       present = await syncDevice(input, draft);
       problem = null;
     } catch (error) {
-      problem = error instanceof Error ? error.message : String(error);
+      problem = messageOf(error);
     }
     const endpoints = [...draft.peers, ...(present?.peers.values() ?? [])].flatMap(
       ({ endpoint }) => endpoint?.split(':')[0] ?? [],
