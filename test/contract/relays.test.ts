@@ -7,6 +7,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createNetwork } from '../../runtime/replication/libp2p.ts';
+import { until } from '../until.ts';
 
 const nowhere = ['127.0.0.1:1'],
   running = [];
@@ -28,14 +29,6 @@ async function start() {
 }
 
 const at = ({ id, network }, addresses = network.addresses()) => ({ id, addresses });
-
-async function until(what, condition) {
-  const deadlineMs = performance.now() + 60_000;
-  while (!condition()) {
-    assert.ok(performance.now() < deadlineMs, `timed out waiting for ${what}`);
-    await sleep(10);
-  }
-}
 
 function reaches(from, to) {
   to.senders.delete(from.id);

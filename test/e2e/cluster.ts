@@ -10,7 +10,6 @@ import { existsSync, mkdirSync, mkdtempSync, openSync, closeSync, readFileSync, 
 import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { openClient } from '../../runtime/client/requests.ts';
 import { removePods } from '../../runtime/admin/remove-pods.ts';
@@ -19,6 +18,7 @@ import { nodeFlags } from '../../runtime/host/node-flags.ts';
 import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
 import { endWithUs, forget } from '../ending.ts';
 import { freePorts } from '../ports.ts';
+import { until } from '../until.ts';
 import { connectClient } from './client.ts';
 import type { ApiClient } from './client.ts';
 import { leftovers } from './leftovers.ts';
@@ -350,26 +350,7 @@ export function command(name: string, args: readonly string[], input?: string): 
   });
 }
 
-type Seen<T> = T | undefined | null | false;
-
-/** Looks until there is something to see: whatever is neither undefined, null nor false. */
-export async function until<T>(
-  what: string, look: () => Promise<Seen<T>> | Seen<T>, ms: number,
-): Promise<T> {
-  let failed = '';
-  // A look may start a process, and slow down what it waits for. So it looks less often the longer it has waited.
-  const startMs = performance.now(), pauseMs = (): number => Math.min(500, Math.max(25, (performance.now() - startMs) / 10));
-  for (; performance.now() < startMs + ms; await sleep(pauseMs())) {
-    try {
-      const found = await look();
-      if (found !== undefined && found !== null && found !== false) return found;
-      failed = '';
-    } catch (error) {
-      failed = `: ${error instanceof Error ? error.message : String(error)}`;
-    }
-  }
-  throw new Error(`${what}: not within ${ms} ms${failed}`);
-}
+export { until };
 
 const seconds = (since: number): string => `${((performance.now() - since) / 1_000).toFixed(1)} s`;
 

@@ -33,13 +33,17 @@ on('top: of nodes, pods and containers, on any peer', async (cluster) => {
   });
   await until('it runs', async () =>
     (await first.api.json<Pod>('GET', `${paths.pods}/${name}`)).status?.phase === 'Running', 30_000);
-  await new Promise((done) => { setTimeout(done, 1_500); });
-  const nodes = await kubectl(first, 'top', 'node');
-  assert.is(nodes.code, 0, nodes.stderr);
-  assert.equal(table(nodes).slice(1).map(([node]) => node), ['peer-1', 'peer-2']);
-  for (const [, cpu = '', share = '', memory = ''] of table(nodes).slice(1)) {
-    assert.match(`${cpu} ${share} ${memory}`, /^[1-9]\d*m \d+% [1-9]\d*Mi$/);
-  }
+  await until('its own peer to measure it', async () =>
+    /spins +[1-9]\d+m/.test((await kubectl(second, 'top', 'pod', '--containers', name)).stdout));
+  await until('the use of both nodes', async () => {
+    const nodes = await kubectl(first, 'top', 'node');
+    assert.is(nodes.code, 0, nodes.stderr);
+    assert.equal(table(nodes).slice(1).map(([node]) => node), ['peer-1', 'peer-2']);
+    for (const [, cpu = '', share = '', memory = ''] of table(nodes).slice(1)) {
+      assert.match(`${cpu} ${share} ${memory}`, /^[1-9]\d*m \d+% [1-9]\d*Mi$/);
+    }
+    return true;
+  });
   // Peer 1 knows of peer 2's machine by now, but has not asked for its pods.
   for (const peer of [first, second]) {
     const containers = await kubectl(peer, 'top', 'pod', '--containers', '-l', `app=${name}`);

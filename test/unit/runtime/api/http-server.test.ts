@@ -13,12 +13,12 @@ import { limits } from '../../../../cluster/limits.ts';
 import type { ApiRequest } from '../../../../cluster/protocol/request.ts';
 import { createAuthority, issueClient, issueServing } from '../../../../runtime/api/http/certificates.ts';
 import type { KeyPair } from '../../../../runtime/api/http/certificates.ts';
+import { until } from '../../../until.ts';
 import { serveClients } from './serving-bench.ts';
 import type { Served } from './serving-bench.ts';
 import { once } from 'node:events';
 import { freePort } from '../../../ports.ts';
 import { createClients } from '../../../../runtime/api/http/server.ts';
-import { until as eventually } from '../../../e2e/cluster.ts';
 
 interface World extends Served {
   /** Answers each request unless it says otherwise. */
@@ -27,7 +27,6 @@ interface World extends Served {
 
 const test = suite<World>('http server');
 const text = { 'content-type': 'text/plain' };
-const pause = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
 
 test.before(async (world) => {
   Object.assign(world, await serveClients((request) => world.onRequest(request)));
@@ -88,19 +87,15 @@ function http2(client: ClientHttp2Session, call: Call = {}): Promise<Heard> {
   });
 }
 
+/** A request that the server refuses by itself. By its end, the server has handled what was sent before it. */
+const roundTrip = (world: World): Promise<Heard> => http1(world, { user: null });
+
 const requests = ({ events }: World): ApiRequest[] =>
   events.flatMap((event) => (event.type === 'request' ? [event.request] : []));
 /** Of the requests of this test. */
 function closed(world: World): number {
   const own = new Set(requests(world).map(({ id }) => id));
   return world.events.filter((event) => event.type === 'request-closed' && own.has(event.id)).length;
-}
-
-async function until(what: string, condition: () => boolean): Promise<void> {
-  for (let waited = 0; !condition(); waited += 10) {
-    if (waited > 3_000) throw new Error(`${what}: not within 3 s`);
-    await pause(10);
-  }
 }
 
 // ── who ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -185,8 +180,7 @@ test('whoever tries token after token loses the connection, on either protocol',
     stream.resume();
     await new Promise((done) => { stream.on('close', done); });
   }
-  await pause(100);
-  assert.ok(closed);
+  await until('the connection closes', () => closed);
   const agent = new Agent({ keepAlive: true, maxSockets: 1, ca: world.ca.cert });
   let last: string | undefined;
   for (let n = 1; n <= max; n += 1) {
@@ -247,21 +241,21 @@ test('a body comes whole or not at all', async (world) => {
   // Node's client would not send the body of a DELETE unless told.
   const heads = { ':method': 'DELETE', ':path': '/half' }, more = { endStream: false };
   const half = client.request(heads, more);
-  half.on('error', () => undefined).write('{}');
+  await new Promise((sent) => half.on('error', () => undefined).write('{}', sent));
   const outgoing = requestHttps({
     host: '127.0.0.1', port: world.port, path: '/half', method: 'DELETE', agent: false, ca: world.ca.cert,
     ...world.admin, headers: { 'content-length': '100' },
   });
-  outgoing.on('error', () => undefined).write('{}');
-  await pause(100);
+  await new Promise((sent) => outgoing.on('error', () => undefined).write('{}', sent));
+  await roundTrip(world);
   // `close` would end the body in good order first.
   half.destroy(new Error('gone'));
   outgoing.destroy();
   const cut = session(world);
-  cut.request(heads, more).on('error', () => undefined).write('{}');
-  await pause(100);
+  await new Promise((sent) => cut.request(heads, more).on('error', () => undefined).write('{}', sent));
+  await roundTrip(world);
   cut.destroy();
-  await pause(200);
+  await roundTrip(world);
   assert.equal(requests(world).filter(({ path }) => path === '/half'), []);
   client.close();
 });
@@ -286,12 +280,12 @@ test('who has proved nothing yet can not fill the memory with bodies', async (wo
     stream.on('error', () => undefined).on('response', (heads) => statuses.push(Number(heads[':status'])));
     stream.write(part);
   }
-  for (let n = 0; statuses.length === 0 && n < 400; n += 1) await pause(20);
+  await until('a refusal', () => statuses.length > 0);
   assert.ok(statuses.length > 0 && statuses.every((status) => status === 429), statuses.join());
   client.destroy();
   // What they held is given back, and it never was in the way of those who are known.
   assert.is((await http1(world, { method: 'POST', body: part })).status, 200);
-  await eventually('room for an unproven body', () => http1(world, { method: 'POST', body: part, user: null, headers })
+  await until('room for an unproven body', () => http1(world, { method: 'POST', body: part, user: null, headers })
     .then(({ status }) => status === 200, () => false), limits.bodyMsMax / 2);
 });
 
@@ -364,7 +358,7 @@ test('a stream shows its headers before its first part; a client that goes is to
     world.clients.chunk(id, 'to nobody');
     world.clients.end(id);
   }
-  await pause(100);
+  await roundTrip(world);
   assert.is(closed(world), 3);
   client.close();
 });
@@ -380,7 +374,7 @@ test('the end of a stream is its end, and nothing is told', async (world) => {
   assert.is((await http2(client)).body, 'one\ntwo\n');
   assert.is((await http1(world)).body, 'one\ntwo\n');
   client.close();
-  await pause(50);
+  await roundTrip(world);
   assert.is(closed(world), 0);
 });
 
@@ -411,13 +405,13 @@ test('a client that does not read loses its stream and no other', async (world) 
   for (let n = 0; n * part.length < 2 * limits.watchBufferBytesMax; n += 1) {
     world.clients.chunk(first, part);
     world.clients.chunk(third, part);
-    await pause(1);
+    await new Promise(setImmediate);
   }
   await until('both are cut off', () => closed(world) >= 2);
   const got = new Promise((done) => other.once('data', done));
   world.clients.chunk(second, 'still here');
   assert.is(String(await got), 'still here');
-  await pause(50);
+  await roundTrip(world);
   assert.is(closed(world), 2);
   client.destroy();
 });
@@ -445,10 +439,18 @@ function fingerprint({ port, ca }: World): Promise<string> {
 test('closing ends what is open', async (world) => {
   world.onRequest = ({ id }) => world.clients.open(id, 200, text);
   const client = session(world);
-  await openStream(client);
-  await openHttp1(world).then((incoming) => incoming.on('error', () => undefined));
-  await world.clients.close();
-  client.destroy();
+  const stream = (await openStream(client)).resume();
+  const incoming = (await openHttp1(world)).on('error', () => undefined).resume();
+  let isClosed = false;
+  void world.clients.close().then(() => { isClosed = true; });
+  try {
+    await until('the HTTP/2 stream ends', () => stream.destroyed, 20_000);
+    await until('the HTTP/1.1 response ends', () => incoming.destroyed, 20_000);
+    await until('the server has closed', () => isClosed, 20_000);
+  } finally {
+    client.destroy();
+    incoming.destroy();
+  }
 });
 
 test.run();

@@ -10,6 +10,7 @@ import type { ApiRequest, StreamsRequest } from '../../../../cluster/protocol/re
 import { failure } from '../../../../cluster/protocol/status.ts';
 import { nodeName, objectKey, resourceName } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
+import { until } from '../../../until.ts';
 import { serveClients } from './serving-bench.ts';
 import type { Served } from './serving-bench.ts';
 import { createSpdyClient, data, spoken } from './spdy-bench.ts';
@@ -31,13 +32,6 @@ const streams = (more: Partial<StreamsRequest> = {}): StreamsRequest => ({
   node: nodeName('runs'), container: 'web', command: ['cat'], stdin: true, stdout: true, stderr: false,
   tty: false, ports: [], ...more,
 });
-
-async function until(what: string, condition: () => boolean): Promise<void> {
-  for (let waited = 0; !condition(); waited += 5) {
-    if (waited > 5_000) throw new Error(`${what}: not within 5 s`);
-    await new Promise((later) => setTimeout(later, 5));
-  }
-}
 
 interface Raw { readonly socket: TLSSocket; head(): string; rest(): Buffer; readonly closed: Promise<void> }
 

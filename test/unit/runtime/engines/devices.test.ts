@@ -6,7 +6,6 @@ import http2 from 'node:http2';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openDevices } from '../../../../runtime/engines/devices.ts';
@@ -17,6 +16,7 @@ import { encode } from '../../../../runtime/host/grpc/schema.ts';
 import { serve, serveGrpc } from '../../../../runtime/host/grpc/server.ts';
 import { openKubeletRoot } from '../../../../runtime/host/kubelet-dirs.ts';
 import { defaultSettings, writeSettings } from '../../../../runtime/peer/settings.ts';
+import { until } from '../../../until.ts';
 
 const test = suite('devices'),
   gpu = 'example.com/gpu';
@@ -47,11 +47,6 @@ test.after.each(() => {
   for (const close of closers) close();
   fs.rmSync(dir, { recursive: true });
 });
-
-async function until(what, look) {
-  for (const end = performance.now() + 60_000; performance.now() < end; await sleep(5)) if (look()) return look();
-  throw new Error(`timed out waiting for ${what}`);
-}
 
 const offers = (total, healthy) =>
   until(

@@ -21,6 +21,7 @@ import { createProcessRuntime } from '../../../../runtime/engines/process.ts';
 import type { ProcessRuntimeOptions } from '../../../../runtime/engines/process.ts';
 import { nextAddress, podAddressPrefix } from '../../../../runtime/engines/process/address.ts';
 import { send } from '../../../../runtime/host/proc.ts';
+import { until } from '../../../until.ts';
 
 const hostIP = '127.0.0.201';
 const pod = { namespace: 'default', name: 'web', uid: '00000000-0000-4000-8000-000000000001' };
@@ -35,13 +36,6 @@ function open(dir: string, more: Partial<ProcessRuntimeOptions> = {}) {
   const runtime = createProcessRuntime({
     dir, hostIP, deliver: (event) => events.push(event), log: (line) => warnings.push(line), ...more,
   });
-  async function until(what: string, condition: () => boolean): Promise<void> {
-    const deadline = performance.now() + 20_000;
-    while (!condition()) {
-      if (performance.now() > deadline) throw new Error(`${what}: did not come to pass`);
-      await sleep(5);
-    }
-  }
   async function answer(call: RuntimeCall) {
     const op = `op-${(ops += 1)}`;
     runtime.call(op, call);
