@@ -10,6 +10,10 @@ import type { PeerServices } from '../core/services.ts';
 export const ownNode = (services: PeerServices): Node | null =>
   get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
 
+/** Null until the state has caught up after a restart. */
+export const currentOwnNode = (services: PeerServices): Node | null =>
+  services.isStale?.() === true ? null : ownNode(services);
+
 /** Sets an annotation, or removes it if `value` is undefined. Null if there is nothing to change. */
 export function annotateOp(node: Node | null, key: string, value: string | undefined): Op | null {
   if (node === null || node.metadata.annotations?.[key] === value) return null;

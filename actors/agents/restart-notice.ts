@@ -11,7 +11,7 @@ import { podsOnNode } from '../../cluster/state/query.ts';
 import { startRoot } from '../core/root.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { Agent } from './agent.ts';
-import { annotateOp, ownNode } from './own-node.ts';
+import { annotateOp, currentOwnNode } from './own-node.ts';
 
 export interface RestartNotice extends Agent {
   /** The kubelet can run pods. */
@@ -96,7 +96,7 @@ export function createRestartNotice(services: PeerServices): RestartNotice {
   }
 
   function publish(phase: Phase): void {
-    const node = services.isStale?.() === true ? null : ownNode(services);
+    const node = currentOwnNode(services);
     const op = node && annotateOp(node, restartAnnotation, wantedNotice(node, phase));
     if (op === null) return actor.send({ type: 'unchanged' });
     actor.send({ type: 'submitted' });

@@ -3,7 +3,6 @@
 // members take part.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { objectKey } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { single } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
@@ -13,10 +12,10 @@ import type { BrokenPath, PathReport } from '../../../cluster/objects/path-repor
 import type { Node } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
-import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { createSingleWriter } from '../../core/single-writer.ts';
 import type { Agent, Reachability } from '../agent.ts';
+import { ownNode } from '../own-node.ts';
 import { withPathConditions } from './conditions.ts';
 import { withPlace } from './place.ts';
 import { createRerouter } from './rerouter.ts';
@@ -46,7 +45,6 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   if (host === undefined || port === undefined) return withoutProbes;
   const tracker = createPathTracker(services, host, port, review),
     rerouter = createRerouter(services, host, port);
-  const ownNode = (): Node | null => get<Node>(services.state(), objectKey(resources.nodes, '', name));
   const isLiveOther = ({ node, peer }: Prober): boolean => node !== name && services.liveness(peer).status !== 'dead';
   let standing: Standing | null = null,
     skipped: readonly string[] = [];
@@ -63,7 +61,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     };
     if (levelOf(services.state()) < featureLevels.nodeHealth) return next();
     tracker.probe((heard) => {
-      const node = ownNode();
+      const node = ownNode(services);
       rounds.all += 1;
       rounds.closed = heard === null ? rounds.closed + 1 : 0;
       rounds.unheard = heard === 0 ? rounds.unheard + 1 : 0;
@@ -79,7 +77,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   }
 
   function review(): void {
-    const node = ownNode(),
+    const node = ownNode(services),
       stored = node && reportOf(node),
       broken = tracker.broken();
     const unheard = rounds.unheard >= pathLimits.unheardRounds,

@@ -7,8 +7,8 @@ import type { Node } from '../../../../../cluster/objects/types.ts';
 import { attachmentsOnNode } from '../../../../../cluster/state/csi.ts';
 import { startRoot } from '../../../../core/root.ts';
 import type { PeerServices } from '../../../../core/services.ts';
+import { currentOwnNode } from '../../../own-node.ts';
 import { syncMachine } from '../sync-machine.ts';
-import { ownNode } from './own-node.ts';
 
 export interface InUseReport {
   /** Whether the cluster is sure to know that this volume is in use here. */
@@ -38,7 +38,7 @@ export function createInUseReport(services: PeerServices, wanted: () => readonly
   }
 
   function sync(): void {
-    const node = ownNode(services),
+    const node = currentOwnNode(services),
       names = due(node);
     if (node === null || names === null) return actor.send({ type: 'synced' });
     submitted = { version: node.metadata.resourceVersion, names };
@@ -48,11 +48,11 @@ export function createInUseReport(services: PeerServices, wanted: () => readonly
 
   return {
     has(name) {
-      const node = ownNode(services);
+      const node = currentOwnNode(services);
       return node?.status?.volumesInUse?.includes(name) === true && pendingOn(node)?.includes(name) !== false;
     },
     review() {
-      if (due(ownNode(services)) !== null) actor.send({ type: 'changed' });
+      if (due(currentOwnNode(services)) !== null) actor.send({ type: 'changed' });
     },
     stop: () => actor.stop(),
   };

@@ -15,9 +15,9 @@ import { createRecorder } from '../../../../core/recorder.ts';
 import { startRoot } from '../../../../core/root.ts';
 import type { PeerServices } from '../../../../core/services.ts';
 import type { Agent } from '../../../agent.ts';
+import { currentOwnNode } from '../../../own-node.ts';
 import { syncMachine } from '../sync-machine.ts';
 import { callCsi, hasCsiPort } from './calls.ts';
-import { ownNode } from './own-node.ts';
 
 export function createCsiRegistration(services: PeerServices): Agent | null {
   if (!hasCsiPort(services)) return null;
@@ -45,7 +45,7 @@ export function createCsiRegistration(services: PeerServices): Agent | null {
   }
 
   function sync(): void {
-    const node = ownNode(services);
+    const node = currentOwnNode(services);
     if (node === null) return actor.send({ type: 'synced' });
     const accepted = drivers.filter((driver) => {
       const problem = topologyProblem(driver, node);

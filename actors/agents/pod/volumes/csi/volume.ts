@@ -17,12 +17,12 @@ import { podsOnNode } from '../../../../../cluster/state/query.ts';
 import type { Recorder } from '../../../../core/recorder.ts';
 import { startRoot } from '../../../../core/root.ts';
 import type { PeerServices } from '../../../../core/services.ts';
+import { currentOwnNode } from '../../../own-node.ts';
 import { callVolumes } from '../calls.ts';
 import { syncMachine } from '../sync-machine.ts';
 import { callCsi, notRegistered } from './calls.ts';
 import { createExpander } from './expansion.ts';
 import type { InUseReport } from './in-use.ts';
-import { ownNode } from './own-node.ts';
 import { attachmentObstacle, mountRequest } from './requests.ts';
 
 /** A pod's request for a volume. */
@@ -195,7 +195,7 @@ export function createNodeVolume(
     const staged = mounts.find(({ pod }) => pod === null);
     if (staged === undefined || pods.size > 0) return done(true);
     unmount(staged, (reply) => {
-      const own = reply.ok ? null : ownNode(services);
+      const own = reply.ok ? null : currentOwnNode(services);
       if (!reply.ok && own !== null)
         recorder.event(
           own,
