@@ -1,5 +1,5 @@
 // The leader's side of fenced failover: deletes a pod once its node is down and its lease has certainly expired,
-// so that its controller replaces it. docs/guides/fencing.md has the safety argument.
+// so that its controller replaces it. docs/internals/fencing.md has the safety argument.
 //
 // Time stamps are never read. Each peer measures, on its own monotonic clock, how long a Lease stays unchanged.
 
