@@ -24,6 +24,8 @@ export type Stage = Awaited<ReturnType<typeof startStage>>;
 
 const roundTripMs = 30;
 const lossPercent = 0.5;
+/** The site moves to the apex, and initdb gets time for its thousand syncs. */
+const composeEdits = `s/guestbook.${zone}/${zone}/; s/^\\( *\\)interval: .*/&\\n\\1start_period: 5m/`;
 const patienceMs = 480_000;
 
 export async function startStage(givenRelease?: string) {
@@ -57,7 +59,7 @@ export async function startStage(givenRelease?: string) {
     ...servers.map(prepare),
     router.ok(['sysctl', 'net.ipv4.conf.all.send_redirects=0', 'net.ipv4.conf.lan0.send_redirects=0']),
     onLaptop(
-      `cp -R ${import.meta.dirname}/../guestbook .; cd guestbook; ./make-postgres.sh; sed -i s/guestbook.${zone}/${zone}/ compose.yaml`,
+      `cp -R ${import.meta.dirname}/../guestbook .; cd guestbook; ./make-postgres.sh; sed -i '${composeEdits}' compose.yaml`,
     ),
     laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`)),
   ]);
