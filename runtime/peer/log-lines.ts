@@ -3,7 +3,6 @@
 import type { Ports } from '../../cluster/ports.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { consensusLines } from './consensus-lines.ts';
-import { floatingIpLines } from './floating-ip-lines.ts';
 import { pathLines } from './path-lines.ts';
 
 type Fields = Parameters<Ports['trace']['event']>[2];
@@ -19,7 +18,10 @@ const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   ],
   ...consensusLines,
   ...pathLines,
-  ...floatingIpLines,
+  'floating-ip/acquired': ({ ip }) => ['info', `this node now answers for ${ip}`],
+  'floating-ip/released': ({ ip }) => ['info', `this node no longer answers for ${ip}`],
+  'floating-ip/refused': ({ message }) => ['warn', `${message}, so the cluster won't use it`],
+  'floating-ip/unsupported': ({ problem }) => ['warn', `this node can't hold floating addresses: ${problem}`],
   'workers/attached': ({ member }) => ['info', `served by ${member}`],
   'workers/detached': ({ member, reason }) => ['warn', `lost ${member}: ${reason}; looking for a member`],
   'workers/cut-off': ({ reason }) => ['warn', `no member serves this worker: ${reason}; trying again`],

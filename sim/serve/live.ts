@@ -8,6 +8,8 @@ import { foundingKeys, tokenKeysResource } from '../../cluster/api/access/keys.t
 import { resources } from '../../cluster/objects/objects.ts';
 import { list } from '../../cluster/state/query.ts';
 import { installedDescriptions } from '../../runtime/api/descriptions.ts';
+import type { ExecRule } from '../scenario/schema.ts';
+import type { ExecResult } from '../world/ports/containers/flows.ts';
 import { simNetworkConfig } from '../world/ports/pod-network.ts';
 import { applyManifests } from '../scenario/runner/apply.ts';
 import { withCluster } from '../scenario/runner/cluster.ts';
@@ -16,7 +18,6 @@ import { hostController } from '../scenario/runner/controllers.ts';
 import { prepareNodes, waitUntil } from '../scenario/runner/setup.ts';
 import type { Scenario } from '../scenario/load.ts';
 import type { Credentials } from './credentials.ts';
-import { createExec } from './exec.ts';
 import { withLoopback } from './loopback.ts';
 import { createPace } from './pace.ts';
 import type { Pace } from './pace.ts';
@@ -107,4 +108,20 @@ function foundingObjects({ authority: { cert, key } }: Credentials): FoundingObj
     { resource: peerSecrets, object: secret },
     { resource: tokenKeysResource, object: foundingKeys(randomUUID, Date.now()) },
   ];
+}
+
+/**
+ * Answers commands run in simulated pods from a scenario's `exec` rules, since no image really runs.
+ * A command that matches no rule succeeds and prints nothing.
+ */
+function createExec(
+  rules: readonly ExecRule[],
+  onUnscripted?: (command: string) => void,
+): (command: readonly string[]) => ExecResult {
+  return (words) => {
+    const command = words.join(' ');
+    const rule = rules.find(({ contains }) => command.includes(contains));
+    if (rule === undefined) onUnscripted?.(command);
+    return rule ?? { stdout: '', stderr: '', exitCode: 0 };
+  };
 }

@@ -1,17 +1,18 @@
 // Writes to this node's annotations what the others need to choose their paths to it.
 
+import { peerId } from '../../../cluster/ids.ts';
 import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
 import { usesWireguard } from '../../../cluster/objects/network-config.ts';
 import { withLans } from '../../../cluster/objects/node-lans.ts';
-import { withNatAddress, withNoHairpin } from '../../../cluster/objects/node-network.ts';
+import { natAddress, owningPeer, withNatAddress, withNoHairpin } from '../../../cluster/objects/node-network.ts';
 import { withWireguard } from '../../../cluster/objects/node-wireguard.ts';
 import type { Detour } from '../../../cluster/objects/node-wireguard.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
+import type { Contacts } from '../../../cluster/ports/contacts.ts';
 import { backendOf } from '../../../cluster/state/network-settings.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
-import { natAddressFrom } from './nat.ts';
 
 /** What the host hasn't found out yet stays as it is. Returns the same object if nothing changes. */
 export function withPlace(node: Node, services: PeerServices, detours: readonly Detour[], rounds: number): Node {
@@ -27,4 +28,21 @@ export function withPlace(node: Node, services: PeerServices, detours: readonly 
   }
   if (!usesWireguard(backend)) return withWireguard(next, null);
   return offered === null ? next : withWireguard(next, { ...offered, backend, detours });
+}
+
+/**
+ * The address of this node's NAT router, or null. Only nodes that are not behind NAT themselves can tell. One of them
+ * is enough to show NAT, so its absence counts only once the peer `hasSettled` and has met them all.
+ */
+function natAddressFrom(own: Node, nodes: readonly Node[], contacts: Contacts, hasSettled: boolean): string | null {
+  const stored = natAddress(own);
+  if (stored === null && contacts.values().every(({ seenAs }) => seenAs === null)) return null;
+  const outside = new Set(
+    nodes
+      .filter((node) => node.metadata.name !== own.metadata.name && natAddress(node) === null)
+      .map((node) => peerId(owningPeer(node) ?? '')),
+  );
+  const views = [...contacts].filter(([peer]) => outside.has(peer)).map(([, { seenAs }]) => seenAs);
+  const isDisproved = hasSettled && (views.length > 0 || outside.size === 0);
+  return views.findLast((seenAs) => seenAs !== null) ?? (isDisproved ? null : stored);
 }

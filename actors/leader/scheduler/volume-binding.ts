@@ -4,10 +4,12 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
+import { csiDriverKey } from '../../../cluster/objects/csi.ts';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { matchesNodeSelector } from '../../../cluster/objects/node-affinity.ts';
 import { controllerOf, updateOp } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
+import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import {
   classKey,
   classNameOf,
@@ -28,7 +30,6 @@ import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { content, isNodeRelabelled } from './plugin.ts';
 import type { Filter } from './plugin.ts';
-import { capacityCheck } from './storage-capacity.ts';
 import { claimKeysOf } from './storage-view.ts';
 import type { StorageView } from './storage-view.ts';
 import type { ClusterView, NodeView } from './view.ts';
@@ -194,3 +195,23 @@ const isReachable = (volume: PersistentVolume, { node }: NodeView): boolean =>
 
 const bySize = (a: PersistentVolume, b: PersistentVolume): number =>
   compareQuantities(volumeSize(a), volumeSize(b)) || (a.metadata.name < b.metadata.name ? -1 : 1);
+
+/** Whether a CSI driver has room for a new volume on a node, by the CSIStorageCapacity objects that it publishes. */
+function capacityCheck(
+  claim: PersistentVolumeClaim,
+  storageClass: StorageClass,
+  view: StorageView,
+): (node: Node) => boolean {
+  // Once provisioning has begun, the published capacity may already be less this volume.
+  const isProvisioning = claim.metadata.annotations?.[selectedNodeAnnotation] !== undefined;
+  if (isProvisioning || view.csiDrivers.get(csiDriverKey(storageClass.provisioner))?.spec?.storageCapacity !== true)
+    return () => true;
+  const topologies = [...view.capacities.values()]
+    .filter(
+      ({ storageClassName, capacity = '0', maximumVolumeSize = capacity }) =>
+        storageClassName === storageClass.metadata.name &&
+        (compareQuantities(maximumVolumeSize, requestedSize(claim)) ?? -1) >= 0,
+    )
+    .flatMap(({ nodeTopology }) => nodeTopology ?? []);
+  return ({ metadata }) => topologies.some((selector) => matchesSelector(selector, metadata.labels));
+}

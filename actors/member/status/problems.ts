@@ -4,6 +4,7 @@ import { wellConnected } from '../../../cluster/log/connectivity.ts';
 import { domainLabels } from '../../../cluster/log/domains.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
 import { checksIn, fixes } from '../../../cluster/objects/node-checks.ts';
+import { pausedAnnotation } from '../../../cluster/objects/node-pause.ts';
 import type { DuplicateMember } from '../../../cluster/ports.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Failures } from '../../core/failures.ts';
@@ -17,7 +18,6 @@ import { memoryProblems } from './memory-problems.ts';
 import { networkProblems } from './network-problems.ts';
 import { notificationProblems } from './notification-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
-import { pauseProblems } from './pause-problems.ts';
 import { settingProblems } from './setting-problems.ts';
 import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
@@ -152,4 +152,19 @@ function ofRuntimes(state: State, members: readonly MemberStatus[]): Problem[] {
     `Pods on ${names.join(', ')} run as host processes, without isolation. ` +
     'To run containers there, install Docker and restart with `--runtime docker`.';
   return [{ reason: 'ProcessRuntime', subject: 'cluster', message }];
+}
+
+/** Says when the leader was started with `--pause`, because the cluster then stops looking after some objects. */
+function pauseProblems(state: State, members: readonly MemberStatus[]): Problem[] {
+  const name = members.find(({ leader }) => leader)?.name;
+  const paused = name && nodeOf(state, name)?.metadata.annotations?.[pausedAnnotation];
+  if (!paused) return [];
+  const what = paused
+    .split(',')
+    .map((each) => (each === 'all' ? 'the scheduler and all workload controllers' : each))
+    .join(', ');
+  const message =
+    `The leader, ${name}, has paused ${what}. ` +
+    'To resume, restart each paused member with `--pause none`; under systemd, run `shoal install --pause none`.';
+  return [{ reason: 'Paused', subject: 'cluster', message }];
 }

@@ -6,12 +6,11 @@ import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts
 import type { NetworkAccess } from '../../../cluster/objects/network-access.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
-import { bridgePrefix, dnsServerPort, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
+import { bridgePrefix, dnsMark, dnsServerPort, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
 import type { Sender } from '../podnetwork/senders.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
 import { bridgePortObjects } from './bridge-ports.ts';
 import { canaryRule } from './canary.ts';
-import { dnsRedirectObjects } from './dns-redirect.ts';
 import { dnsStandbyObjects } from './dns-standby.ts';
 import { rangeElements } from './literals.ts';
 import { externalClientRules, outsideObjects } from './outside.ts';
@@ -214,4 +213,25 @@ function guardChains({ bridge, subnet, onLoopback, hasTunnel }: RulesetInput): r
   );
   // In `shoal dev` pods reach the API on loopback addresses, but must do so only through a Service.
   return onLoopback ? [pods, chain('guard-loopback', [`${fromPod} ip daddr 127.0.0.0/8 drop`], hook)] : [pods];
+}
+
+/**
+ * Sends queries for cluster DNS to the port that the peer listens on. With port 53 left free, a DNS server on the
+ * host's network can bind it on all addresses.
+ * The chains come after those of Services and of the standby.
+ */
+function dnsRedirectObjects(own: Subnet | null): readonly TableObject[] {
+  if (own === null) return [];
+  const gateway = firstAddress(own);
+  const rules = ['udp', 'tcp'].map(
+    (protocol) =>
+      `ip daddr ${gateway} ${protocol} dport 53 ct mark set ct mark or ${dnsMark} dnat to ${gateway}:${dnsServerPort}`,
+  );
+  // The Service kube-dns leads straight to the peer's port, and the host's firewall admits only what is marked.
+  const throughService = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${dnsServerPort} ct status dnat`;
+  return [
+    chain('dns-service', [`${throughService} ct mark set ct mark or ${dnsMark}`], 'filter hook input priority -20'),
+    chain('dns-redirect', rules, 'nat hook prerouting priority -98'),
+    chain('dns-redirect-output', rules, 'nat hook output priority -98'),
+  ];
 }

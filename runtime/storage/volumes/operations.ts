@@ -1,18 +1,20 @@
 // Carries out one call of the volumes port.
 
-import { basename, join } from 'node:path';
+import { stat, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { unreachable } from '../../../cluster/assert.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { etcVolumeName } from '../../../cluster/objects/volume-files.ts';
-import type { VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
+import { descendingPathErrors } from '../../../cluster/objects/volumes.ts';
+import type { MountPointCall, VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
 import { podsLayout } from '../../host/data-layout.ts';
 import { diskUsage } from '../../host/disk-usage.ts';
 import { ownedIn } from '../../host/ownership.ts';
+import { createDirectories, mountPointMode } from './atomic-writer.ts';
 import { updateEtcFile } from './etc-file.ts';
-import { usageOf } from './file-tree.ts';
+import { ignoring, usageOf } from './file-tree.ts';
 import { findVolume, linkClaim } from './kubelet-root.ts';
 import { deleteLocalVolume } from './local.ts';
-import { createMountPoint } from './mount-point.ts';
 import { unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { whileBusy } from './progress.ts';
@@ -73,4 +75,15 @@ async function measure(storage: NodeStorage, pod: string, names: readonly string
     inodes[name] = onDisk.inodes;
   }
   return { bytes, inodes };
+}
+
+/** Creates a mount point inside a volume of files. Containers mount those read-only, so the runtime can't. */
+async function createMountPoint({ volumePath, path, source }: MountPointCall): Promise<void> {
+  if (descendingPathErrors(path).length > 0) throw new Error(`invalid path: ${path}`);
+  // The engine may have access to a host path that a peer without root hasn't.
+  const isDirectory =
+    source !== undefined && (await ignoring(['EACCES', 'ENOENT'], stat(source)))?.isDirectory() !== false;
+  await createDirectories(volumePath, isDirectory ? path : dirname(path));
+  if (!isDirectory)
+    await ignoring(['EEXIST'], writeFile(join(volumePath, path), '', { flag: 'wx', mode: mountPointMode }));
 }

@@ -1,10 +1,10 @@
 // Integrates wanted and ready replicas, services that are down, and allocated resources over simulated time.
 
-import type { Measurement } from '../model/metrics.ts';
+import { tally } from '../../../actors/leader/scheduler/tally.ts';
+import type { Evidence, Measurement, MetricName } from '../model/metrics.ts';
 import type { Service } from '../model/types.ts';
 import { allocationMetrics } from './cluster.ts';
 import type { Amounts } from './cluster.ts';
-import { OutageLedger } from './ledger.ts';
 
 interface Counts {
   wanted: number;
@@ -70,5 +70,27 @@ export class Availability {
       ...(services === 0 ? {} : { downtime: down / services / 1000 }),
       ...allocationMetrics({ cpu: cpu / ms, gpu: gpu / ms }, capacity),
     };
+  }
+}
+
+/** Charges each cost to the outage that caused it, to tell how many outages a result really rests on. */
+class OutageLedger {
+  readonly #costs = new Map<MetricName, Map<number, number>>();
+
+  /** An outage is identified by the time at which it began. */
+  charge(metric: MetricName, outage: number | null, cost: number): void {
+    if (outage === null || cost === 0) return;
+    const costs = this.#costs.get(metric) ?? new Map<number, number>();
+    this.#costs.set(metric, costs);
+    tally(costs, outage, cost);
+  }
+
+  moments(): Evidence['costs'] {
+    return Object.fromEntries(
+      [...this.#costs].map(([metric, costs]) => [
+        metric,
+        [...costs.values()].reduce(([sum = 0, squares = 0], cost) => [sum + cost, squares + cost ** 2], [0, 0]),
+      ]),
+    );
   }
 }

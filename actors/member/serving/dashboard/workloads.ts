@@ -25,7 +25,6 @@ import type { Failures } from '../../../core/failures.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import { jobOutcome, podCause, workloadCause } from '../../status/causes.ts';
 import { claimView } from './claims.ts';
-import { rowsOf } from './rows.ts';
 import { ingresses } from '../../../../cluster/objects/ingress.ts';
 import { ingressView, serviceView } from './services.ts';
 
@@ -172,4 +171,17 @@ function healthOf(pod: Pod, status: string): PodView['health'] {
   if (isReady(pod)) return 'ready';
   if (pod.status?.phase === 'Failed') return 'failing';
   return /Err|BackOff|Invalid|OOMKilled|ExitCode|Signal/.test(status) ? 'failing' : 'waiting';
+}
+
+/** Builds the dashboard's lists so that an object which makes the code throw costs only its own row. */
+function rowsOf<T extends KubeObject, Row>(
+  failures: Failures | undefined,
+  objects: readonly T[],
+  rowOf: (object: T) => Row,
+): Row[] {
+  return objects.flatMap((object) => {
+    const { namespace, name } = object.metadata;
+    const key = `${object.kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
+    return attempt({ failures }, { name: 'dashboard', key, object: () => object }, () => [rowOf(object)]) ?? [];
+  });
 }
