@@ -6,7 +6,7 @@ const oneCluster = 'test/e2e/process.test.ts';
 export const tiers = ['basic', 'hosts'];
 
 export const tierOf = (file) =>
-  /^test\/(tidy\.|unit\/|scenario\/)/.test(file) || file === oneCluster ? 'basic' : 'hosts';
+  /^test\/(tidy\.|types\.|unit\/|scenario\/)/.test(file) || file === oneCluster ? 'basic' : 'hosts';
 
 export const otherTierHint =
   "`npm run test:hosts` runs the rest: the adapters, the simulator's own tests, and clusters on separate hosts.";
