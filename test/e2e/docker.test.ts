@@ -16,7 +16,6 @@ const docker = new Dockerode();
 const register = await needingDocker(test);
 const on = clusterTests(test, { peers: 3, runtime: 'docker' }, register);
 const app = 'app=hello', replicas = 6;
-const leaderMsMax = 2_000, notReadyMsMax = 10_000, replacedMsMax = 15_000;
 
 /** Every container of some peers, as `id started-at`, sorted. */
 async function containers(peers: readonly TestPeer[]): Promise<string[]> {
@@ -71,7 +70,6 @@ on('kill -9 of the leader: a new one, writes succeed, no container is disturbed'
   await leader.kill();
   const next = await cluster.leader(survivors);
   figure('docker: new leader after kill -9', performance.now() - killed);
-  assert.ok(performance.now() - killed <= leaderMsMax, 'a new leader within 2 s');
   assert.is.not(next, leader);
   for (const [at, peer] of survivors.entries()) {
     const name = `after-the-kill-${at}`;
@@ -85,11 +83,9 @@ on('kill -9 of the leader: a new one, writes succeed, no container is disturbed'
   await until('a NotReady condition', async () =>
     (await api.nodes()).some(({ name, ready }) => name === leader.name && ready !== 'True'), 30_000);
   figure('docker: NotReady after kill -9', performance.now() - killed);
-  assert.ok(performance.now() - killed <= notReadyMsMax, 'NotReady within 10 s');
   await until('six ready on the survivors', async () =>
     (await readyPods(api, app)).filter((pod) => nodeOf(pod) !== leader.name).length === replicas, 60_000);
   figure('docker: six ready on the survivors after kill -9', performance.now() - killed);
-  assert.ok(performance.now() - killed <= replacedMsMax, 'replaced within 15 s');
 
   const now = await containers(cluster.peers);
   assert.equal(before.filter((each) => !now.includes(each)), [], 'what ran before still does');

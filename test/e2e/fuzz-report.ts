@@ -4,7 +4,8 @@ import * as assert from 'uvu/assert';
 import type { CampaignReport } from './fuzz.ts';
 
 /** What a process may hold more at the end than after a tenth: buffers and code that it keeps. */
-const memoryMoreMB = 250, handlesMore = 24;
+const memoryMoreMB = 250;
+export const handlesMore = 24;
 
 /** The figures, once it is sure that nothing leaked. */
 export function shown(report: CampaignReport): string[] {

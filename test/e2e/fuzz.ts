@@ -8,15 +8,17 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
-import { definitions, samples } from '../hostile.ts';
+import { samples } from '../hostile.ts';
 import { until } from './cluster.ts';
 import type { TestPeer } from './cluster.ts';
 import { garbage } from './fuzz-garbage.ts';
+import { handlesMore } from './fuzz-report.ts';
 import { drawn } from './fuzz-requests.ts';
 import type { Asked } from './fuzz-requests.ts';
 import { openCaller } from './fuzz-caller.ts';
@@ -48,8 +50,9 @@ export async function campaign(
   peer: TestPeer, { seed, requests, progress }: Campaign,
 ): Promise<CampaignReport> {
   await populate(peer);
+  const before = await atRest(peer);
   const random = createRandom(seed), pid = peer.pid(), caller = await openCaller(peer);
-  const before = await stored(peer), statuses = new Map<string, number>(), started = performance.now();
+  const statuses = new Map<string, number>(), started = performance.now();
   let memory = [0, 0], handles = [0, 0], slowestMs = 0;
   for (let done = 0; done < requests;) {
     const upTo = Math.min(requests, done + checkEvery);
@@ -66,7 +69,7 @@ export async function campaign(
   const seconds = (performance.now() - started) / 1_000;
   await caller.close();
   // What closed a moment ago may still hold its handle.
-  await sleep(3_000);
+  await until('the peer to close its handles', () => handlesOf(pid) - (handles[0] ?? 0) < handlesMore, 10_000);
   return {
     statuses, seconds, slowestMs, memoryMB: [memory[0] ?? 0, memoryOf(pid)],
     handles: [handles[0] ?? 0, handlesOf(pid)],
@@ -181,12 +184,19 @@ async function populate({ api }: TestPeer): Promise<void> {
       return made.status === 404 ? null : made;
     }, 20_000);
     assert.ok([201, 409].includes(answer.status), `${path}: ${answer.body.slice(0, 300)}`);
-    if (path === definitions) await sleep(500);
   }
   await until('the pod runs', async () =>
     (await api.json<Pod>('GET', `${at}/runner`)).status?.phase === 'Running', 30_000);
-  // Controllers come to rest.
-  await sleep(3_000);
+}
+
+/** No event says that all controllers are done, so this watches until nothing has changed for `quietMs`. */
+function atRest(peer: TestPeer, quietMs = 3_000): Promise<Map<string, string>> {
+  let last = new Map<string, string>(), changedMs = 0;
+  return until('the controllers to come to rest', async () => {
+    const askedMs = performance.now(), now = await stored(peer);
+    if (!isDeepStrictEqual(now, last)) [last, changedMs] = [now, performance.now()];
+    return askedMs - changedMs >= quietMs && now;
+  });
 }
 
 const memoryOf = (pid: number): number =>
