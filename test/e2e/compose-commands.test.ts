@@ -161,8 +161,10 @@ withCompose(
     await shoal.ok('up', '-d');
     assert.is(await shoal.ok('exec', 'app', '/busybox', 'cat', '/data/file', '/old/file'), 'image\nimported');
     assert.is(await shoal.ok('exec', 'app', '/busybox', 'stat', '-c%u', '/data/file'), '7');
+    write({ 'compose.override.yaml': { volumes: { data: { external: true, name: 'bare_data' } } } });
+    await shoal.ok('up', '-d');
     await shoal.ok('-p', 'bare', 'down', '-v');
-    assert.is(await claims('bare'), 'old');
+    assert.is(await claims('bare'), 'data\nold');
   },
 );
 

@@ -1,6 +1,7 @@
 // Decides which claims `down --volumes` deletes: those whose volumes Compose would.
 
 import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
 import { isOurs } from '../deploy/installed.ts';
 import { objectName, sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Project } from '../deploy/translate/project.ts';
@@ -22,4 +23,13 @@ export function isOwnedVolume(claim: KubeObject, file: Project | null, removed: 
     kind === undefined ? objectName(key) === name || volume.name === name : volume.name === source,
   );
   return declared.length > 0 && declared.every(([, { external }]) => external !== true);
+}
+
+/** Records that the file has made a volume external, so that a `down` without the file keeps it too. */
+export async function disown(client: Client, claim: KubeObject): Promise<void> {
+  const source = claim.metadata.annotations?.[sourceAnnotation];
+  if (source?.startsWith('volume:'))
+    await client.patch(claim, {
+      metadata: { annotations: { [sourceAnnotation]: source.replace('volume', 'external') } },
+    });
 }

@@ -106,7 +106,10 @@ const ownedBy = <T extends KubeObject>(owner: KubeObject, objects: readonly T[])
   objects.filter((each) => controllerOf(each)?.uid === owner.metadata.uid);
 
 function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
-  const { restartCount = 0, state, lastState } = pod.status?.containerStatuses?.[0] ?? {};
+  const { restartCount = 0, ready, state, lastState } = pod.status?.containerStatuses?.[0] ?? {};
+  // Only the leader marks a pod as not ready whose container is, and it does so when the node is lost.
+  if (ready === true)
+    return { state: 'waiting', text: `its node ${pod.spec.nodeName} is not ready; see \`shoal status\``, pod };
   const exit = exitOf(pod);
   if (exit !== undefined && state?.running === undefined) {
     const mayFinish = exit.endsWith(' code 0') && isMarked(pod, finishOnSuccessAnnotation);

@@ -3,6 +3,7 @@
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { unfinishedImportOf, unmark } from '../../admin/compose/import-marks.ts';
+import { disown } from '../../admin/compose/owned-volumes.ts';
 import { changesOf } from '../../admin/deploy/changes.ts';
 import type { Changes } from '../../admin/deploy/changes.ts';
 import { pathsInContainers } from '../../admin/deploy/container-data.ts';
@@ -57,6 +58,8 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   if (flags.dryRun === true) return;
   if (risks.length > 0 && flags.yes !== true) await askConsent();
   for (const claim of halfFilled) await unmark(client, claim);
+  const external = facts.installed.filter((each) => mounted.includes(each.metadata.name) && !findIn(plan.claims, each));
+  if (flags.rollback !== true) for (const claim of external) await disown(client, claim);
 
   const others = (flags.rollback === true ? whole.units : (before.current ?? [])).filter(
     ({ name }) => inFile.includes(name) && !plan.units.some((unit) => unit.name === name),

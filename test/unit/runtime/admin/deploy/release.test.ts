@@ -84,6 +84,7 @@ test('a rollout is judged by its new pods alone', () => {
     ['waiting', 'waiting', 'failed', 'unready', 'stuck'],
   );
   assert.match(judge(pod('new', crashed(2, 0))).text, 'set restart: "no"');
+  assert.match(judge(pod('new', { ready: true, state: { running: {} } })).text, /its node .* is not ready/);
   const complete = { ...deployment.status, replicas: 1 };
   assert.equal(
     [complete, { ...complete, observedGeneration: 1 }].map(
