@@ -10,7 +10,7 @@ import { localVolumeOf, selectedNodeAnnotation, storage } from '../../cluster/ob
 import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import type { KubeObject, Node } from '../../cluster/objects/types.ts';
-import { claimText } from '../../cluster/objects/volume-task.ts';
+import { claimText, isFinished } from '../../cluster/objects/volume-task.ts';
 import { switchClaims } from './namespace-switch.ts';
 import { get, list } from '../../cluster/state/query.ts';
 import { identityOf } from '../../cluster/state/restore.ts';
@@ -30,7 +30,7 @@ import { fetchIdentity } from '../admin/backup/origin.ts';
 import { isForeign, ownAnnotations } from '../admin/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
-import { patient } from '../client/volume-tasks.ts';
+import { listVolumes, patient } from '../client/volume-tasks.ts';
 import { WrongCall } from './arguments.ts';
 import { agreed } from './ask.ts';
 import {
@@ -76,7 +76,16 @@ export async function restoreInto(restore: Restore, isAgreed: boolean): Promise<
       target,
       `The objects and claims in ${target} will be set back to that. The present volumes are kept. `,
     );
-  const putObjects = (): Promise<KubeObject[]> => putBack(restore, objects, claims, failures);
+  async function putObjects(): Promise<KubeObject[]> {
+    const stored = await putBack(restore, objects, claims, failures);
+    const isMissing = ({ saved }: RestoredObject): boolean =>
+      saved.apiVersion === 'apps/v1' && !stored.has(saved.metadata.uid);
+    if (group !== null && objects.some(isMissing))
+      throw new Error(
+        `the pods wait until their workloads are set back. Fix these, and run this again:\n- ${failures.join('\n- ')}`,
+      );
+    return [...stored.values()];
+  }
   await (group === null ? putObjects() : switchClaims(client, group, putObjects));
 
   if (leftOut.length > 0) console.log(`Left out, because they would act as the original: ${leftOut.join(', ')}.`);
@@ -114,7 +123,12 @@ async function planInPlace(
   for (const each of objects) await attempt(failures, each.saved, put(client, each, true));
   if (failures.length > 0)
     throw new Error(`nothing was changed, because these can't be set back:\n- ${failures.join('\n- ')}`);
-  if (restores.length === 0) return null;
+  if (restores.length === 0) {
+    const { tasks } = await listVolumes(client);
+    if (tasks.some((task) => 'group' in task && task.claim.namespace === target && !isFinished(task)))
+      throw new Error(`another restore of namespace ${target} is unfinished; see \`shoal status\``);
+    return null;
+  }
   const backup = `${basename(opened.title)} (revision ${opened.backup.state.revision})`;
   const request = { action: 'restore-group', backup, restores } as const;
   await client.json('POST', tasksPath, { ...request, dryRun: true });
@@ -124,15 +138,14 @@ async function planInPlace(
 const attempt = <T>(failures: string[], { kind, metadata }: KubeObject, work: Promise<T>): Promise<T | null> =>
   work.catch(({ message }: Error) => (failures.push(`${kind} ${metadata.name}: ${message}`), null));
 
-/** Stores the objects, and creates the claims that are missing. Returns the objects that it has stored. */
+/** Stores the objects, and creates the claims that are missing. Returns the objects by their uids in the backup. */
 async function putBack(
   restore: Restore,
   objects: readonly RestoredObject[],
   claims: readonly PersistentVolumeClaim[],
   failures: string[],
-): Promise<KubeObject[]> {
+): Promise<Map<string, KubeObject>> {
   const { client, target } = restore;
-  /** By their uids in the backup. */
   const stored = new Map<string, KubeObject>();
   async function putAll(some: readonly RestoredObject[]): Promise<void> {
     for (const each of some) {
@@ -158,7 +171,7 @@ async function putBack(
   for (const claim of claims)
     if (!lacking.includes(claim.metadata.name))
       await attempt(failures, claim, giveOwners(client, claimsIn(target), claim, stored, false));
-  return [...stored.values()];
+  return stored;
 }
 
 const claimsIn = (namespace: string): string => `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;

@@ -13,6 +13,7 @@ import { encodeState } from '../../cluster/state/snapshot.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { authorityObject, keepAuthority, tokenKeysObject } from '../peer/authority.ts';
 import { createEmptyVolume } from '../admin/empty-volume.ts';
+import { eraseSecrets } from '../admin/erase.ts';
 import { withSavedAddresses } from '../admin/floating-ip-settings.ts';
 import { openBackup } from '../admin/backup/open.ts';
 import { restoredClaims, withLayout } from '../admin/backup/restored-claims.ts';
@@ -23,7 +24,7 @@ import { initialNetworkConfig } from '../peer/network-settings.ts';
 import { holdsPeer, refuseForeignFiles } from '../host/ownership.ts';
 import { openDisk } from '../replication/disk.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
-import { writeSettings } from '../peer/settings.ts';
+import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { describeBackup, localVolumes, withSource } from './backup.ts';
 import type { VerifyFlags } from './backup.ts';
@@ -52,7 +53,8 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
   const { title, backup, contents, lost } = await openBackup(file, withSource(file, flags));
   console.log(describeBackup(title, backup));
   if (lost.length > 0) console.log(`warning: the repository no longer has ${lost.join(', ')}. The rest is restored.`);
-  if (holdsPeer(dir)) {
+  if (holdsPeer(dir) && readSettings(dir)?.isRestoring) eraseSecrets(dir);
+  else if (holdsPeer(dir)) {
     throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
   }
   const network = parseNetworkConfig(get(backup.state, networkConfigKey));
@@ -103,14 +105,14 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
     settings.name,
     new Map([...claims, ...restoredImages(backup.state, contents)]),
   );
-  // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
-  writeSettings(dir, { ...settings, membership: 'member' });
+  writeSettings(dir, { ...settings, membership: 'member', isRestoring: true });
   for (const { directory } of missing) await createEmptyVolume(join(dir, directory));
   await downloadImages(dir, contents).catch(({ message }: Error) =>
     console.log(`warning: pushed images could not be restored, so push them again: ${message}`),
   );
   await writeLog(dir, settings, state);
   keepAuthority(dir, authority);
+  writeSettings(dir, { ...settings, membership: 'member', isRestoring: undefined });
 }
 
 /** The peer records its addresses itself when it starts. */
@@ -122,7 +124,7 @@ async function writeLog(dir: string, { name, encryptionKeyFile: keyFile }: Setti
     dir,
     (event) => {
       if (event.type !== 'disk-failed') return written.resolve();
-      written.reject(new Error(`${event.message}; run \`shoal reset --dir ${dir}\` before you try again`));
+      written.reject(new Error(`${event.message}; fix that, and run this again`));
     },
     keyFile === null ? {} : { keyFile },
   );

@@ -151,6 +151,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
     ...admissionOf(known, through),
     membership: known.membership,
+    isRestoring: known.isRestoring,
     podRange: known.podRange,
     schedulerPolicy: flags.schedulerPolicy === undefined ? known.schedulerPolicy
       : (await import('../peer/scheduling-policy.ts')).policySetting(flags.schedulerPolicy),
@@ -207,6 +208,7 @@ function auditOf(flags: StartFlags, known: AuditSettings | null): AuditSettings 
 }
 
 async function run(flags: StartFlags, settings: Settings): Promise<void> {
+  if (settings.isRestoring) throw new Error(`the restore into ${flags.dir} has not finished; run \`shoal restore\` again`);
   const grace = shutdownGrace(settings);
   refuseForeignFiles(flags.dir, settings);
   mkdirSync(flags.dir, { recursive: true, mode: 0o700 });

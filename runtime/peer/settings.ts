@@ -64,6 +64,8 @@ export interface Settings extends LogSettings {
   /** Set until the peer's own disk knows that it is a member. */
   readonly join: { readonly address: string; readonly token: string } | null;
   readonly membership: Membership;
+  /** `shoal restore` has not finished. No peer starts here, so another restore may erase what it has written. */
+  readonly isRestoring?: true | undefined;
   /** Absent on a member. */
   readonly role?: 'worker' | undefined;
   /** Set on a worker that was promoted, until its directory is a member's: how it joins as one. */

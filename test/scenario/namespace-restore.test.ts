@@ -168,7 +168,7 @@ for (const [index, [step, hasReached]] of Object.entries(steps).entries()) {
   }
 }
 
-test('a restore that is refused, fails or is cancelled changes no claim', async () => {
+test('a restore that is refused, fails or is cancelled leaves no mix', async () => {
   const scene = shop();
   assert.match(await failureOf(scene.restore(undefined, { lost: ['claim default/thumbs'] })), 'nothing was changed');
   const contents = {
@@ -189,6 +189,18 @@ test('a restore that is refused, fails or is cancelled changes no claim', async 
   scene.until('the new volumes to go', () => list(scene.state(), 'core/persistentvolumeclaims').length === 3, 60_000);
   scene.has('old');
 
+  // The Deployment can't be set back once it has another selector.
+  function replaceWeb(request) {
+    if (!request.endsWith('/switch')) return;
+    accepted(scene.call(1, 'DELETE', `${deploymentsPath}/web`), 200);
+    const web = { metadata: { name: 'web' }, spec: specOf('other', 2, 2, ['uploads']) };
+    accepted(scene.call(1, 'POST', deploymentsPath, web), 201);
+  }
+  assert.match(await failureOf(scene.restore(replaceWeb)), /the pods wait until[^]*Deployment web/);
+  assert.match(await failureOf(scene.restore()), "can't be set back");
+  scene.pass(15_000);
+  accepted(scene.call(1, 'DELETE', `${deploymentsPath}/web`), 200);
+  assert.match(await failureOf(scene.restore(undefined, { contents: null })), 'another restore of namespace default');
   await scene.restore();
   scene.has('new');
 });

@@ -308,8 +308,8 @@ const entries: Readonly<Record<Problem['reason'] | 'NoQuorum', Entry>> = {
     page: 'guides/storage.md',
   },
   VolumeRestoring: {
-    meaning: 'A claim is being restored from a backup.',
-    fix: 'Wait. If an attempt has failed, the message says why.',
+    meaning: 'A claim or a namespace is being restored from a backup.',
+    fix: 'Wait. If an attempt has failed, the message says why. Run an interrupted `shoal restore` again.',
     page: 'operating/backup.md',
   },
   VolumeUnavailable: {

@@ -8,6 +8,8 @@ import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { groupedTasks } from '../../../cluster/state/volume-tasks.ts';
 import type { ClusterIdentity } from '../../../cluster/objects/backup-record.ts';
 import { availableContents } from './contents.ts';
 import { stampOf } from './directory.ts';
@@ -102,11 +104,16 @@ async function readStored(
   if (name !== undefined || namespace === undefined) return open(choose(backups, where, name !== undefined, claim));
   for (const backup of backups) {
     const opened = await open(backup);
-    const found = get(opened.read.state, objectKey(resources.namespaces, '', namespace));
-    // A namespace that was being deleted or restored is only partly there.
-    if (found !== null && !isDeleting(found) && !found.metadata.annotations?.[restoringAnnotation]) return opened;
+    if (hasWhole(opened.read.state, namespace)) return opened;
   }
   throw new Error(`no backup in ${where} has the namespace ${namespace}`);
+}
+
+/** A namespace that was being deleted or restored is only partly there. */
+function hasWhole(state: State, namespace: string): boolean {
+  const found = get(state, objectKey(resources.namespaces, '', namespace));
+  if (found === null || isDeleting(found) || found.metadata.annotations?.[restoringAnnotation]) return false;
+  return !groupedTasks(state).some(({ claim, phase }) => claim.namespace === namespace && phase === 'holding');
 }
 
 function choose(backups: readonly StoredBackup[], where: string, isNamed: boolean, claim?: string): StoredBackup {
