@@ -34,6 +34,8 @@ export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<Planned
   // The state holds what such a claim needs, and the restore of a cluster carries that on.
   if (unfinishedTask(state, 'restore', claim.metadata.uid) !== null)
     return { fate: 'skipped', reason: 'it is still being restored' };
+  if (unfinishedTask(state, 'move', claim.metadata.uid)?.phase === 'holding')
+    return { fate: 'skipped', reason: 'its namespace is still being restored' };
   if (claim.status?.phase === 'Lost') return { fate: 'skipped', reason: 'it has lost its volume' };
   if (volume === null) return { fate: 'excluded', reason: 'it has no volume yet' };
   if (localVolumeOf(volume) !== null || isReplicatedVolume(volume)) return { fate: 'saved', reason: '' };

@@ -52,6 +52,8 @@ export interface PruneRequest {
 export interface VolumeSummary extends VolumeHealth {
   readonly type: 'local' | 'replicated';
   readonly storageClass: string;
+  /** Of a volume that was kept after its claim was deleted, moved or restored. */
+  readonly formerClaim?: string;
   /** As its node last measured it, to about 1%. */
   readonly use?: VolumeUse | null;
   /** Its claim exists only for a pod or a move, or is gone. Backups leave it out. */

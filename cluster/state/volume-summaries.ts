@@ -31,6 +31,7 @@ export function volumeSummaries(state: State): readonly VolumeSummary[] {
       {
         ...(local === null && record !== null ? volumeHealth(state, record) : withoutRecord(state, volume)),
         claim: claim === null ? null : `${namespace}/${name}`,
+        ...(claim === null && name !== '' && { formerClaim: `${namespace}/${name}` }),
         type: local === null ? 'replicated' : 'local',
         storageClass: classNameOf(volume),
         use: local === null && record === null ? null : recordedUse(volume),

@@ -11,7 +11,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/obje
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import type { KubeObject, Node } from '../../cluster/objects/types.ts';
 import { claimText, isFinished } from '../../cluster/objects/volume-task.ts';
-import { switchClaims } from './namespace-switch.ts';
+import { refuseNewerWorkloads, switchClaims } from './namespace-switch.ts';
 import { get, list } from '../../cluster/state/query.ts';
 import { identityOf } from '../../cluster/state/restore.ts';
 import type { GroupRequest, RestoreRequest, TaskSummary } from '../../cluster/state/volume-listing.ts';
@@ -84,6 +84,7 @@ export async function restoreInto(restore: Restore, isAgreed: boolean): Promise<
       throw new Error(
         `the pods wait until their workloads are set back. Fix these, and run this again:\n- ${failures.join('\n- ')}`,
       );
+    if (group !== null) await refuseNewerWorkloads(client, target, group, opened.backup.state);
     return [...stored.values()];
   }
   await (group === null ? putObjects() : switchClaims(client, group, putObjects));
@@ -132,6 +133,7 @@ async function planInPlace(
   const backup = `${basename(opened.title)} (revision ${opened.backup.state.revision})`;
   const request = { action: 'restore-group', backup, restores } as const;
   await client.json('POST', tasksPath, { ...request, dryRun: true });
+  await refuseNewerWorkloads(client, target, request, opened.backup.state);
   return request;
 }
 

@@ -2,15 +2,19 @@
 // objects are back too, so that today's version of an application never starts on yesterday's data.
 
 import { isDeepStrictEqual } from 'node:util';
+import { objectKey, resourceName } from '../../cluster/ids.ts';
 import { at, withoutAt } from '../../cluster/objects/fields.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import { claimNamesOf } from '../../cluster/objects/storage.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { claimText } from '../../cluster/objects/volume-task.ts';
 import type { GroupedTask } from '../../cluster/objects/volume-task.ts';
+import { get } from '../../cluster/state/query.ts';
+import type { State } from '../../cluster/state/state.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type { GroupRequest, VolumeList } from '../../cluster/state/volume-listing.ts';
 import { moveTargetOf } from '../../cluster/state/volume-tasks.ts';
+import { podOf, workloadResources } from '../admin/backup/workload-pods.ts';
 import type { Client } from '../client/requests.ts';
 import { watchVolumes } from '../client/volume-tasks.ts';
 import { deletionAdvice, downloadWatch, tasksPath } from './volume-restore.ts';
@@ -53,6 +57,32 @@ export async function switchClaims(
   await client.json('POST', `${volumesPath}/open`, { id });
   const old = members.flatMap(({ source }) => source || []);
   if (old.length > 0) console.log(`The old volumes are kept until you run:\n\n${deletionAdvice(old)}\n`);
+}
+
+/** A workload that was renamed after the backup would run beside its former self, on the same data. */
+export async function refuseNewerWorkloads(
+  client: Client,
+  namespace: string,
+  { restores }: GroupRequest,
+  saved: State,
+): Promise<void> {
+  const claims = restores.map(({ claim }) => claim.slice(namespace.length + 1));
+  const newer: string[] = [];
+  for (const resource of workloadResources) {
+    const path = `/apis/${resource.replace('/', `/v1/namespaces/${namespace}/`)}`;
+    for (const workload of (await client.json<{ items: KubeObject[] }>('GET', path)).items) {
+      const { name } = workload.metadata;
+      const isStopped = at(workload, 'spec.replicas') === 0 || at(workload, 'spec.suspend') === true;
+      if (isStopped || get(saved, objectKey(resourceName(resource), namespace, name)) !== null) continue;
+      if (claims.some((claim) => claimNamesOf(podOf(workload, claim)).includes(claim)))
+        newer.push(`${resource.split('/')[1]}/${name}`);
+    }
+  }
+  if (newer.length > 0)
+    throw new Error(
+      `the backup doesn't have ${newer.join(', ')}, which would also start on the restored data. ` +
+        `Scale to 0, suspend or delete each with \`kubectl -n ${namespace}\`, and run this again`,
+    );
 }
 
 const hasSwitched = ({ phase }: GroupedTask): boolean => phase === 'holding' || phase === 'done';

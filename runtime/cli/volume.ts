@@ -97,9 +97,10 @@ function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
         .map(({ node, message }) => `- ${claim ?? name}, copy on ${node}: ${message}`),
     ),
     ...sorted.flatMap(({ claim, name, notice }) => (notice === undefined ? [] : `- ${claim ?? name}: ${notice}`)),
+    ...sorted.flatMap(({ name, formerClaim }) => (formerClaim ? `- ${name} was the volume of ${formerClaim}` : [])),
     ...tasks.map(({ action, claim, phase, node, message }) =>
       action === 'replace'
-        ? `- ${claimText(claim)}: a restore in place is ${phase}`
+        ? `- ${claimText(claim)}: a restore in place is ${phase === 'holding' ? 'waiting for `shoal restore --namespace` to finish' : phase}`
         : `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`,
     ),
     ...(leftovers.length === 0 ? [] : ['', leftoverTable(leftovers, volumes), leftoverAdvice]),

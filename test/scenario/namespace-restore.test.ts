@@ -130,7 +130,9 @@ test('the command is killed after each of its writes in turn, and finishes when 
     scene.pass(seen.size === 1 ? 30_000 : 3_000);
     if (seen.size === 1) scene.has('old');
   }
+  const openedMs = scene.nowMs();
   scene.has('new');
+  assert.ok(scene.nowMs() - openedMs < 5_000, 'no pod waits out its back-off');
   assert.is(scene.tools.filled.size, names.length, 'nothing is downloaded twice');
   assert.is(get(scene.state(), `core/persistentvolumes//${old}`).spec.persistentVolumeReclaimPolicy, 'Retain');
   assert.is(scene.claim('data-db-1').status.phase, 'Bound');
@@ -178,6 +180,10 @@ test('a restore that is refused, fails or is cancelled leaves no mix', async () 
   };
   const incomplete = { contents, backup: { ...scene.opened.backup, contents } };
   assert.match(await failureOf(scene.restore(undefined, incomplete)), 'uploads: this backup failed to save it');
+  const renamed = { metadata: { name: 'site' }, spec: specOf('site', 2, 2, ['uploads']) };
+  accepted(scene.call(1, 'POST', deploymentsPath, renamed), 201);
+  assert.match(await failureOf(scene.restore()), "the backup doesn't have deployments/site,");
+  accepted(scene.call(1, 'PATCH', `${deploymentsPath}/site`, { spec: { replicas: 0 } }), 200);
   assert.equal(scene.group(), []);
 
   const breakLater = () => void (scene.tools.failure = scene.tools.filled.size > 1 ? 'a pack is damaged' : null);
@@ -198,11 +204,14 @@ test('a restore that is refused, fails or is cancelled leaves no mix', async () 
   }
   assert.match(await failureOf(scene.restore(replaceWeb)), /the pods wait until[^]*Deployment web/);
   assert.match(await failureOf(scene.restore()), "can't be set back");
+  assert.ok(scene.call(1, 'GET', '/shoal/v1/backup/plan').object.claims.every(({ fate }) => fate === 'skipped'));
   scene.pass(15_000);
   accepted(scene.call(1, 'DELETE', `${deploymentsPath}/web`), 200);
   assert.match(await failureOf(scene.restore(undefined, { contents: null })), 'another restore of namespace default');
   await scene.restore();
   scene.has('new');
+  const { volumes } = scene.call(1, 'GET', '/shoal/v1/volumes').object;
+  assert.ok(volumes.some(({ formerClaim }) => formerClaim === 'default/uploads'));
 });
 
 test.run();

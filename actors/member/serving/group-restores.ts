@@ -2,15 +2,17 @@
 
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
-import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { listAt, textAt, withAt } from '../../../cluster/objects/fields.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { claimText, finished, volumeTasks } from '../../../cluster/objects/volume-task.ts';
+import { storage } from '../../../cluster/objects/storage.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { claimText, finished, restoredAnnotation, volumeTasks } from '../../../cluster/objects/volume-task.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { groupedTasks } from '../../../cluster/state/volume-tasks.ts';
+import { claimOfTask, groupedTasks } from '../../../cluster/state/volume-tasks.ts';
 import { planRestore } from './restore-requests.ts';
 import { levelProblem } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
@@ -49,4 +51,10 @@ export const allowSwitch = (state: State, id: string): Op[] =>
 export const openClaims = (state: State, id: string, nowWallMs: number): Op[] =>
   groupedTasks(state)
     .filter(({ group, phase }) => group.id === id && phase === 'holding')
-    .map((task) => updateOp(volumeTasks, task, finished(task, null, nowWallMs)));
+    .flatMap((task) => {
+      const claim = claimOfTask(state, task);
+      const annotations = { ...claim?.metadata.annotations, [restoredAnnotation]: rfc3339(nowWallMs) };
+      const waking =
+        claim === null ? [] : [updateOp(storage.claims, claim, withAt(claim, 'metadata.annotations', annotations))];
+      return [updateOp(volumeTasks, task, finished(task, null, nowWallMs)), ...waking];
+    });

@@ -133,9 +133,9 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
   // After a restore in place meanwhile, some snapshots would be of the old volumes and some of the new.
   for (const planned of (await fetchPlan(client)).claims ?? []) {
     const index = claims.findIndex((each) => claimText(each) === planned.claim && each.volume !== planned.volume);
-    if (index === -1 || planned.fate !== 'saved') continue;
+    if (index === -1 || planned.fate === 'excluded') continue;
     claims.splice(index, 1);
-    await tryClaim(planned);
+    if (planned.fate === 'saved') await tryClaim(planned);
   }
   // Last, and from a new plan, because the state that follows must not name a newer image.
   const latest = await fetchPlan(client);

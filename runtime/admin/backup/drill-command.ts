@@ -1,21 +1,22 @@
-// Runs a claim's own check on its restored files, in a pod that has no network, no credentials and no other volume.
+// Runs a claim's own check on its restored files, in a pod that has no network, no token and no other volume.
 //
 // Whoever may annotate a claim chooses the command, so its pod gets nothing of the application's but its image, its user
-// and its plain variables. The pod is in kube-system, because it mounts the files from the host. In all else it must
+// and its plain variables, which include a compose service's `environment`.
+// The pod is in kube-system, because it mounts the files from the host. In all else it must
 // meet the Pod Security level of the claim's namespace.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Subject } from '../../../cluster/api/admission/podsecurity/checks.ts';
 import { detailsOf, findings, policyOf, textOf } from '../../../cluster/api/admission/podsecurity/levels.ts';
 import type { LevelVersion } from '../../../cluster/api/admission/podsecurity/levels.ts';
-import { objectKey } from '../../../cluster/ids.ts';
+import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import { drillLimits } from '../../../cluster/limits/drills.ts';
 import {
   drillCommandAnnotation,
   drillImageAnnotation,
   offlineAnnotation,
 } from '../../../cluster/objects/drill-record.ts';
-import { textAt } from '../../../cluster/objects/fields.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { runsProcesses } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/pod-state.ts';
@@ -26,13 +27,17 @@ import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
+import { managedByLabel, manager } from '../deploy/translate/context.ts';
 import type { Member } from './duty.ts';
+import { podOf, workloadResources } from './workload-pods.ts';
 
 export interface Command {
   readonly text: string;
-  /** Undefined if the claim names none, and no pod used it at the time of the backup. */
+  /** Undefined if the claim names none, and no workload used it at the time of the backup. */
   readonly image: string | undefined;
   readonly application: Application | undefined;
+  /** A compose service's `environment`, as the data of the Secret that holds it. */
+  readonly environment: unknown;
   /** What the claim's namespace enforces now. */
   readonly security: LevelVersion;
 }
@@ -46,7 +51,7 @@ interface Application {
 
 const namespace = 'kube-system';
 const collection = (resource: string): string => `/api/v1/namespaces/${namespace}/${resource}`;
-/** On the pod and its pull secrets. */
+/** On the pod and its Secrets. */
 const label = 'shoal.dev/drill';
 /** The pod can't start for these reasons, which say nothing about the backup. */
 const startErrors = ['CreateContainerConfigError', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
@@ -57,8 +62,10 @@ export function commandOf(live: State, saved: State, claim: ClaimReference): Com
   const text = annotations[drillCommandAnnotation]?.trim();
   const home = get(live, objectKey(resources.namespaces, '', claim.namespace));
   if (!text || home === null) return null;
+  const workloads = workloadResources.flatMap((resource) => list(saved, resourceName(resource), claim.namespace));
   const [application] = list<Pod>(saved, resources.pods, claim.namespace)
     .toSorted((a, b) => Number(isActive(b)) - Number(isActive(a)))
+    .concat(workloads.map((workload) => podOf(workload, claim.name)))
     .flatMap((pod) => {
       const names = (pod.spec.volumes ?? [])
         .filter((volume) => textAt(volume, 'persistentVolumeClaim.claimName') === claim.name)
@@ -71,10 +78,14 @@ export function commandOf(live: State, saved: State, claim: ClaimReference): Com
         }))
         .filter(({ mounts }) => mounts.length > 0);
     });
+  const secret = listAt(application?.container, 'envFrom')
+    .map((source) => get(saved, objectKey(resources.secrets, claim.namespace, textAt(source, 'secretRef.name'))))
+    .find((each) => each?.metadata.labels?.[managedByLabel] === manager);
   return {
     text,
     image: annotations[drillImageAnnotation] || application?.container.image,
     application,
+    environment: at(secret, 'data'),
     security: policyOf(home).enforce,
   };
 }
@@ -100,9 +111,11 @@ export async function runCommand(
 }
 
 async function createPod(member: Member, client: Client, command: Command, directory: string): Promise<Pod> {
-  const spec = commandSpec(command);
   const { image, application: { pod, container } = {} } = command;
   const metadata = { generateName: 'drill-', labels: { [label]: 'true' } };
+  const data = command.environment;
+  const variables = data ? await client.json<KubeObject>('POST', collection('secrets'), { metadata, data }) : null;
+  const spec = commandSpec(command, variables?.metadata.name);
   const imagePullSecrets = [];
   for (const { name = '' } of (image === container?.image && pod?.spec.imagePullSecrets) || []) {
     const secret = get<KubeObject & { type?: string; data?: object }>(
@@ -125,7 +138,7 @@ async function createPod(member: Member, client: Client, command: Command, direc
 }
 
 /** Throws if the claim's namespace would not allow such a pod. */
-export function commandSpec({ text, image, application, security }: Command): object {
+export function commandSpec({ text, image, application, security }: Command, secret?: string): object {
   const { pod, container, mounts = [{ mountPath: '/data', subPath: undefined }] } = application ?? {};
   const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups } = {
     ...pod?.spec.securityContext,
@@ -156,6 +169,7 @@ export function commandSpec({ text, image, application, security }: Command): ob
         // Kubernetes would expand `$(NAME)`, and reduce `$$` to `$`.
         command: ['sh', '-ec', text.replaceAll('$', () => '$$')],
         env: container?.env?.filter(({ valueFrom }) => valueFrom === undefined),
+        ...(secret !== undefined && { envFrom: [{ secretRef: { name: secret } }] }),
         resources: { requests: { cpu: '0', memory: '0' }, limits: { cpu: '1', memory } },
         securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [isRestricted ? 'ALL' : 'MKNOD'] } },
         volumeMounts: mounts.map(({ mountPath, subPath }) => ({ name: 'data', mountPath, subPath })),

@@ -12,6 +12,7 @@ import { writesDns } from '../../../cluster/objects/zone.ts';
 import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from './restored-pods.ts';
+import { manager } from '../deploy/translate/context.ts';
 
 export interface RestoredObject {
   /** As the backup has it. */
@@ -134,6 +135,9 @@ function asCopy(object: KubeObject, source: string): KubeObject {
         ...listAt(object, 'spec.schedulingGates'),
         { name: suspendedKey },
       ]);
+    case 'ConfigMap':
+      // This record gives the namespace to a compose project, and the copy is a project of its own.
+      return object.metadata.name === manager ? withAt(object, 'data.project', object.metadata.namespace) : object;
     case 'Secret':
       return withoutKeys(object, 'metadata.annotations', /^shoal\.dev\/acme-/);
     case 'Service':

@@ -42,7 +42,8 @@ function boundVolume(claimName: string, context: VolumeContext): PersistentVolum
     return { error: 'PVC was not created for this pod (pod is not owner)' };
   }
   if (!isClaimBound(claim)) return { error: 'PVC is not bound' };
-  if (isClosedForMove(state, claim)) return { error: 'its data is being moved to another volume, or restored' };
+  if (isClosedForMove(state, claim))
+    return { error: 'its data is being moved to another volume, or restored; see `shoal volume`' };
   const name = claim.spec.volumeName ?? '';
   const volume = get<PersistentVolume>(state, volumeKey(name));
   if (volume === null) return { error: `persistentvolume "${name}" not found` };

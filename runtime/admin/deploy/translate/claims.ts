@@ -1,5 +1,6 @@
 // Named volumes as claims, and which of them must be on one node.
 
+import { drillCommandAnnotation } from '../../../../cluster/objects/drill-record.ts';
 import { compareQuantities, quantityValue } from '../../../../cluster/objects/quantity.ts';
 import { managedByLabel, manager, objectName, pathAnnotation, sourceAnnotation, unlessEmpty } from './context.ts';
 import type { Findings, Manifest, Surroundings } from './context.ts';
@@ -33,7 +34,7 @@ export function claimOf(
       findings.refuse('external', `bring it with \`shoal compose data import ${volume}\`, ${byHand}or remove this key`);
     return null;
   }
-  const extension = extensionOf(declared?.['x-shoal'], ['size', 'class', 'backup'], findings);
+  const extension = extensionOf(declared?.['x-shoal'], ['size', 'class', 'backup', 'drill'], findings);
   const size = String(extension['size'] ?? existing?.size ?? sizeDefault),
     asked = extension['class'] === undefined ? undefined : String(extension['class']);
   if (!((quantityValue(size) ?? 0) >= 2 ** 20))
@@ -41,6 +42,8 @@ export function claimOf(
   else if (existing !== undefined && (compareQuantities(size, existing.size) ?? 0) < 0)
     findings.refuse('x-shoal.size', `a volume can't shrink; set it to ${existing.size} or more`);
   if (typeof (extension['backup'] ?? true) !== 'boolean') findings.refuse('x-shoal.backup', 'expected true or false');
+  const { drill = '' } = extension;
+  if (typeof drill !== 'string') findings.refuse('x-shoal.drill', 'expected a shell command, as text');
   if (existing !== undefined && asked !== undefined && asked !== existing.className)
     findings.refuse(
       'x-shoal.class',
@@ -57,6 +60,7 @@ export function claimOf(
         ...(declared?.source && { [sourceAnnotation]: declared.source }),
         ...(declared?.pathHash && { [pathAnnotation]: declared.pathHash }),
         ...(extension['backup'] === false && { 'shoal.dev/backup': 'false' }),
+        ...(drill !== '' && { [drillCommandAnnotation]: String(drill) }),
       }),
     },
     spec: {

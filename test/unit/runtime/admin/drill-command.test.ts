@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { commandOf, commandSpec } from '../../../../runtime/admin/backup/drill-command.ts';
-import { createCluster } from '../../actors/leader/controllers/workload-world.ts';
+import { createCluster, workload } from '../../actors/leader/controllers/workload-world.ts';
 
 /** The application was started before the namespace got its level. */
 function specUnder(level, runAsUser) {
@@ -33,6 +33,35 @@ test('under restricted, it has no capabilities and is never root', () => {
   const { securityContext, containers } = specUnder('restricted', undefined);
   assert.equal([securityContext.runAsNonRoot, containers[0].securityContext.capabilities], [true, { drop: ['ALL'] }]);
   assert.throws(() => specUnder('restricted', 0), /would violate PodSecurity "restricted:latest": runAsUser=0/);
+});
+
+test("without a pod it takes after the workload, and gets a compose service's variables but no other Secret", () => {
+  const cluster = createCluster(1);
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const set = workload('StatefulSet', 'db', {
+    replicas: 0,
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec }],
+  });
+  const envFrom = ['private', 'compose'].map((name) => ({ secretRef: { name } }));
+  set.spec.template.spec.containers = [
+    { name: 'db', image: 'db:7', envFrom, volumeMounts: [{ name: 'data', mountPath: '/db' }] },
+  ];
+  const secret = (name, labels) => ({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name, labels },
+    stringData: { FROM: name },
+  });
+  const metadata = { name: 'data-db-1', annotations: { 'shoal.dev/drill-command': 'true' } };
+  cluster.create(set, secret('private'), secret('compose', { 'app.kubernetes.io/managed-by': 'shoal-deploy' }), {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata,
+    spec,
+  });
+  const { state } = cluster.world;
+  const { image, environment } = commandOf(state, state, { namespace: 'default', name: 'data-db-1' });
+  assert.equal([image, environment], ['db:7', { FROM: btoa('compose') }]);
 });
 
 test.run();
