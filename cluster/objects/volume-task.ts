@@ -224,10 +224,15 @@ export interface Snapshot {
   readonly damage?: string;
 }
 
+/** Restic can't record an empty directory. Restoring a snapshot with this id sets only the owner and the mode. */
+export const emptySnapshotId = '00000000';
+
 export interface Saved {
   readonly repositoryId: string;
   /** Null if the claim was empty. */
   readonly snapshot: Snapshot | null;
+  /** What to restore then. It is kept apart, because the repository doesn't have it. */
+  readonly empty?: Snapshot;
   /** `point-in-time`: as after a power cut at one instant. `file-by-file`: each file as it was when it was read. */
   readonly consistency: 'point-in-time' | 'file-by-file';
   readonly pausedMs: number;

@@ -73,7 +73,10 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
   refuseForeignFiles(dir, settings);
   const sized = [];
   for (const claim of contents?.claims ?? [])
-    if (contents) sized.push(await withLayout(backup.state, claim, contents.repository));
+    if (contents)
+      sized.push(
+        await withLayout(backup.state, { ...claim, snapshot: claim.empty ?? claim.snapshot }, contents.repository),
+      );
   const claims = restoredClaims(backup.state, {
     contents: contents && { ...contents, claims: sized },
     allowsEmpty: flags.allowEmptyVolumes === true,

@@ -85,7 +85,7 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
   const request = await requestFor(opened, source, claim, exists);
   await client.json('POST', tasksPath, { ...request, dryRun: true });
   if (!exists) await requireAdmission(client, request);
-  const size = request.snapshot === null ? 'empty' : mebibytes(request.snapshot.bytes);
+  const size = request.snapshot?.bytes ? mebibytes(request.snapshot.bytes) : 'empty';
   const { title, backup } = opened;
   const [namespace, name = ''] = source.split('/');
   const volume = get<PersistentVolumeClaim>(backup.state, claimKey(namespace, name))?.spec.volumeName;
@@ -119,7 +119,7 @@ export async function requestFor(
     claim,
     inPlace: exists,
     repository: contents.repository,
-    snapshot,
+    snapshot: saved.empty ?? snapshot,
     template: {
       className: isForeign(volume) ? 'local' : classNameOf(old),
       size: requestedSize(old),

@@ -163,6 +163,22 @@ needingRestic('a backup sends again what the repository has lost', () =>
   }),
 );
 
+needingRestic('an empty claim comes back with its owner and mode', () =>
+  withNode(async ({ volume, call, repository }) => {
+    const inside = (name, text) => execFileSync('sh', ['-ec', text], { cwd: volume(name), encoding: 'utf8' });
+    inside('old', 'chmod -R u+w .; find . -mindepth 1 -delete; [ $(id -u) != 0 ] || chown 999:998 .; chmod 2750 .');
+    await call({
+      call: 'capture',
+      repository,
+      source: { kind: 'local', handle: 'old', containers: [], pauseMsMax: 0 },
+    });
+    const { snapshot, empty } = (await call({ call: 'upload', claim: 'default/data' })).saved;
+    assert.is(snapshot, null);
+    assert.equal(await call({ call: 'restore', repository, snapshot: empty, target: { handle: 'new' } }), { ok: true });
+    assert.is(...['new', 'old'].map((name) => inside(name, 'stat -c "%u %g %a" .; ls -A')));
+  }),
+);
+
 const asRoot = hasRestic && engineProblem() === null ? test : test.skip;
 
 asRoot('a sparse file comes back into a volume that is smaller than its length', () =>

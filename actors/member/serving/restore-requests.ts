@@ -22,6 +22,7 @@ import type { PersistentVolumeClaim, StorageClass } from '../../../cluster/objec
 import type { Node } from '../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
 import {
+  emptySnapshotId,
   newRestoreTask,
   newTaskFields,
   taskLabel,
@@ -56,15 +57,17 @@ export function planRestore(state: State, body: unknown, birth: () => Birth, gro
   if (tooOld !== null) return tooOld;
   const [namespace = '', name = ''] = body.claim.split('/');
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
-  const source = { repository, snapshot: body.snapshot };
+  // A node of release 0.4.0 would look for it in the repository.
+  const isUnknown = body.snapshot?.id === emptySnapshotId && levelOf(state) < featureLevels.release05;
+  const source = { repository, snapshot: isUnknown ? null : body.snapshot };
   if (body.inPlace)
     return claim === null
       ? problem(404, 'NotFound', `there is no claim ${body.claim}`)
-      : (obstacleOf(state, claim) ?? planReplace(state, claim, { ...body, repository }, birth, group));
+      : (obstacleOf(state, claim) ?? planReplace(state, claim, { ...body, ...source }, birth, group));
   if (claim !== null) return conflict(`claim ${body.claim} already exists`);
   const created = newClaim(state, { ...body.template, namespace, name }, birth());
   if (isProblem(created)) return created;
-  if (group !== undefined) return planReplace(state, created, { ...body, repository }, birth, group);
+  if (group !== undefined) return planReplace(state, created, { ...body, ...source }, birth, group);
   const task = newRestoreTask(created, { ...source, ...(body.volume && { volume: body.volume }) }, birth());
   return { task, with: [createOp(storage.claims, created)] };
 }

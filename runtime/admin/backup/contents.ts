@@ -83,10 +83,11 @@ export async function saveContents(client: Client, options: SaveOptions): Promis
     const {
       repositoryId = repository.id,
       snapshot = null,
+      empty,
       consistency = 'point-in-time',
       pausedMs = 0,
     } = task.saved ?? {};
-    const saved = { ...task.claim, volume, snapshot, consistency, pausedMs };
+    const saved = { ...task.claim, volume, snapshot, ...(empty && { empty }), consistency, pausedMs };
     repository = { ...repository, id: repositoryId };
     claims.push(saved);
     options.saved?.(saved);

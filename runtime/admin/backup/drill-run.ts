@@ -7,7 +7,7 @@ import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
 import type { BackupRecord, BackupRun } from '../../../cluster/objects/backup-record.ts';
 import { drillOutcome } from '../../../cluster/objects/drill-record.ts';
 import type { DrillPart, DrillReport } from '../../../cluster/objects/drill-record.ts';
-import { claimText } from '../../../cluster/objects/volume-task.ts';
+import { claimText, emptySnapshotId } from '../../../cluster/objects/volume-task.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import { drillPath } from '../../../cluster/protocol/drills.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -84,7 +84,8 @@ async function drill(member: Member, signal: AbortSignal): Promise<DrillReport> 
       command: Command | null,
       sizeBytes: number | null,
     ): Promise<void> {
-      const isLost = snapshot !== null && !listed.some(({ id }) => id.startsWith(snapshot.id));
+      const isLost =
+        snapshot !== null && snapshot.id !== emptySnapshotId && !listed.some(({ id }) => id.startsWith(snapshot.id));
       const result = isLost
         ? ({
             outcome: 'failed',
@@ -98,7 +99,7 @@ async function drill(member: Member, signal: AbortSignal): Promise<DrillReport> 
     for (const claim of contents?.claims ?? [])
       await tryPart(
         claimText(claim),
-        claim.snapshot,
+        claim.empty ?? claim.snapshot,
         commandOf(member.state(), saved, claim),
         recordOf(saved, claim.volume ?? '')?.sizeBytes ?? null,
       );

@@ -4,7 +4,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { isPathRepository, resticMissing, withoutCredentials } from '../../../cluster/objects/volume-task.ts';
+import {
+  emptySnapshotId,
+  isPathRepository,
+  resticMissing,
+  withoutCredentials,
+} from '../../../cluster/objects/volume-task.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import { MissingProgram } from '../../host/run-program.ts';
 import { runChecked, script } from './programs.ts';
@@ -152,13 +157,13 @@ export interface Source {
   readonly parent?: string | undefined;
 }
 
-/** Null if the directory is empty, which restic can't record. `tags` are separated by commas. */
+/** An empty directory gives `emptySnapshotId`. `tags` are separated by commas. */
 export async function saveSnapshot(
   repository: Repository,
   source: Source,
   tags: string,
   signal: AbortSignal,
-): Promise<Snapshot | null> {
+): Promise<Snapshot> {
   const { directory, image, parent } = source;
   const args = [directory, tags, parent === undefined ? '--force' : `--parent=${parent}`];
   const command =
@@ -170,11 +175,11 @@ export async function saveSnapshot(
   )
     .trim()
     .split('\n');
-  if (lines.length === 0) return null;
   const [uid = '', gid = '', mode = ''] = first.split(' ');
+  const root = { uid: Number(uid), gid: Number(gid), mode: Number.parseInt(mode, 8) };
+  if (lines.length === 0) return { id: emptySnapshotId, bytes: 0, root };
   const summary = JSON.parse(lines.at(-1) ?? '') as { snapshot_id?: string; total_bytes_processed: number };
   if (summary.snapshot_id === undefined) throw new Error('restic reported no snapshot');
-  const root = { uid: Number(uid), gid: Number(gid), mode: Number.parseInt(mode, 8) };
   return { id: summary.snapshot_id, bytes: summary.total_bytes_processed, root };
 }
 
@@ -184,7 +189,8 @@ export async function saveSnapshot(
  */
 const restoreScript = `cd -P "$1"; find . -mindepth 1 -delete; name=\${PWD##*/}; cd -P ..
 sparse=; ! restic restore --help | grep -q -e --sparse || sparse=--sparse
-\${5:+nice ionice -c3} restic --no-cache --no-lock restore --quiet --verify $sparse \${5:+--limit-download=$5} --target "/proc/self/cwd/$name" "$2"
+[ "$2" = ${emptySnapshotId} ] ||
+  \${5:+nice ionice -c3} restic --no-cache --no-lock restore --quiet --verify $sparse \${5:+--limit-download=$5} --target "/proc/self/cwd/$name" "$2"
 cd "./$name"; [ "$(id -u)" != 0 ] || chown "$3" .; chmod "$4" .; sync -f .`;
 
 /** `directory` must not be a mount point. With `bytesPerSecond`, it also yields the processor and the disk to others. */

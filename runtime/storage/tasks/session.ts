@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { mebibytes } from '../../../cluster/objects/volume-files.ts';
+import { emptySnapshotId } from '../../../cluster/objects/volume-task.ts';
 import type { Repository, Saved, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import type {
   CaptureCall,
@@ -64,6 +65,9 @@ tar -C "$1" --numeric-owner --warning=no-file-ignored -cf - . | tar --numeric-ow
 const markChangedScript = 'find "$1" -type f -newerct "@$(($(stat -c %Y "$2") - 1))" -exec touch -a -c {} +';
 
 const unpausedAdvice = 'pass --max-pause 0s to read the files while the pods run';
+
+const stored = (snapshot: Snapshot | null): Pick<Saved, 'snapshot' | 'empty'> =>
+  snapshot?.id === emptySnapshotId ? { snapshot: null, empty: snapshot } : { snapshot };
 
 export function createSession(dir: string, signal: AbortSignal): Session {
   const scratch = scratchOf(dir);
@@ -141,7 +145,12 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     let sent: Snapshot | null = null;
     const pausedMs = await paused(pids, source.pauseMsMax, async (bounded) => {
       await runChecked(script(markChangedScript, from, stamp), { signal: bounded });
-      sent = await saveSnapshot(repository, { directory: from, parent: first?.id }, tags.join(), bounded);
+      sent = await saveSnapshot(
+        repository,
+        { directory: from, parent: stored(first).snapshot?.id },
+        tags.join(),
+        bounded,
+      );
     });
     return { ...known, pausedMs, source: { sent } };
   }
@@ -182,16 +191,16 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   async function upload({ claim, tags = [] }: UploadCall): Promise<Saved> {
     if (captured === null) throw new Error('there is no snapshot to upload');
     const { repository, source, ...saved } = captured;
-    if ('sent' in source) return { ...saved, snapshot: source.sent };
+    if ('sent' in source) return { ...saved, ...stored(source.sent) };
     const bounded = AbortSignal.any([signal, ...(live ? [live.lost] : [])]);
     try {
       const snapshot = await saveSnapshot(repository, source, [claim, ...tags].join(), bounded);
-      if (snapshot === null || source.image === undefined) return { ...saved, snapshot };
+      if (source.image === undefined) return { ...saved, ...stored(snapshot) };
       // Files that damage has cut off are missing from the snapshot without any error. A drill reports that.
       const damage = await damageOf(source.image).catch(() => null);
       return {
         ...saved,
-        snapshot: { ...snapshot, layout: await layoutOf(source.image), ...(damage !== null && { damage }) },
+        ...stored({ ...snapshot, layout: await layoutOf(source.image), ...(damage !== null && { damage }) }),
       };
     } finally {
       await live?.confirm();
@@ -220,7 +229,7 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     if (call.repairs === true) await dropLostPacks(repository, signal);
     if (call.call === 'check') await checkWritable(repository, signal);
     const snapshot = call.call === 'images' ? await saveBlobs(repository, dir, call, signal) : null;
-    return { repositoryId, snapshot, consistency: 'point-in-time', pausedMs: 0 };
+    return { repositoryId, ...stored(snapshot), consistency: 'point-in-time', pausedMs: 0 };
   }
 
   async function run({ call, pids }: SessionRequest): Promise<TaskReply> {
