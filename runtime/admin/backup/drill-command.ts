@@ -10,6 +10,7 @@ import type { Subject } from '../../../cluster/api/admission/podsecurity/checks.
 import { detailsOf, findings, policyOf, textOf } from '../../../cluster/api/admission/podsecurity/levels.ts';
 import type { LevelVersion } from '../../../cluster/api/admission/podsecurity/levels.ts';
 import { objectKey, resourceName } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
 import { drillLimits } from '../../../cluster/limits/drills.ts';
 import {
   drillCommandAnnotation,
@@ -56,11 +57,12 @@ const label = 'shoal.dev/drill';
 /** The pod can't start for these reasons, which say nothing about the backup. */
 const startErrors = ['CreateContainerConfigError', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
 
-/** The command is that of the live claim, so a new one can be tried at once. The application is that of the backup. */
+/** The command is the live claim's, if any, so a new one can be tried at once. The application is that of the backup. */
 export function commandOf(live: State, saved: State, claim: ClaimReference): Command | null {
-  const annotations = get(live, claimKey(claim.namespace, claim.name))?.metadata.annotations ?? {};
+  const newest = (key: ObjectKey): KubeObject | null => get(live, key) ?? get(saved, key);
+  const annotations = newest(claimKey(claim.namespace, claim.name))?.metadata.annotations ?? {};
   const text = annotations[drillCommandAnnotation]?.trim();
-  const home = get(live, objectKey(resources.namespaces, '', claim.namespace));
+  const home = newest(objectKey(resources.namespaces, '', claim.namespace));
   if (!text || home === null) return null;
   const workloads = workloadResources.flatMap((resource) => list(saved, resourceName(resource), claim.namespace));
   const [application] = list<Pod>(saved, resources.pods, claim.namespace)

@@ -171,7 +171,7 @@ export async function saveSnapshot(
       ? script(saveScript, ...args)
       : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, ...args, image)];
   const [first = '', ...lines] = (
-    await run(repository, command, { signal, tolerated: source.isLive === true ? [3] : [] })
+    await run(repository, command, { signal, tolerated: source.isLive === true ? [3] : [] }).catch(explainUnread)
   )
     .trim()
     .split('\n');
@@ -181,6 +181,14 @@ export async function saveSnapshot(
   const summary = JSON.parse(lines.at(-1) ?? '') as { snapshot_id?: string; total_bytes_processed: number };
   if (summary.snapshot_id === undefined) throw new Error('restic reported no snapshot');
   return { id: summary.snapshot_id, bytes: summary.total_bytes_processed, root };
+}
+
+/** Restic reports each file that it can't read as a line of JSON. */
+function explainUnread(error: Error): never {
+  const items = new Set(error.message.match(/(?<="item":)"[^"]*"/g));
+  if (items.size === 0) throw error;
+  const cause = /"message":"([^"]*)"/.exec(error.message)?.[1] ?? 'the file system may be damaged; see `shoal volume`';
+  throw new Error(`can't read ${[...items].join(', ')}: ${cause}`);
 }
 
 /**

@@ -62,6 +62,8 @@ test("without a pod it takes after the workload, and gets a compose service's va
   const { state } = cluster.world;
   const { image, environment } = commandOf(state, state, { namespace: 'default', name: 'data-db-1' });
   assert.equal([image, environment], ['db:7', { FROM: btoa('compose') }]);
+  const withoutClaim = createCluster(1).world.state;
+  assert.is(commandOf(withoutClaim, state, { namespace: 'default', name: 'data-db-1' }).text, 'true');
 });
 
 test.run();
