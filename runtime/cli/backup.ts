@@ -26,8 +26,9 @@ import type { SourceFlags } from '../admin/backup/open.ts';
 import { identify } from '../admin/backup/origin.ts';
 import { repositoryAt } from '../admin/backup/repository.ts';
 import type { RepositoryFlags } from '../admin/backup/repository.ts';
-import { isHeldByPod } from '../admin/backup/restored-state.ts';
-import { savedNodes } from '../admin/backup/saved-nodes.ts';
+import { isHeldByPod } from '../../cluster/backup/restored-state.ts';
+import { bornNow } from '../admin/backup/restored-state.ts';
+import { savedNodes } from '../../cluster/backup/saved-nodes.ts';
 import { listBackups } from '../admin/backup/stored-backups.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
@@ -240,7 +241,7 @@ const unsaved = (title: string, claims: readonly UnsavedClaim[]): string[] =>
   );
 
 function nodeRows(state: State): string[][] {
-  return savedNodes(state).flatMap(({ metadata, labels, taints }) => {
+  return savedNodes(state, bornNow).flatMap(({ metadata, labels, taints }) => {
     const labelTexts = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
     const taintTexts = taints.map(({ key, value, effect }) => `${key}${value ? `=${value}` : ''}:${effect}`);
     if (labelTexts.length + taintTexts.length === 0) return [];

@@ -27,7 +27,7 @@ import type { RestoredObject } from '../admin/backup/namespace-objects.ts';
 import { openBackup } from '../admin/backup/open.ts';
 import type { OpenedBackup, SourceFlags } from '../admin/backup/open.ts';
 import { fetchIdentity } from '../admin/backup/origin.ts';
-import { isForeign, ownAnnotations } from '../admin/backup/restored-claims.ts';
+import { isForeign, ownAnnotations } from '../../cluster/backup/restored-claims.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { listVolumes, patient } from '../client/volume-tasks.ts';

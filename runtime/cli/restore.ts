@@ -1,6 +1,5 @@
 // `shoal restore`: creates the first peer of a new cluster from a backup. Every check comes before the first write.
 
-import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
@@ -16,9 +15,10 @@ import { createEmptyVolume } from '../admin/empty-volume.ts';
 import { eraseSecrets } from '../admin/erase.ts';
 import { withSavedAddresses } from '../admin/floating-ip-settings.ts';
 import { openBackup } from '../admin/backup/open.ts';
-import { restoredClaims, withLayout } from '../admin/backup/restored-claims.ts';
+import { restoredClaims } from '../../cluster/backup/restored-claims.ts';
+import { withLayout } from '../admin/backup/layout.ts';
 import { downloadImages, restoredImages } from '../admin/backup/restored-images.ts';
-import { restoredState } from '../admin/backup/restored-state.ts';
+import { bornNow, restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import { initialNetworkConfig } from '../peer/network-settings.ts';
 import { holdsPeer, refuseForeignFiles } from '../host/ownership.ts';
@@ -80,7 +80,7 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
   const claims = restoredClaims(backup.state, {
     contents: contents && { ...contents, claims: sized },
     allowsEmpty: flags.allowEmptyVolumes === true,
-  });
+  }, bornNow);
   const missing = localVolumes(backup.state)
     .filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)))
@@ -98,10 +98,7 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
     authorityObject(authority),
     tokenKeysObject(),
     networkConfigObject(initialNetworkConfig(dir, settings)),
-  ].map(({ resource, object }) => ({
-    key: keyOf(resource, object),
-    object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }),
-  }));
+  ].map(({ resource, object }) => ({ key: keyOf(resource, object), object: newborn(object, bornNow()) }));
   const state = restoredState(
     backup.state,
     fresh,

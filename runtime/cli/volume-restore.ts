@@ -16,7 +16,8 @@ import { boundVolumeOf, moveTargetOf } from '../../cluster/state/volume-tasks.ts
 import { openBackup } from '../admin/backup/open.ts';
 import type { OpenedBackup, SourceFlags } from '../admin/backup/open.ts';
 import { fetchIdentity } from '../admin/backup/origin.ts';
-import { isForeign, ownAnnotations, withLayout } from '../admin/backup/restored-claims.ts';
+import { isForeign, ownAnnotations } from '../../cluster/backup/restored-claims.ts';
+import { withLayout } from '../admin/backup/layout.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { listVolumes, taskPath, watchVolumes } from '../client/volume-tasks.ts';

@@ -31,6 +31,8 @@ export interface Contents {
   readonly hookWarnings?: readonly string[];
 }
 
+export type StoredContents = Contents & { readonly repository: Repository };
+
 export interface SavedClaim extends ClaimReference, Omit<Saved, 'repositoryId'> {
   /** The name of the PersistentVolume that it was read from. Absent before release 0.5.0. */
   readonly volume?: string;

@@ -4,7 +4,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { partialSuffix } from './file.ts';
-import { expired } from './retention.ts';
+import { expired } from '../../../cluster/backup/retention.ts';
 
 export interface BackupDirectory {
   pathOf(file: BackupFile): string;

@@ -11,7 +11,7 @@ import { taskLabel } from '../../../cluster/objects/volume-task.ts';
 import { writesDns } from '../../../cluster/objects/zone.ts';
 import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { restoredPod } from './restored-pods.ts';
+import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
 import { manager } from '../deploy/translate/context.ts';
 
 export interface RestoredObject {

@@ -20,7 +20,7 @@ import { restoringAnnotation } from './namespace-objects.ts';
 import { backupsFrom, identify, requireOrigin } from './origin.ts';
 import { repositoryAt } from './repository.ts';
 import type { RepositoryFlags } from './repository.ts';
-import type { ClaimSources } from './restored-claims.ts';
+import type { StoredContents } from './contents.ts';
 import { fetchBackup, listBackups } from './stored-backups.ts';
 import type { StoredBackup } from './stored-backups.ts';
 
@@ -39,7 +39,7 @@ export interface OpenedBackup {
   readonly title: string;
   /** Its contents are only those that can be restored. */
   readonly backup: Backup;
-  readonly contents: ClaimSources['contents'];
+  readonly contents: StoredContents | null;
   /** The claims and images whose snapshots the repository no longer has. */
   readonly lost: readonly string[];
 }

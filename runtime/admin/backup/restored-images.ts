@@ -6,10 +6,10 @@ import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { aliasesIn, imagesIn, tagsIn } from '../../../cluster/state/images.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoreBlobs } from '../../storage/tasks/image-blobs.ts';
-import type { ClaimSources } from './restored-claims.ts';
+import type { StoredContents } from './contents.ts';
 
 /** The records of the saved images and of their names, with no copies yet. */
-export function restoredImages(saved: State, contents: ClaimSources['contents']): Map<ObjectKey, KubeObject> {
+export function restoredImages(saved: State, contents: StoredContents | null): Map<ObjectKey, KubeObject> {
   const digests = new Set(contents?.images?.flatMap(({ images }) => images.map(({ digest }) => digest)));
   const placement = { assigned: [], copies: [], failures: [], uploadedTo: [] };
   const records = new Map<ObjectKey, KubeObject>();
@@ -20,7 +20,7 @@ export function restoredImages(saved: State, contents: ClaimSources['contents'])
   return records;
 }
 
-export async function downloadImages(dir: string, contents: ClaimSources['contents']): Promise<void> {
+export async function downloadImages(dir: string, contents: StoredContents | null): Promise<void> {
   if (contents === null) return;
   for (const { snapshot } of contents.images ?? []) await restoreBlobs(contents.repository, dir, snapshot);
 }

@@ -24,7 +24,7 @@ import { notesOf, notesWithoutRepository, saveContents } from './contents.ts';
 import { backupDirectory, stampOf } from './directory.ts';
 import type { Member } from './duty.ts';
 import { writeBackup } from './file.ts';
-import { expiredSnapshots } from './retention.ts';
+import { expiredSnapshots } from '../../../cluster/backup/retention.ts';
 import { listBackups, originTags, storeBackup, tagsOf, withTemporaryFile } from './stored-backups.ts';
 
 interface Job {

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../cluster/random.ts';
-import { expiredSnapshots } from '../../../../runtime/admin/backup/retention.ts';
+import { expiredSnapshots } from '../../../../cluster/backup/retention.ts';
 import { backupsIn, tagsOf } from '../../../../runtime/admin/backup/stored-backups.ts';
 
 /** `state` is null for a backup that broke off. */

@@ -10,8 +10,8 @@ import { encodeState } from '../../../../cluster/state/snapshot.ts';
 import { stateOf } from '../../../../cluster/state/state.ts';
 import { allTasks, awaitedRestore } from '../../../../cluster/state/volume-tasks.ts';
 import { readBackup, writeBackup } from '../../../../runtime/admin/backup/file.ts';
-import { restoredClaims } from '../../../../runtime/admin/backup/restored-claims.ts';
-import { restoredState } from '../../../../runtime/admin/backup/restored-state.ts';
+import { restoredClaims } from '../../../../cluster/backup/restored-claims.ts';
+import { bornNow, restoredState } from '../../../../runtime/admin/backup/restored-state.ts';
 import { claimSpec, createCluster, workload } from '../../actors/leader/controllers/workload-world.ts';
 
 const snapshot = { id: 'abc', bytes: 1, root: { uid: 0, gid: 0, mode: 0o777 } };
@@ -46,7 +46,7 @@ const restore = (state, contents) =>
       state,
       [],
       'renamed',
-      restoredClaims(state, { contents: contents && { ...contents, repository }, allowsEmpty: false }),
+      restoredClaims(state, { contents: contents && { ...contents, repository }, allowsEmpty: false }, bornNow),
     ),
   );
 

@@ -1,6 +1,13 @@
 // Decides which scheduled backups to remove.
 
-import type { StoredBackup } from './stored-backups.ts';
+/** The ids of a backup's snapshots. */
+export interface BackupParts {
+  /** Null if the backup broke off before it saved the state. */
+  readonly state: string | null;
+  readonly volumes: ReadonlyMap<string, string>;
+  readonly parts: readonly string[];
+  readonly isComplete: boolean;
+}
 
 /**
  * Only complete backups count towards `keep`, so failures never push them out. An incomplete one is kept while it is
@@ -20,7 +27,7 @@ export function expired<T extends { readonly isComplete: boolean }>(newestFirst:
  * `inUse` are being restored, and may be abbreviated.
  */
 export function expiredSnapshots(
-  newestFirst: readonly StoredBackup[],
+  newestFirst: readonly BackupParts[],
   keep: number,
   inUse: readonly string[],
 ): string[] {

@@ -1,22 +1,21 @@
 // Prepares the claims whose contents come back from a repository. Each gets a new uid, and so a new, empty volume on
 // whichever node runs its pod: a restore never writes into a directory that the old cluster has left on a host.
 
-import { randomUUID } from 'node:crypto';
-import type { ObjectKey } from '../../../cluster/ids.ts';
-import { keyOf, resources } from '../../../cluster/objects/objects.ts';
-import { isReplicatedVolume } from '../../../cluster/objects/replicated-class.ts';
+import type { ObjectKey } from '../ids.ts';
+import { keyOf, resources } from '../objects/objects.ts';
+import type { Birth } from '../objects/objects.ts';
+import { isReplicatedVolume } from '../objects/replicated-class.ts';
 import {
-  claimKey,
   classKey,
   classNameOf,
   localVolumeOf,
   selectedNodeAnnotation,
   storage,
   volumeKey,
-} from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
-import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
+} from '../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import type { KubeObject } from '../objects/types.ts';
+import { settingsOf } from '../objects/volume-settings.ts';
 import {
   claimText,
   isFinished,
@@ -24,13 +23,11 @@ import {
   restoredAnnotation,
   taskLabel,
   volumeTasks,
-} from '../../../cluster/objects/volume-task.ts';
-import type { Repository, RestoreSource, RestoreTask } from '../../../cluster/objects/volume-task.ts';
-import { get, list } from '../../../cluster/state/query.ts';
-import type { State } from '../../../cluster/state/state.ts';
-import { allTasks, boundVolumeOf } from '../../../cluster/state/volume-tasks.ts';
-import { countFiles } from '../../storage/tasks/restic.ts';
-import type { Contents, SavedClaim } from './contents.ts';
+} from '../objects/volume-task.ts';
+import type { Repository, RestoreSource, RestoreTask, Snapshot } from '../objects/volume-task.ts';
+import { get, list } from '../state/query.ts';
+import type { State } from '../state/state.ts';
+import { allTasks, boundVolumeOf } from '../state/volume-tasks.ts';
 import { isHeldByPod } from './restored-state.ts';
 
 /** Objects that take the place of the backup's. Null removes one. */
@@ -38,12 +35,19 @@ export type Replacements = ReadonlyMap<ObjectKey, KubeObject | null>;
 
 export interface ClaimSources {
   /** Null if the backup holds no contents, or they are not wanted. */
-  readonly contents: (Contents & { readonly repository: Repository }) | null;
+  readonly contents: {
+    readonly repository: Repository;
+    readonly claims: readonly { readonly uid: string; readonly snapshot: Snapshot | null }[];
+  } | null;
   /** Replicated claims without saved contents start empty. Otherwise their pods wait. */
   readonly allowsEmpty: boolean;
 }
 
-export function restoredClaims(saved: State, { contents, allowsEmpty }: ClaimSources): Replacements {
+export function restoredClaims(
+  saved: State,
+  { contents, allowsEmpty }: ClaimSources,
+  birth: () => Birth,
+): Replacements {
   const sources = new Map<string, RestoreSource>(),
     replacements = new Map<ObjectKey, KubeObject | null>();
   for (const task of allTasks(saved))
@@ -64,27 +68,16 @@ export function restoredClaims(saved: State, { contents, allowsEmpty }: ClaimSou
       source !== null &&
       !isForTask(claim) &&
       (claim.metadata.deletionTimestamp === undefined || isHeldByPod(saved, claim));
-    const renewed = isWanted ? renewedClaim(saved, claim) : null;
+    const renewed = isWanted ? renewedClaim(saved, claim, birth()) : null;
     if (volume !== null) replacements.set(volumeKey(volume.metadata.name), null);
     replacements.set(keyOf(storage.claims, claim), renewed);
     if (renewed === null || source === null) continue;
     // An empty claim needs a task too, for its volume's settings.
     const whole = { ...(volume && { volume: settingsOf(volume) }), ...source };
-    const task = newRestoreTask(renewed, whole, { uid: randomUUID(), nowWallMs: Date.now() });
+    const task = newRestoreTask(renewed, whole, birth());
     replacements.set(keyOf(volumeTasks, task), task);
   }
   return replacements;
-}
-
-/** Backups before release 0.5.0 didn't record how many files a replicated volume had room for, so they are counted. */
-export async function withLayout(saved: State, claim: SavedClaim, repository: Repository): Promise<SavedClaim> {
-  const { namespace, name, snapshot } = claim;
-  const volume = boundVolumeOf(saved, get<PersistentVolumeClaim>(saved, claimKey(namespace, name)));
-  if (snapshot === null || snapshot.layout !== undefined || volume === null || !isReplicatedVolume(volume))
-    return claim;
-  // A tenth more leaves the application room. If restic can't count them, the restore itself will say why.
-  const inodes = Math.ceil((await countFiles(repository, snapshot.id).catch(() => 0)) * 1.1);
-  return { ...claim, snapshot: { ...snapshot, layout: { inodes } } };
 }
 
 const sourceOf = ({ repository, snapshot, volume }: RestoreTask): RestoreSource => ({
@@ -98,7 +91,7 @@ export const isForeign = (volume: PersistentVolume | null): boolean =>
 
 const isForTask = ({ metadata }: KubeObject): boolean => metadata.labels?.[taskLabel] !== undefined;
 
-function renewedClaim(saved: State, claim: PersistentVolumeClaim): PersistentVolumeClaim {
+function renewedClaim(saved: State, claim: PersistentVolumeClaim, birth: Birth): PersistentVolumeClaim {
   const { deletionTimestamp: _, deletionGracePeriodSeconds: _grace, ...metadata } = claim.metadata;
   const { volumeName: _volume, ...spec } = claim.spec,
     { namespace = '', name, uid } = metadata;
@@ -110,7 +103,7 @@ function renewedClaim(saved: State, claim: PersistentVolumeClaim): PersistentVol
   }
   return {
     ...claim,
-    metadata: { ...metadata, uid: randomUUID(), annotations: ownAnnotations(claim) },
+    metadata: { ...metadata, uid: birth.uid, annotations: ownAnnotations(claim) },
     spec,
     status: { phase: 'Pending' },
   };

@@ -1,17 +1,17 @@
 // The pods of a restored cluster. They are kept, not recreated from their owners' templates: a template may have
 // changed since, and admission may refuse a new pod, for example because its webhook isn't running yet.
 
-import { objectKey } from '../../../cluster/ids.ts';
-import { registryOf } from '../../../cluster/api/routing/registry.ts';
-import { nameOfResource } from '../../../cluster/api/routing/route.ts';
-import { at, listAt } from '../../../cluster/objects/fields.ts';
-import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
-import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
-import { qosClass } from '../../../cluster/objects/qos.ts';
-import { tolerates } from '../../../cluster/objects/taints.ts';
-import type { KubeObject, Node, Pod, Taint, Toleration } from '../../../cluster/objects/types.ts';
-import { get } from '../../../cluster/state/query.ts';
-import type { State } from '../../../cluster/state/state.ts';
+import { objectKey } from '../ids.ts';
+import { registryOf } from '../api/routing/registry.ts';
+import { nameOfResource } from '../api/routing/route.ts';
+import { at, listAt } from '../objects/fields.ts';
+import { controllerOf, resources } from '../objects/objects.ts';
+import { isEnded, isTerminating } from '../objects/pod-state.ts';
+import { qosClass } from '../objects/qos.ts';
+import { tolerates } from '../objects/taints.ts';
+import type { KubeObject, Node, Pod, Taint, Toleration } from '../objects/types.ts';
+import { get } from '../state/query.ts';
+import type { State } from '../state/state.ts';
 
 /** The pod, waiting to be scheduled again; null if it was being deleted. */
 export function restoredPod(saved: State, pod: Pod): Pod | null {

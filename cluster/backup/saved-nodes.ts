@@ -1,17 +1,17 @@
 // What a restore keeps of the old nodes: their labels, their taints and the pods of DaemonSets.
 
-import { randomUUID } from 'node:crypto';
-import { isReady } from '../../../cluster/objects/conditions.ts';
-import { withAt } from '../../../cluster/objects/fields.ts';
-import { controllerOf, newborn, resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
-import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import { revisionLabel, workloads } from '../../../cluster/objects/workloads.ts';
-import type { ControllerRevision } from '../../../cluster/objects/workloads.ts';
-import { list } from '../../../cluster/state/query.ts';
-import { awaitedNodes, haltedRevisionAnnotation } from '../../../cluster/state/restore.ts';
-import type { AwaitedNode } from '../../../cluster/state/restore.ts';
-import type { State } from '../../../cluster/state/state.ts';
+import { isReady } from '../objects/conditions.ts';
+import { withAt } from '../objects/fields.ts';
+import { controllerOf, newborn, resources } from '../objects/objects.ts';
+import type { Birth } from '../objects/objects.ts';
+import { isActive } from '../objects/pod-state.ts';
+import type { Node, Pod } from '../objects/types.ts';
+import { revisionLabel, workloads } from '../objects/workloads.ts';
+import type { ControllerRevision } from '../objects/workloads.ts';
+import { list } from '../state/query.ts';
+import { awaitedNodes, haltedRevisionAnnotation } from '../state/restore.ts';
+import type { AwaitedNode } from '../state/restore.ts';
+import type { State } from '../state/state.ts';
 import { restoredPod, userTaints } from './restored-pods.ts';
 
 /** Labels that describe the machine, and that a peer sets itself. */
@@ -21,7 +21,7 @@ export const isDaemonPod = (pod: Pod): boolean =>
   controllerOf(pod)?.kind === 'DaemonSet' && controllerOf(pod)?.apiVersion === 'apps/v1';
 
 /** The backup's nodes, and those that it was itself still waiting for. `firstNode` is the one that restores. */
-export function savedNodes(saved: State, firstNode?: string): readonly AwaitedNode[] {
+export function savedNodes(saved: State, birth: () => Birth, firstNode?: string): readonly AwaitedNode[] {
   const running = list<Pod>(saved, resources.pods).filter(
     (pod) => isDaemonPod(pod) && isActive(pod) && pod.spec.nodeName,
   );
@@ -50,7 +50,7 @@ export function savedNodes(saved: State, firstNode?: string): readonly AwaitedNo
           daemonPodFor(saved, pod, name, halted.get(controllerOf(pod)?.uid)),
         ),
       },
-      { uid: randomUUID(), nowWallMs: Date.now() },
+      birth(),
     );
   return [
     ...nodes.map((node) => awaited(node.metadata.name, node)),
