@@ -5,7 +5,7 @@ import { limits } from '../../cluster/limits.ts';
 import { notificationRecordKey } from '../../cluster/objects/notifications.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
-import { unsettled } from '../world/check/convergence.ts';
+import { excusesAtRest, unsettled } from '../world/check/convergence.ts';
 import type { ConvergenceView, Unsettled } from '../world/check/convergence.ts';
 import type { FaultPlan } from '../world/faults/plan.ts';
 import { startAudits } from '../world/audits.ts';
@@ -16,6 +16,7 @@ import { injectFaults } from '../world/inject.ts';
 import type { SimRequest } from '../world/ports/clients.ts';
 import { createWorld } from '../world/world.ts';
 import type { World, WorldOptions } from '../world/world.ts';
+import { judgeClusterRestore } from './cluster-restore.ts';
 import { startUsers } from './users/workload.ts';
 import { toleratingPods } from '../world/check/controllers/tolerating.ts';
 import { fencedPodAnnotation } from '../../cluster/objects/fencing.ts';
@@ -69,6 +70,7 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   const isWell = settledMs !== null && world.violation() === null && plan.core === undefined;
   const { twin = plan.seed % twinEvery === 0 } = options;
   if (twin && isWell) judgeTwin(world, awaitDesired);
+  if (settledMs !== null && world.violation() === null) judgeClusterRestore(world);
   return {
     plan, violation: world.violation(), hash: world.hash(), events: world.events(), simulatedMs: heap.nowMs(),
     settledAfterMs: settledMs === null ? null : settledMs - plan.healMs, entries: checker.history.applied(),
@@ -92,6 +94,7 @@ function heal(world: World, audited: Audited): number | null {
   if (settledMs !== null && plan.core !== undefined) {
     settledMs = awaitDesired(world, boundMs + limits.defaultTolerationSeconds * 1000, viewOf, audited);
   }
+  if (settledMs !== null) excusesAtRest(viewOf(world)).forEach(world.excuse);
   const lastRenewalMs = acme.orders.length === 0 || acme.shortLivedUntilMs === 0 ? 0 : acme.shortLivedUntilMs + acme.lifetimeMs;
   if (settledMs !== null) awaitSilence(world, Math.max(heap.nowMs() + windDownMs, lastRenewalMs));
   world.run(plan.minutes * 60_000);

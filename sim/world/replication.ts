@@ -138,8 +138,10 @@ export function createReplication({
         for (const node of nodes.values()) if (random.chance(2, 3)) fabric.later(1_000, node.engine.powerOff);
         break;
       case 'rollback':
+        rollBack((node) => node === engine.name, random.chance(1, 2));
+        break;
       case 'rollback-others':
-        rollBack((node) => (node === engine.name) === (harm === 'rollback'));
+        rollBack((node) => node !== engine.name, false);
         break;
       default:
         engine.faults[harm] += 1;
@@ -177,21 +179,21 @@ export function createReplication({
     }
   }
 
-  /** Leaves out the copies that ticks can't give away, because the writer or its peer has been down meanwhile. */
-  function rollBack(isChosen: (node: string) => boolean): void {
+  /** Ticks give a long rollback away, unless the writer or its peer was down. Only a majority can undo a short one. */
+  function rollBack(isChosen: (node: string) => boolean, isShort: boolean): void {
     const snapshots = checkedRecords().flatMap(({ metadata, copies }) =>
       copies
         .flatMap((copy) => (isChosen(copy.node) && fileOf(metadata.name, copy)) || [])
         .map((file) => ({ file, old: { ...file, blocks: [...file.durable], durable: [...file.durable] } })),
     );
-    fabric.later(rollbackMs, () => {
+    fabric.later(isShort ? random.between(500, 4_000) : rollbackMs, () => {
       for (const node of nodes.values()) node.engine.powerOff();
       for (const { file, old } of snapshots) {
         const lostTicks = file.tick.count - (file.tick.epoch === old.tick.epoch ? old.tick.count : 0);
-        if (lostTicks >= 3 && old.tick !== file.tick)
+        if (isShort ? old.tick.epoch === file.tick.epoch : lostTicks >= 3 && old.tick !== file.tick)
           Object.assign(file, old, { sizeBytes: file.sizeBytes, isRolledBack: true });
       }
-      for (const record of checkedRecords()) check.rolledBack(record);
+      for (const record of checkedRecords()) check.rolledBack(record, isShort);
     });
   }
 

@@ -36,6 +36,48 @@ export const outcomeMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'prune-needs-no-force',
+    area: 'controllers',
+    oracle: 'volumes-are-kept',
+    draw: { classes: [], users: ['keeper'] },
+    what: "`shoal volume prune` deletes a volume's last good copy without `--force`",
+    edits: [
+      {
+        file: 'actors/member/serving/salvage-requests.ts',
+        find: "at(request, 'force') !== true &&",
+        replace: 'false &&',
+      },
+    ],
+  },
+  {
+    name: 'restored-cluster-is-empty',
+    area: 'controllers',
+    oracle: 'cluster-restores',
+    draw: { classes: [], users: ['archivist'] },
+    what: '`shoal restore --allow-empty-volumes` also leaves the saved claims empty',
+    edits: [
+      {
+        file: 'cluster/backup/restored-claims.ts',
+        find: 'sources.set(uid, { snapshot,',
+        replace: 'sources.set(uid, { snapshot: allowsEmpty ? null : snapshot,',
+      },
+    ],
+  },
+  {
+    name: 'pruning-keeps-the-oldest',
+    area: 'controllers',
+    oracle: 'data-reads-back',
+    draw: { classes: [], users: ['archivist'], chaosOnly: true },
+    what: 'a schedule prunes its newest backups instead of its oldest',
+    edits: [
+      {
+        file: 'cluster/backup/retention.ts',
+        find: '  const restorable =',
+        replace: '  newestFirst = newestFirst.toReversed();\n  const restorable =',
+      },
+    ],
+  },
+  {
     name: 'lost-node-blocks-volume',
     area: 'controllers',
     oracle: 'data-reads-back',

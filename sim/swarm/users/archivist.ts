@@ -14,7 +14,7 @@ import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { allBlocks } from '../../world/ports/replicated/store.ts';
 import type { SimVolumeTasks } from '../../world/ports/volume-tasks.ts';
 import type { World } from '../../world/world.ts';
-import { startBackupTaker } from './backup-taker.ts';
+import { scheduleTag, startBackupTaker } from './backup-taker.ts';
 import type { Call, UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
 import { inProject, maybe, patch, post, remove } from './project.ts';
@@ -31,11 +31,14 @@ export function startArchivist(client: UserClient, world: World, port: SimVolume
   // An earlier cluster left this snapshot.
   port.repository.set('abcdef01', { volume: 'earlier', blocks: allBlocks.map((block) => 100 + block) });
   const snapshots: Snapshot[] = [{ id: 'abcdef01', bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } }];
+  /** The schedule may prune these at any moment, so they are restored only after the faults. */
+  const scheduled: Snapshot[] = [];
   world.checker.onCommit(({ changes }) => {
     for (const { key, object } of changes) {
-      const { action, phase, saved } = object as BackupTask;
+      const { action, phase, saved, tags } = object as BackupTask;
       const taken = key.startsWith(volumeTasks) && action === 'backup' && phase === 'done' && saved?.snapshot;
-      if (taken && !snapshots.some(({ id }) => id === taken.id)) snapshots.push(taken);
+      if (taken && ![...snapshots, ...scheduled].some(({ id }) => id === taken.id))
+        (tags?.includes(scheduleTag) ? scheduled : snapshots).push(taken);
     }
   });
   const copies = random.between(1, 5);
@@ -100,7 +103,7 @@ export function startArchivist(client: UserClient, world: World, port: SimVolume
 
   world.replication.writeUntil(options.untilMs);
   const isRead = readBack(client, world, namespace, () =>
-    snapshots.slice(1).map((snapshot) => {
+    [...snapshots.slice(1), ...scheduled.filter(({ id }) => port.repository.has(id))].map((snapshot) => {
       const claim = `restored-${snapshot.id}`;
       const more = { claim: `${namespace}/${claim}`, repository, snapshot, inPlace: false };
       const request = task('restore', {
@@ -110,7 +113,7 @@ export function startArchivist(client: UserClient, world: World, port: SimVolume
       return { claim, request, blocks: port.repository.get(snapshot.id)?.blocks ?? [] };
     }),
   );
-  startBackupTaker(client, world, options, repository);
+  startBackupTaker(client, world, port, options, repository);
   inProject(client, options, namespace, 'scratch', start, isRead);
 
   function start({ path, attempt, repeat }: Project): void {

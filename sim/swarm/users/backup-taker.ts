@@ -1,6 +1,8 @@
 // Sets a backup schedule, and plays the members' part in it: it asks for each backup, saves the claims and the state,
 // and reports a result. By then another member may have taken over. After the faults, time alone must make a backup due.
 
+import { expiredSnapshots } from '../../../cluster/backup/retention.ts';
+import type { BackupParts } from '../../../cluster/backup/retention.ts';
 import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
 import type { BackupOutcome, BackupRecord } from '../../../cluster/objects/backup-record.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
@@ -11,36 +13,50 @@ import type { BackupPlan } from '../../../cluster/protocol/backups.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { decodeState } from '../../../cluster/state/snapshot.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import type { ClusterBackup, SimVolumeTasks } from '../../world/ports/volume-tasks.ts';
 import type { World } from '../../world/world.ts';
 import { attempting } from './client.ts';
 import type { UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
 import { insist, patch, post } from './project.ts';
 
-export function startBackupTaker(client: UserClient, world: World, options: UserOptions, repository: Repository): void {
+export const scheduleTag = 'shoal-schedule=5c4ed01e';
+
+export function startBackupTaker(
+  client: UserClient,
+  world: World,
+  port: SimVolumeTasks,
+  options: UserOptions,
+  repository: Repository,
+): void {
   const { random } = client;
   const attempt = attempting(client, options);
   const record = (): BackupRecord | null => get(world.checker.history.state, backupRecordKey(null));
+  /** Newest first. */
+  const stored: BackupParts[] = [];
   let hasFallenDue = false;
 
   function take(): void {
-    attempt(post(`${backupPath}/runs`, { node: pick(random, world.machines).name }), ({ status, object: run }) => {
+    const { name: node } = pick(random, world.machines);
+    attempt(post(`${backupPath}/runs`, { node }), ({ status, object: run }) => {
       const report = (outcome: string): void =>
         client.later(random.between(0, 20_000), () =>
           attempt(post(`${backupPath}/results`, { ...run, outcome, message: '' }), () => {}),
         );
-      if (status === 200) save(report);
+      if (status === 200) save(node, report);
       client.later(random.between(5_000, 20_000), () =>
         random.chance(1, 2) ? take() : attempt(patch(`${backupPath}/schedule`, { now: true }), take),
       );
     });
   }
 
-  /** As a member does: one claim at a time, and then the state. */
-  function save(report: (outcome: BackupOutcome['outcome']) => void): void {
-    function saveEach([first, ...rest]: readonly string[], isComplete: boolean): void {
-      if (first === undefined) return saveState(isComplete);
-      saveClaim(first, (task) => {
+  /** As a member does: a check of the repository, one claim at a time, and then the state. */
+  function save(node: string, report: (outcome: BackupOutcome['outcome']) => void): void {
+    const claims: ClusterBackup['claims'][number][] = [];
+    function saveEach([claim, ...rest]: readonly string[], isComplete: boolean): void {
+      if (claim === undefined) return saveState(isComplete);
+      runTask({ action: 'backup', claim, pauseMsMax: 1_000, tags: [scheduleTag] }, (task) => {
+        if (task !== null) claims.push({ ...task.claim, snapshot: task.saved?.snapshot ?? null });
         saveEach(rest, isComplete && task !== null);
       });
     }
@@ -52,23 +68,36 @@ export function startBackupTaker(client: UserClient, world: World, options: User
           if (status !== 200) return report('failed');
           const state = decodeState(new TextEncoder().encode(body));
           if ('refusal' in state) return world.report('data-reads-back', `a backup can't be read: ${state.refusal}`);
+          const backup = { state, repository, claims };
+          port.backups.push(backup);
+          prune(backup, isComplete);
           report(isComplete ? 'complete' : 'incomplete');
         },
       });
     }
     attempt({ method: 'GET', path: `${backupPath}/plan` }, ({ object }) => {
       const { claims: planned = [] } = object as Partial<BackupPlan>;
-      saveEach(
-        planned.flatMap(({ claim, fate }) => (fate === 'saved' ? claim : [])),
-        true,
-      );
+      const wanted = planned.flatMap(({ claim, fate }) => (fate === 'saved' ? claim : []));
+      runTask({ action: 'check', node, repairs: true }, (check) => saveEach(wanted, check !== null));
     });
   }
 
+  /** Keeps one backup. The last complete one and each volume's newest snapshot must survive that. */
+  function prune({ state, claims }: ClusterBackup, isComplete: boolean): void {
+    const parts = claims.flatMap(({ snapshot }) => snapshot?.id ?? []);
+    const volumes = new Map(parts.map((id) => [port.repository.get(id)?.volume ?? '', id]));
+    stored.unshift({ state: `state-${state.revision}`, parts, volumes, isComplete });
+    for (const id of expiredSnapshots(stored, 1, [])) if (port.repository.delete(id)) client.mark('backup-pruned');
+    const newest = new Map(stored.toReversed().flatMap((backup) => [...backup.volumes]));
+    const needed = [...newest.values(), ...(stored.find((backup) => backup.isComplete)?.parts ?? [])];
+    const lost = needed.find((id) => !port.repository.has(id));
+    if (lost !== undefined) world.report('data-reads-back', `pruning removed snapshot ${lost}, which had to be kept`);
+  }
+
   /** Passes on the task if it succeeds. */
-  function saveClaim(claim: string, done: (task: BackupTask | null) => void): void {
+  function runTask(fields: object, done: (task: BackupTask | null) => void): void {
     const { history } = world.checker;
-    const request = post(`${volumesPath}/tasks`, { action: 'backup', claim, repository, pauseMsMax: 1_000 });
+    const request = post(`${volumesPath}/tasks`, { ...fields, repository });
     attempt(request, function look(result): void {
       if (result.status >= 300) return done(null);
       const key = keyOf(volumeTasks, result.object);

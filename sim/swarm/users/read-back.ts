@@ -7,6 +7,9 @@ import { localVolumeOf, storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { isFinished, taskLabel } from '../../../cluster/objects/volume-task.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { leftoversOf } from '../../../cluster/state/leftovers.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { claimNamesOf } from '../../world/check/audits/claims.ts';
@@ -38,7 +41,12 @@ export function readBack(
   const { replication, equipment, plan } = world;
   const view = viewOfState(world.checker.history.state);
   /** A run with upgrades may end below the feature level of restores, votes and retained volumes. */
-  const isCurrent = !plan.faults.some(({ kind }) => kind === 'upgrade');
+  function isCurrent(): boolean {
+    const isUpgrading = plan.faults.some(({ kind }) => kind === 'upgrade');
+    if (!isUpgrading || levelOf(world.checker.history.state) >= featureLevels.checkedCopies) return true;
+    world.excuse('old-feature-level');
+    return false;
+  }
   const podsPath = `/api/v1/namespaces/${namespace}/pods`;
   const pods = (): readonly Pod[] => view.list<Pod>(resources.pods, namespace);
   const volumeOf = (claim: string): PersistentVolume | null =>
@@ -73,6 +81,9 @@ export function readBack(
         : undefined,
     );
     for (let seconds = client.random.below(4); seconds > 0; seconds -= 1) yield `${name} is deleted`;
+    // Without `force`, this must leave the data alone.
+    if (leftoversOf(world.checker.history.state, name).length > 0)
+      yield* answered(post(`${volumesPath}/prune`, { names: [name] }));
     const { claimRef: _, ...free } = spec;
     yield* answered(post('/api/v1/persistentvolumes', { metadata: { name, annotations }, spec: free }));
     const { storageClassName, accessModes, capacity } = spec;
@@ -88,7 +99,8 @@ export function readBack(
       const counts = allBlocks.map((block) => files.filter(({ blocks }) => isDamage(blocks[block])).length);
       return files.length >= 3 && Math.max(...counts) === 1;
     };
-    if (!isRepairable() || replication.filesOf(volume).some(({ isGone }) => isGone)) return;
+    if (!isRepairable() || !isCurrent()) return;
+    if (replication.filesOf(volume).some(({ isGone }) => isGone)) return world.excuse('copy-on-lost-node');
     yield* answered(post(`${volumesPath}/compare`, { volume }));
     yield* until(() => (isRepairable() ? `a comparison has not repaired the damage to volume ${volume}` : undefined));
     client.mark('damage-repaired');
@@ -128,7 +140,7 @@ export function readBack(
       const volume = volumeOf(metadata.name);
       const files = replication.filesOf(volume?.metadata.name ?? '');
       const isWhole = files.length > 0 && !files.some(({ isGone }) => isGone);
-      if (isWhole && isCurrent && volume?.spec.persistentVolumeReclaimPolicy === 'Retain')
+      if (isWhole && volume?.spec.persistentVolumeReclaimPolicy === 'Retain' && isCurrent())
         yield* recreate(metadata.name, volume);
       expected.set(metadata.name, null);
       insist(client, post(podsPath, readerOf(metadata.name)));
@@ -136,7 +148,7 @@ export function readBack(
     for (const { claim, request, blocks } of restores()) {
       const status = yield* answered(request);
       if (view.get(storage.claims, namespace, claim) === null) {
-        if (isCurrent) world.report(oracle, `a restore was refused with status ${status}`);
+        if (isCurrent()) world.report(oracle, `a restore was refused with status ${status}`);
         continue;
       }
       expected.set(claim, blocks);
@@ -148,9 +160,13 @@ export function readBack(
       const isMounted = (pod: Pod | null): boolean => pod !== null && isWell(pod);
       yield* until(() => (isMounted(reader()) || lossOf(claim) ? undefined : `claim ${claim} can't be mounted`));
       const name = volumeOf(claim)?.metadata.name ?? '';
-      if (!hasVolume(claim)) continue;
-      if (isCurrent) yield* repair(name);
-      const found = yield* blocksOn(world, reader(), name);
+      const loss = lossOf(claim);
+      if (loss !== null) {
+        world.excuse(loss);
+        continue;
+      }
+      yield* repair(name);
+      const found = yield* blocksOn(world, reader, name);
       const wanted = backup ?? equipment.volumeTasks?.written.get(name) ?? replication.synced(name);
       if (found.slice(0, -1).some(isDamage)) world.excuse('damage-was-read');
       const held = contentsText(found.map((value, block) => (isDamage(value) ? (wanted[block] ?? 0) : value)));
@@ -171,24 +187,27 @@ export function readBack(
   return () => missing === undefined;
 }
 
-function* until(missing: () => string | undefined): Generator<string> {
+export function* until(missing: () => string | undefined): Generator<string> {
   for (let what = missing(); what !== undefined; what = missing()) yield what;
 }
 
 /** Reads a volume as the pod does. */
-function* blocksOn(world: World, pod: Pod | null | undefined, volume: string): Generator<string, readonly number[]> {
-  const home = world.machines.find(({ name }) => name === pod?.spec.nodeName);
-  if (home === undefined) return [];
-  if (world.replication.filesOf(volume).length === 0) return readLocal(home.storage, volume) ?? [];
+export function* blocksOn(
+  world: World,
+  pod: () => Pod | null | undefined,
+  volume: string,
+): Generator<string, readonly number[]> {
   let found = null as readonly number[] | null;
   while (found === null) {
-    home.engine.read(volume, (blocks) => (found ??= blocks));
+    const home = world.machines.find(({ name }) => name === pod()?.spec.nodeName);
+    if (home && world.replication.filesOf(volume).length === 0) return readLocal(home.storage, volume) ?? [];
+    home?.engine.read(volume, (blocks) => (found ??= blocks));
     yield `volume ${volume} can't be read`;
   }
   return found;
 }
 
-const readerOf = (claimName: string): object => ({
+export const readerOf = (claimName: string): object => ({
   metadata: { name: `read-${claimName}` },
   spec: {
     terminationGracePeriodSeconds: 1,

@@ -129,13 +129,13 @@ interface Seen {
 
 export function createChecker(
   report: Report, first: readonly DiskView[], nowMs: () => number = () => 0,
-  once: OncePort = eachTime,
+  once: OncePort = eachTime, restored?: State,
 ): Checker {
   const disks = [...first];
   const readMessage: ReadMessage = (frame) => once.frame(frame, () => decodeMessage(frame));
   const election = createElectionOracle(report);
   const log = createLogOracle(report);
-  const history = createHistory(report, once.entry);
+  const history = createHistory(report, once.entry, restored);
   const scheduling = createSchedulingOracle(report, election.leaderOf);
   const containers = withIdentityCheck(createContainersOracle(report, nowMs), report, history);
   const transfers = createSnapshotTransfersOracle(report, nowMs);

@@ -19,6 +19,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { LogDescription } from '../../../cluster/log/log.ts';
 import type { ContainersOracle } from './pods/containers.ts';
 import { feasibleNode } from './scheduling/feasible.ts';
+import type { ExcuseName } from './excuses.ts';
 import type { History } from './facts/history.ts';
 import type { OracleName } from './oracle.ts';
 import { isOver, isWell } from './facts/phases.ts';
@@ -67,6 +68,14 @@ export function unsettled(view: ConvergenceView): Unsettled | null {
   if (waiting !== null) return { oracle: 'feasible-is-bound', what: waiting };
   const orphan = strays(view, state) ?? orphans(view, state);
   return orphan === null ? null : { oracle: 'no-orphans', what: orphan };
+}
+
+/** What `unsettled` has let pass in a cluster that has settled. A pod that stays also holds up its owners. */
+export function excusesAtRest({ history: { state }, lost }: ConvergenceView): ExcuseName[] {
+  const used: ExcuseName[] = [];
+  if (list<Pod>(state, resources.pods).some((pod) => lost.includes(pod.spec.nodeName ?? ''))) used.push('pod-on-lost-node');
+  if (unsettledSet(state, lost) !== null) used.push('ready-time-ahead');
+  return used;
 }
 
 function cluster({ history, workers, ...all }: ConvergenceView): string | null {

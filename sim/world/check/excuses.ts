@@ -10,6 +10,9 @@ export const excuses = {
   'forced-prune': { page: volumes, says: "refuses a volume's last good copy without `--force`" },
   'copy-destroyed': { page: volumes, says: 'Its file is gone, its disk or daemon has failed' },
   'too-few-copies-left': { page: volumes, says: 'Writes wait while fewer copies take them' },
+  'copy-on-lost-node': { page: volumes, says: 'A node stays away for five minutes' },
+  'old-feature-level': { page: volumes, says: 'All this needs [feature level]' },
+  'short-rollback': { page: volumes, says: 'These count as damage, so a majority still repairs one such copy' },
   'damage-was-read': { page: volumes, says: 'Until then the pod or a backup may read it' },
   'damage-among-recent-writes': { page: volumes, says: 'if a copy fails or joins just then' },
   'overtaken-mount': {
@@ -17,6 +20,8 @@ export const excuses = {
     says: 'may find old blocks, but must get no write acknowledged',
   },
   'local-volume-lost': { page: 'guides/storage.md', says: 'Every pod that uses the claim then runs there' },
+  'pod-on-lost-node': { page: 'operating/failures.md', says: 'Terminating until the node returns or is given up' },
+  'ready-time-ahead': { page: 'guides/workloads.md', says: "counted from the time on its node's clock" },
   'image-destroyed': { page: 'guides/images.md', says: '`shoal status` lists images that are short of copies' },
   'order-failed': { page: 'guides/ingress.md', says: 'A failed one is repeated after 15 minutes' },
   'order-limit': { page: 'guides/ingress.md', says: 'certificates a week for the same hosts' },

@@ -121,6 +121,7 @@ export const oracles = {
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
   'healthy-takes-writes': 'a replicated volume on which a request keeps waiting is neither Healthy nor Degraded',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
+  'cluster-restores': 'a new cluster that is restored from a backup has its workloads and the data of its claims',
   'data-reads-back': 'after the faults, each claim mounts and each backup restores, with what was written',
   'data-moves-whole': 'a backup is of one instant, and no pod runs on a volume that a restore or a move has half filled',
   'one-backup-at-a-time': 'a scheduled backup falls due, one member takes it, and only its result is recorded',

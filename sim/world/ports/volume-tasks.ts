@@ -2,10 +2,12 @@
 // their time, fail now and then while the faults last, and are shown to a witness.
 
 import { assert } from '../../../cluster/assert.ts';
+import type { ClaimReference, Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../../cluster/ports/volume-tasks.ts';
 import { hexOf } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../cluster/state/state.ts';
 import type { SimStorage } from './volumes.ts';
 import type { Host, Process, Surroundings } from './surroundings.ts';
 
@@ -13,12 +15,20 @@ export interface SimVolumeTasks {
   open(process: Process): VolumeTasksPort;
   /** By snapshot id. */
   readonly repository: Map<string, Contents>;
+  /** The scheduled backups that got as far as the state, oldest first. */
+  readonly backups: ClusterBackup[];
   /** By handle: what programs and tasks last wrote to each local volume. */
   readonly written: Map<string, readonly number[]>;
   /** False if the volume's directory is missing. */
   writeLocal(storage: SimStorage, handle: string, blocks: readonly number[]): boolean;
   /** Is told when a call begins. Returns the function to call if it succeeds. */
   witness: (work: Work) => () => void;
+}
+
+export interface ClusterBackup {
+  readonly state: State;
+  readonly repository: Repository;
+  readonly claims: readonly (ClaimReference & { readonly snapshot: Snapshot | null })[];
 }
 
 export interface Contents {
@@ -74,6 +84,7 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
 
   const tasks: SimVolumeTasks = {
     repository: new Map(),
+    backups: [],
     written: new Map(),
     writeLocal({ files }, handle, blocks) {
       if (!files.has(`/volumes/${handle}`)) return false;

@@ -25,7 +25,7 @@ import type { Excuse } from '../excuses.ts';
 import type { History } from '../facts/history.ts';
 import type { OracleName, Report } from '../oracle.ts';
 import type { View } from '../facts/view.ts';
-import type { ReplicationCheck } from '../storage/replicated.ts';
+import type { Disks, ReplicationCheck } from '../storage/replicated.ts';
 
 export interface Audit {
   committed?(commit: Commit): void;
@@ -64,7 +64,7 @@ export interface AuditContext {
     readonly images: SimImageStore | undefined;
     readonly volumeTasks: SimVolumeTasks | undefined;
   };
-  readonly replication: Pick<ReplicationCheck, 'synced'> & { isBehind(node: string, volume: string): boolean };
+  readonly replication: Pick<ReplicationCheck, 'synced'> & Pick<Disks, 'filesOf'> & { isBehind(node: string, volume: string): boolean };
   nowMs(): number;
   nodes(): readonly SimNode[];
   /** The share by which the clocks of this run may be fast or slow. */

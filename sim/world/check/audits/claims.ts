@@ -12,7 +12,7 @@ import type { View } from '../facts/view.ts';
 
 const oracle = 'claims-as-told';
 
-export function auditClaims({ report, history, nodes }: AuditContext): Audit {
+export function auditClaims({ report, excuse, replication, history, nodes }: AuditContext): Audit {
   /** The directories of claims that a container has mounted. */
   const used = new Set<string>();
   return {
@@ -64,9 +64,15 @@ export function auditClaims({ report, history, nodes }: AuditContext): Audit {
     unsettled(view) {
       const isUp = (name: string | undefined): boolean => nodes().some((node) => node.name === name && !node.lost);
       return (
-        firstFinding(oracle, view.list<PersistentVolume>(storage.volumes), (volume) =>
-          unreclaimed(view, volume, isUp),
-        ) ??
+        firstFinding(oracle, view.list<PersistentVolume>(storage.volumes), (volume) => {
+          const flaw = unreclaimed(view, volume);
+          if (flaw === null) return null;
+          const node = volume.spec.csi?.volumeAttributes?.['node'];
+          if (node !== undefined && !isUp(node)) excuse('local-volume-lost');
+          else if (replication.filesOf(nameOf(volume)).some(({ isGone }) => isGone)) excuse('copy-on-lost-node');
+          else return flaw;
+          return null;
+        }) ??
         firstFinding(oracle, view.list<PersistentVolumeClaim>(storage.claims), (claim) => unfinished(view, claim)) ??
         firstFinding(oracle, view.list<Pod>(resources.pods), (pod) => {
           const missing = pod.spec.volumes?.find(
@@ -184,12 +190,11 @@ function unusableClaim(view: View, pod: Pod): string | null {
   return null;
 }
 
-function unreclaimed(view: View, volume: PersistentVolume, isUp: (node: string | undefined) => boolean): string | null {
+function unreclaimed(view: View, volume: PersistentVolume): string | null {
   const { claimRef, persistentVolumeReclaimPolicy: policy, csi } = volume.spec,
     phase = volume.status?.phase;
   const claim = view.get<PersistentVolumeClaim>(storage.claims, claimRef?.namespace, claimRef?.name);
   if (claimRef?.uid !== undefined && claim?.metadata.uid === claimRef.uid) return null;
-  if (csi?.volumeAttributes !== undefined && !isUp(csi.volumeAttributes?.['node'])) return null;
   const wanted =
     claimRef?.uid === undefined
       ? 'Available'

@@ -3,6 +3,7 @@
 import { isReady } from '../facts/phases.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
 import { firstFinding, lasting } from './audit.ts';
 import type { Audit, AuditContext } from './audit.ts';
 
@@ -10,8 +11,9 @@ import type { Audit, AuditContext } from './audit.ts';
 const gossipFaults = ['flap', 'links', 'clog', 'swizzle', 'cut-leader', 'cut-elected', 'ring', 'partition'];
 
 export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
-  // Probes start with the feature level, which a run with upgrades may not reach.
-  if (plan.faults.some(({ kind }) => kind === 'upgrade')) return {};
+  // Probes start with a feature level, which a run that begins on an older release may not reach.
+  const isUpgrading = plan.faults.some(({ kind }) => kind === 'upgrade');
+  if (isUpgrading && (plan.setup?.previousLevel ?? 1) < featureLevels.nodeHealth) return {};
   return {
     unsettled() {
       const live = nodes().filter(({ lost }) => !lost);

@@ -7,7 +7,7 @@ import type { Node } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { Audit, AuditContext } from './audit.ts';
 
-export function auditReplicatedVolumes({ history, nodes }: AuditContext): Audit {
+export function auditReplicatedVolumes({ history, nodes, excuse }: AuditContext): Audit {
   function missing({
     metadata: { name },
     phase,
@@ -21,10 +21,17 @@ export function auditReplicatedVolumes({ history, nodes }: AuditContext): Audit 
       .map((node) => node.name);
     const lingering = retired.find(({ node }) => live.includes(node));
     if (lingering !== undefined) return `${lingering.node} has not deleted its copy of volume ${name}`;
-    if (phase === 'deleted' || live.length < nodes().length) return null;
-    const open = list<Node>(history.state, resources.nodes).filter(({ spec }) => spec?.unschedulable !== true).length;
-    const inSync = copies.filter((copy) => copy.inSync).length,
+    if (phase === 'deleted') return null;
+    const open = list<Node>(history.state, resources.nodes).filter(
+      ({ metadata, spec }) => live.includes(metadata.name) && spec?.unschedulable !== true,
+    ).length;
+    const inSync = copies.filter((copy) => copy.inSync && live.includes(copy.node)).length,
       expected = Math.min(wantedCopies, open);
+    if (copies.some(({ node }) => nodes().some((each) => each.lost && each.name === node))) {
+      // The read-back judges whether the copies that are left still serve.
+      if (phase !== 'open' || inSync < expected || copies.length > wantedCopies) excuse('copy-on-lost-node');
+      return null;
+    }
     if (phase !== 'open' && (checkpoint > 0 || open > 1)) return `volume ${name} is still ${phase}`;
     return inSync < expected || copies.length > wantedCopies
       ? `volume ${name} has ${inSync} of ${copies.length} copies in sync; expected ${expected}`

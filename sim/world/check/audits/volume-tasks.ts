@@ -4,6 +4,7 @@
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
 import { taskLabel, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
 import type {
   BackupTask,
@@ -26,7 +27,7 @@ const oracle = 'data-moves-whole';
 /** The source of a mount of a local or a replicated volume. Both kinds have their PersistentVolume's name in it. */
 const volumeInPath = /^\/(?:volumes|host\/replicated)\/([^/]+)/;
 
-export function auditVolumeTasks({ report, nodes, equipment, replication, plan, nowMs }: AuditContext): Audit {
+export function auditVolumeTasks({ report, excuse, nodes, equipment, replication, plan, nowMs }: AuditContext): Audit {
   if (equipment.volumeTasks === undefined) return {};
   const { repository, written, writeLocal } = equipment.volumeTasks;
   const contentsOf = (volume: string): string => contentsText(written.get(volume) ?? replication.synced(volume));
@@ -149,14 +150,24 @@ export function auditVolumeTasks({ report, nodes, equipment, replication, plan, 
       }
     },
     unsettled(view) {
-      // A task may wait for ever for a volume on a machine that is lost.
-      if (nodes().some(({ lost }) => lost)) return null;
+      const pods = view.list<Pod>(resources.pods);
+      /** A pod on a lost node keeps its namespace, and the claims in it, from being deleted. */
+      function isHeldUp(namespace: string | undefined): boolean {
+        const isHeld = pods.some(
+          ({ metadata, spec }) =>
+            metadata.namespace === namespace && nodes().some(({ name, lost }) => lost && name === spec.nodeName),
+        );
+        if (isHeld) excuse('pod-on-lost-node');
+        return isHeld;
+      }
       return (
-        firstFinding(oracle, view.list<Task>(volumeTasks), ({ action, phase, message }) =>
-          phase === 'done' || phase === 'failed' ? null : `a ${action} is still ${phase}: ${message}`,
+        firstFinding(oracle, view.list<Task>(volumeTasks), (task) =>
+          task.phase === 'done' || task.phase === 'failed' || ('claim' in task && isHeldUp(task.claim.namespace))
+            ? null
+            : `a ${task.action} is still ${task.phase}: ${task.message}`,
         ) ??
-        firstFinding(oracle, [...view.list(resources.pods), ...view.list(storage.claims)], (object) =>
-          object.metadata.labels?.[taskLabel] === undefined
+        firstFinding(oracle, [...pods, ...view.list(storage.claims)], (object) =>
+          object.metadata.labels?.[taskLabel] === undefined || isHeldUp(object.metadata.namespace)
             ? null
             : `${object.kind} ${nameOf(object)} has outlived its task`,
         )

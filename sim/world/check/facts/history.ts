@@ -11,7 +11,7 @@ import { eachTime } from '../../../../cluster/ports.ts';
 import type { OncePort } from '../../../../cluster/ports.ts';
 import { applyEntry } from '../../../../cluster/state/apply.ts';
 import { digestOf } from '../../../../cluster/state/digest.ts';
-import { contentsOf, createState } from '../../../../cluster/state/state.ts';
+import { contentsOf, createState, stateOf } from '../../../../cluster/state/state.ts';
 import type { Contents, State } from '../../../../cluster/state/state.ts';
 import type { Applied, Change } from '../../../../cluster/state/types.ts';
 import { inUse, writtenFrom } from '../../../../cluster/state/windows.ts';
@@ -40,8 +40,10 @@ export interface History {
 }
 
 /** `readEntry`: for whoever has read the same bytes before. */
-export function createHistory(report: Report, readEntry: OncePort['entry'] = eachTime.entry): History {
-  const state = createState(), once = { ...eachTime, entry: readEntry };
+export function createHistory(
+  report: Report, readEntry: OncePort['entry'] = eachTime.entry, first: State = createState(),
+): History {
+  const state = stateOf(contentsOf(first)), once = { ...eachTime, entry: readEntry };
   const digests: string[] = [digestOf(state)];
   const all: Change[] = [];
   const byResource = new Map<string, Change[]>();
@@ -82,7 +84,7 @@ export function createHistory(report: Report, readEntry: OncePort['entry'] = eac
       // Peers that share their contents were judged with the first of them.
       if (contentsOf(other) === compared) return;
       compared = contentsOf(other);
-      const mine = digests[other.revision], theirs = digestOf(other);
+      const mine = digests[other.revision - first.revision], theirs = digestOf(other);
       if (mine !== theirs) {
         report('state-digest',
           `${who} has the state digest ${theirs} at index ${other.revision}; expected ${mine ?? 'a committed state'}`);

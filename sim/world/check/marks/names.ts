@@ -58,6 +58,8 @@ export const marks = {
   'swap-conflict': `a client's write conflicts with another`,
   'volume-read-back': 'a claim is mounted and read after the faults',
   'backup-read-back': 'a backup is restored and read after the faults',
+  'backup-pruned': 'a schedule removes an old snapshot',
+  'cluster-restored': 'a backup is restored as a new cluster',
   'retained-volume-recreated': 'a retained volume is deleted and created again',
   'damage-repaired': 'a comparison after the faults repairs a damaged block',
   ...stepMarks,

@@ -21,7 +21,7 @@ export interface ReplicationCheck {
   witness(node: string, volume: string, attachment: string): DiskWitness;
   deletes(history: History, node: string, volume: string, copy: string, file: CopyFile): void;
   /** A fault has just put back some of the volume's files. */
-  rolledBack(record: VolumeRecord): void;
+  rolledBack(record: VolumeRecord, isShort: boolean): void;
   /** A user has forced the deletion of the volume's last copy. That excuses one such deletion. */
   givenUp(volume: string): void;
   /** A fault has just damaged this block of one copy. */
@@ -49,6 +49,8 @@ interface Ledger {
   acknowledged: number;
   /** The files that had every synced write after the last rollback. */
   spared: readonly CopyFile[];
+  /** Whether a rollback since the last opening was too short for ticks to show it. */
+  wasShort: boolean;
   /** The blocks that have been written since they were last damaged. */
   readonly rewritten: Set<number>;
   /** By block: the last value that was flushed, or found by a mount. */
@@ -79,6 +81,7 @@ export function createReplicationCheck(
   function ledgerOf(volume: string): Ledger {
     const ledger = ledgers.get(volume) ?? {
       spared: [],
+      wasShort: false,
       rewritten: new Set(),
       acknowledged: 0,
       floor: allBlocks.map((block) => (block === coldBlock ? -Infinity : 0)),
@@ -198,7 +201,14 @@ export function createReplicationCheck(
           'synced-writes-survive',
           `volume ${name} opened on rolled-back copies, although ${good.node} had a good one`,
         );
+    } else if (ledger.wasShort && source?.isRolledBack === true) {
+      const files = filesOf(name).filter(({ file }) => file.isRolledBack || ledger.spared.includes(file));
+      const good = files.filter(
+        ({ node, file }) => !file.isRolledBack && (others.includes(file) || wasReachable(node)),
+      );
+      if (good.length * 2 <= files.length) giveUpWrites(name, source, 'short-rollback');
     }
+    ledger.wasShort = false;
     ledger.spared = [];
     for (const file of filesFor(writeSet(record))) file.isRolledBack = false;
   }
@@ -262,7 +272,8 @@ export function createReplicationCheck(
     synced: (volume) => [...ledgerOf(volume).floor],
     damaged: (volume, block) => void ledgerOf(volume).rewritten.delete(block),
     givenUp: (volume) => void forced.add(volume),
-    rolledBack({ metadata: { name: volume }, phase, epoch }) {
+    rolledBack({ metadata: { name: volume }, phase, epoch }, isShort) {
+      ledgerOf(volume).wasShort ||= isShort;
       if (phase === 'marking') overtaken.add(`${volume}/${epoch}`);
       ledgerOf(volume).spared = filesOf(volume).flatMap(({ file }) => (isWhole(volume, file) ? file : []));
     },
