@@ -17,7 +17,7 @@ function* ambushed(user) {
 for (const [user, expected] of Object.entries({
   attacher: ['disk-attached', 'disk-detaching', 'step-interrupted'],
   pusher: ['image-on-one-node', 'step-interrupted'],
-  archivist: ['backup-uploading', 'swap-stopping', 'step-interrupted'],
+  archivist: ['backup-uploading', 'swap-stopping', 'step-interrupted', 'backup-pruned', 'cluster-restored'],
   gadgeteer: ['no-node-fits'],
 })) {
   test(`the ${user} reaches ${expected.join(', ')}`, () => {
