@@ -64,7 +64,8 @@ export interface AuditContext {
     readonly images: SimImageStore | undefined;
     readonly volumeTasks: SimVolumeTasks | undefined;
   };
-  readonly replication: Pick<ReplicationCheck, 'synced'> & Pick<Disks, 'filesOf'> & { isBehind(node: string, volume: string): boolean };
+  readonly replication: Pick<ReplicationCheck, 'synced'> &
+    Pick<Disks, 'filesOf'> & { isBehind(node: string, volume: string): boolean };
   nowMs(): number;
   nodes(): readonly SimNode[];
   /** The share by which the clocks of this run may be fast or slow. */

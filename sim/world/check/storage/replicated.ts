@@ -201,16 +201,26 @@ export function createReplicationCheck(
           'synced-writes-survive',
           `volume ${name} opened on rolled-back copies, although ${good.node} had a good one`,
         );
-    } else if (ledger.wasShort && source?.isRolledBack === true) {
-      const files = filesOf(name).filter(({ file }) => file.isRolledBack || ledger.spared.includes(file));
-      const good = files.filter(
-        ({ node, file }) => !file.isRolledBack && (others.includes(file) || wasReachable(node)),
-      );
-      if (good.length * 2 <= files.length) giveUpWrites(name, source, 'short-rollback');
-    }
+    } else allowTie(record);
     ledger.wasShort = false;
     ledger.spared = [];
     for (const file of filesFor(writeSet(record))) file.isRolledBack = false;
+  }
+
+  /** After a short rollback the primary may win, unless most copies are good and within reach. */
+  function allowTie(record: VolumeRecord): void {
+    const { name } = record.metadata;
+    const { wasShort, spared, floor } = ledgerOf(name);
+    const voting = voters(record).map((copy) => fileOf(name, copy));
+    const source = voting[voters(record).findIndex(({ node }) => node === record.primary)];
+    if (!wasShort || source?.isRolledBack !== true || isWhole(name, source)) return;
+    const files = filesOf(name).filter(({ file }) => file.isRolledBack || spared.includes(file));
+    const good = files.filter(
+      ({ node, file }) => spared.includes(file) && (voting.includes(file) || wasReachable(node)),
+    );
+    if (good.length * 2 > files.length) return;
+    excuse('short-rollback');
+    for (const [block, value] of source.durable.entries()) if (lacks(value, floor[block])) floor[block] = value;
   }
 
   /** Whoever salvages a copy that isn't in sync gives up the writes that it lacks. */
@@ -229,6 +239,7 @@ export function createReplicationCheck(
       { floor } = ledgerOf(name);
     const hasOpened = record.phase === 'open' && before?.phase === 'marking' && !overtaken.has(`${name}/${epoch}`);
     for (const copy of record.copies) if (fileOf(name, copy) !== undefined) created.add(`${name}/${copy.id}`);
+    if (record.vote?.isFinal === true) allowTie(record);
     if (hasOpened) endRollback(before);
     if (before !== null) beginSalvage(record, before);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
