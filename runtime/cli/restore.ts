@@ -77,10 +77,11 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
       sized.push(
         await withLayout(backup.state, { ...claim, snapshot: claim.empty ?? claim.snapshot }, contents.repository),
       );
-  const claims = restoredClaims(backup.state, {
-    contents: contents && { ...contents, claims: sized },
-    allowsEmpty: flags.allowEmptyVolumes === true,
-  }, bornNow);
+  const claims = restoredClaims(
+    backup.state,
+    { contents: contents && { ...contents, claims: sized }, allowsEmpty: flags.allowEmptyVolumes === true },
+    bornNow,
+  );
   const missing = localVolumes(backup.state)
     .filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)))

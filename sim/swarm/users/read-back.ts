@@ -80,8 +80,9 @@ export function readBack(
         ? `${name} has not been deleted`
         : undefined,
     );
-    for (let seconds = client.random.below(4); seconds > 0; seconds -= 1) yield `${name} is deleted`;
-    // Without `force`, this must leave the data alone.
+    // Nodes list their leftover files every 10 s. A prune without `force` must leave the data alone.
+    const waitSeconds = client.random.chance(1, 2) ? 12 : client.random.below(4);
+    for (let seconds = waitSeconds; seconds > 0; seconds -= 1) yield `${name} is deleted`;
     if (leftoversOf(world.checker.history.state, name).length > 0)
       yield* answered(post(`${volumesPath}/prune`, { names: [name] }));
     const { claimRef: _, ...free } = spec;
