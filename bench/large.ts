@@ -2,7 +2,7 @@
 // client times single-object calls through each member in turn. `SHOAL_BENCH_PODS` sets the size.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatAddress } from '../cluster/objects/ipv4.ts';
+import { formatAddress } from '../cluster/objects/values/ipv4.ts';
 import { startCluster, until } from '../test/e2e/cluster.ts';
 import type { Cluster, TestPeer } from '../test/e2e/cluster.ts';
 import { count, percentile, printTable, sizeFrom } from './figures.ts';

@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import { supervisionLimits } from '../../cluster/limits/supervision.ts';
-import type { Finding } from '../../cluster/objects/node-checks.ts';
+import type { Finding } from '../../cluster/objects/records/node-checks.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';

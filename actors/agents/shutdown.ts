@@ -3,15 +3,15 @@
 // A pod with a replicated volume does fail, so that its volume is unmounted and its replacement starts at once.
 
 import { shutdownLimits } from '../../cluster/limits/shutdown.ts';
-import { failsOver } from '../../cluster/objects/fencing.ts';
-import { volumeRecords } from '../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../cluster/objects/replicated-volume.ts';
+import { failsOver } from '../../cluster/objects/records/fencing.ts';
+import { volumeRecords } from '../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../cluster/objects/records/replicated-volume.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { leaseTermsOf } from '../../cluster/state/fencing.ts';
 import { mobilityOf } from '../../cluster/state/mobility.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
-import { isEnded } from '../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../cluster/objects/kinds/pod-state.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { PodActor } from './kubelet/pod-actor.ts';
 import { containersOf } from './pod/context.ts';

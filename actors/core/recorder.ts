@@ -11,7 +11,7 @@ import type { Op } from '../../cluster/state/types.ts';
 import type { Term } from '../../cluster/ids.ts';
 import { createOp, newborn, resources, updateOp } from '../../cluster/objects/objects.ts';
 import type { KubeEvent, KubeObject, ObjectReference } from '../../cluster/objects/types.ts';
-import { rfc3339 } from '../../cluster/objects/time.ts';
+import { rfc3339 } from '../../cluster/objects/values/time.ts';
 import { limits } from '../../cluster/limits.ts';
 import { hashText } from '../../cluster/random.ts';
 import type { PeerServices, SubmitOutcome } from './services.ts';

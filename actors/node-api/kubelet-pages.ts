@@ -9,7 +9,7 @@ import type { PageDone, StatsPages } from '../agents/stats/pages.ts';
 import type { Core } from '../core/core.ts';
 import { senderOf } from '../core/send.ts';
 import { peerOf } from './streams.ts';
-import { utf8Length } from '../../cluster/objects/text.ts';
+import { utf8Length } from '../../cluster/objects/values/text.ts';
 
 export interface KubeletPages {
   get(node: string, path: string, respond: (response: ApiResponse) => void): void;

@@ -1,8 +1,8 @@
 // The answer to `/shoal/v1/status`: what a member or a worker says of itself and of the cluster.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { DomainStatus } from '../../cluster/objects/domain.ts';
-import type { FloatingIp } from '../../cluster/objects/floating-ip.ts';
+import type { DomainStatus } from '../../cluster/objects/network/domain.ts';
+import type { FloatingIp } from '../../cluster/objects/network/floating-ip.ts';
 import type { UpgradeMode } from '../../cluster/state/level.ts';
 import type { NetworkStats } from '../../cluster/ports.ts';
 import type { BackupStatus } from '../../cluster/protocol/backups.ts';

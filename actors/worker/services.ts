@@ -3,8 +3,8 @@
 import { limits } from '../../cluster/limits.ts';
 import { workerLimits } from '../../cluster/limits/workers.ts';
 import type { Op } from '../../cluster/objects/commands.ts';
-import { isFenceLeaseKey } from '../../cluster/objects/fencing.ts';
-import { workerLabel } from '../../cluster/objects/workers.ts';
+import { isFenceLeaseKey } from '../../cluster/objects/records/fencing.ts';
+import { workerLabel } from '../../cluster/objects/records/workers.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
 import type { Core } from '../core/core.ts';
 import type { SignedTokens, SubmitOutcome } from '../core/services.ts';

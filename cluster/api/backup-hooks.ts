@@ -2,9 +2,9 @@
 
 import { volumeTaskLimits } from '../limits/volume-tasks.ts';
 import { listAt, textAt } from '../objects/fields.ts';
-import { ephemeralClaimName } from '../objects/storage.ts';
+import { ephemeralClaimName } from '../objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../objects/types.ts';
-import type { BackupHook } from '../objects/volume-task.ts';
+import type { BackupHook } from '../objects/records/volume-task.ts';
 import { parseDuration } from './cel/time.ts';
 
 /** On a pod or its namespace. Charts bring Velero's annotations along, and an upgrade must not start running them. */

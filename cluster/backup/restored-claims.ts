@@ -4,7 +4,7 @@
 import type { ObjectKey } from '../ids.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { Birth } from '../objects/objects.ts';
-import { isReplicatedVolume } from '../objects/replicated-class.ts';
+import { isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
 import {
   classKey,
   classNameOf,
@@ -12,10 +12,10 @@ import {
   selectedNodeAnnotation,
   storage,
   volumeKey,
-} from '../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+} from '../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { KubeObject } from '../objects/types.ts';
-import { settingsOf } from '../objects/volume-settings.ts';
+import { settingsOf } from '../objects/records/volume-settings.ts';
 import {
   claimText,
   isFinished,
@@ -23,8 +23,8 @@ import {
   restoredAnnotation,
   taskLabel,
   volumeTasks,
-} from '../objects/volume-task.ts';
-import type { Repository, RestoreSource, RestoreTask, Snapshot } from '../objects/volume-task.ts';
+} from '../objects/records/volume-task.ts';
+import type { Repository, RestoreSource, RestoreTask, Snapshot } from '../objects/records/volume-task.ts';
 import { get, list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
 import { allTasks, boundVolumeOf } from '../state/volume-tasks.ts';

@@ -1,7 +1,7 @@
 // Commands that change objects, and their outcomes.
 
 import type { ObjectKey, PeerId, Revision, Term, Uid } from '../ids.ts';
-import type { Delta } from './delta.ts';
+import type { Delta } from './values/delta.ts';
 import type { KubeObject } from './types.ts';
 
 /**

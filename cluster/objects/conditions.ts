@@ -2,7 +2,7 @@
 // has been so.
 // Source: Kubernetes, pkg/api/v1/pod (UpdatePodCondition).
 
-import { rfc3339 } from './time.ts';
+import { rfc3339 } from './values/time.ts';
 import type { Condition, Node, Pod } from './types.ts';
 
 export function conditionOf(

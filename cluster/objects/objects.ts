@@ -3,7 +3,7 @@
 
 import { objectKey, resourceName, revision, uid } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
-import { rfc3339 } from './time.ts';
+import { rfc3339 } from './values/time.ts';
 import type { KubeObject, ObjectMeta, OwnerReference } from './types.ts';
 import type { Expectation, Op } from './commands.ts';
 

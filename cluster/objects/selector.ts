@@ -6,7 +6,7 @@
 // `constructor` is a label like any other.
 
 import { unreachable } from '../assert.ts';
-import { labelKeyError, labelValueError } from './names.ts';
+import { labelKeyError, labelValueError } from './values/names.ts';
 import type { LabelSelector } from './types.ts';
 
 export type Labels = Readonly<Record<string, string>>;

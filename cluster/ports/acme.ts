@@ -1,7 +1,7 @@
 // The port to an ACME authority (RFC 8555), for the checks that come before an order, and to read the DNS zone.
 
-import type { AcmeSettings } from '../objects/acme.ts';
-import type { ZoneSettings } from '../objects/zone.ts';
+import type { AcmeSettings } from '../objects/network/acme.ts';
+import type { ZoneSettings } from '../objects/network/zone.ts';
 
 /** Each call gets one reply. All are safe to repeat. */
 export interface AcmePort {

@@ -1,7 +1,7 @@
 // The port for the container runtime.
 
 import type { FlowChannel, FlowEnd, FlowInput, FlowTarget } from '../flow.ts';
-import type { RegistryCredential } from '../objects/docker-config.ts';
+import type { RegistryCredential } from '../objects/kinds/docker-config.ts';
 import type { RuntimeUsage } from '../usage.ts';
 
 /**

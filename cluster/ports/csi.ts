@@ -1,6 +1,6 @@
 // The CSI port: the node service of the drivers that have registered on this node, and a record of what they mounted.
 
-import type { CsiVolume } from '../objects/csi.ts';
+import type { CsiVolume } from '../objects/kinds/csi.ts';
 
 /**
  * Every call gets one reply and is safe to repeat. A mount is recorded on disk before its driver hears of it, and the

@@ -1,6 +1,6 @@
 // The port for floating addresses: answering for them on the LAN, and finding out whether another host does.
 
-import type { FloatingIpSupport } from '../objects/floating-ip.ts';
+import type { FloatingIpSupport } from '../objects/network/floating-ip.ts';
 
 export interface FloatingIpPort {
   /** Replaces the addresses that this host answers for, and renews them. */

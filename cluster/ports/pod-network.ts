@@ -1,10 +1,10 @@
 // The port for the pod network: this node's subnet, routes to other nodes, host ports and network policies.
 
-import type { Subnet } from '../objects/ipv4.ts';
-import type { NetworkAccess } from '../objects/network-access.ts';
-import type { NetworkConfig } from '../objects/network-config.ts';
-import type { Lan } from '../objects/node-lans.ts';
-import type { NodeWireguard, WireguardHost } from '../objects/node-wireguard.ts';
+import type { Subnet } from '../objects/values/ipv4.ts';
+import type { NetworkAccess } from '../objects/network/network-access.ts';
+import type { NetworkConfig } from '../objects/network/network-config.ts';
+import type { Lan } from '../objects/network/node-lans.ts';
+import type { NodeWireguard, WireguardHost } from '../objects/network/node-wireguard.ts';
 
 export interface PodNetworkPort {
   /** Replaces the previous plan. The adapter retries by itself, and what it sets up outlives the peer. */

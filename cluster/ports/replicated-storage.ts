@@ -16,8 +16,8 @@ import type {
   Tick,
   Verdict,
   Vote,
-} from '../objects/replicated-volume.ts';
-import type { VolumeUse } from '../objects/volume-use.ts';
+} from '../objects/records/replicated-volume.ts';
+import type { VolumeUse } from '../objects/records/volume-use.ts';
 
 /**
  * Every call gets one reply and is safe to repeat. What the calls start outlives the peer, and `status` finds it again.

@@ -1,6 +1,6 @@
 // The port for connections to Services.
 
-import type { Subnet } from '../objects/ipv4.ts';
+import type { Subnet } from '../objects/values/ipv4.ts';
 
 /** Carries connections to Services to their endpoints on this machine. `apply` replaces the whole table. */
 export interface TrafficPort {

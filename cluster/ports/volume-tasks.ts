@@ -1,6 +1,6 @@
 // The port that runs restic and the host's file tools on the contents of claims.
 
-import type { ForeignSource, Repository, Saved, Snapshot } from '../objects/volume-task.ts';
+import type { ForeignSource, Repository, Saved, Snapshot } from '../objects/records/volume-task.ts';
 
 /** Calls belong to one session, and are made one at a time. Nothing of a session outlives the peer. */
 export interface VolumeTasksPort {

@@ -1,7 +1,7 @@
 // The volumes port: the files and mounts on a node that its containers mount.
 
-import type { CsiVolume } from '../objects/csi.ts';
-import type { SecretReference } from '../objects/storage.ts';
+import type { CsiVolume } from '../objects/kinds/csi.ts';
+import type { SecretReference } from '../objects/kinds/storage.ts';
 
 /**
  * Every call gets one reply and is safe to repeat. Calls about one pod run in the order in which they were made.

@@ -16,7 +16,7 @@ import type {
   BackupSchedule,
   ClusterIdentity,
   UnsavedClaim,
-} from '../objects/backup-record.ts';
+} from '../objects/records/backup-record.ts';
 import type { DrillStatus } from './drills.ts';
 
 export const backupPath = '/shoal/v1/backup';

@@ -1,6 +1,6 @@
 // What peers send to the dashboard, under /shoal/v1/dashboard/.
 
-import type { DomainStatus } from '../objects/domain.ts';
+import type { DomainStatus } from '../objects/network/domain.ts';
 import type { BackupStatus } from './backups.ts';
 
 export interface Overview {

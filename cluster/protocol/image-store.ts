@@ -12,7 +12,7 @@
 //
 // Below namespaces/NAME/, the `images` routes work on that namespace's own images, and need the rights to its pods.
 
-import type { Build, CopyFailure, ImageBlob } from '../objects/stored-images.ts';
+import type { Build, CopyFailure, ImageBlob } from '../objects/records/stored-images.ts';
 
 export const imageApi = '/apis/images.shoal.dev/v1/';
 

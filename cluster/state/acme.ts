@@ -3,14 +3,20 @@
 import { objectKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { acmeLimits } from '../limits/acme.ts';
-import { acmeAccounts, acmeCertificates, asksForCertificates, challengePath, tlsEntriesOf } from '../objects/acme.ts';
-import type { AcmeAccount, AcmeSettings, CertificateRecord } from '../objects/acme.ts';
-import { heldIn } from '../objects/acme-secret.ts';
-import type { HeldCertificate } from '../objects/acme-secret.ts';
-import { ingresses, ingressNames } from '../objects/ingress.ts';
+import {
+  acmeAccounts,
+  acmeCertificates,
+  asksForCertificates,
+  challengePath,
+  tlsEntriesOf,
+} from '../objects/network/acme.ts';
+import type { AcmeAccount, AcmeSettings, CertificateRecord } from '../objects/network/acme.ts';
+import { heldIn } from '../objects/network/acme-secret.ts';
+import type { HeldCertificate } from '../objects/network/acme-secret.ts';
+import { ingresses, ingressNames } from '../objects/network/ingress.ts';
 import { resources } from '../objects/objects.ts';
 import type { ConfigMap, KubeObject, Secret } from '../objects/types.ts';
-import { isInZone } from '../objects/zone.ts';
+import { isInZone } from '../objects/network/zone.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 import { activeZone, dnsCredentialKey, zoneSettingsKey } from './zone.ts';

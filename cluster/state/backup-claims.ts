@@ -1,12 +1,12 @@
 // Which claims a backup saves, which it leaves out on purpose, and which it can't save.
 
 import { controllerOf } from '../objects/objects.ts';
-import { isTerminating } from '../objects/pod-state.ts';
-import { isReplicatedVolume } from '../objects/replicated-class.ts';
-import { localVolumeOf, storage } from '../objects/storage.ts';
-import type { PersistentVolumeClaim } from '../objects/storage.ts';
+import { isTerminating } from '../objects/kinds/pod-state.ts';
+import { isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
+import { localVolumeOf, storage } from '../objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { Pod } from '../objects/types.ts';
-import { taskLabel } from '../objects/volume-task.ts';
+import { taskLabel } from '../objects/records/volume-task.ts';
 import type { PlannedClaim } from '../protocol/backups.ts';
 import { featureLevels } from '../release.ts';
 import { levelOf } from './level.ts';

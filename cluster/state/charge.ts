@@ -6,14 +6,14 @@
 
 import type { ResourceName } from '../ids.ts';
 import { budgetLimits } from '../limits/budget.ts';
-import { Itself } from '../objects/encoded.ts';
-import { keysBelow, keysOf } from '../objects/key-origins.ts';
-import type { Keys } from '../objects/key-origins.ts';
+import { Itself } from '../objects/values/encoded.ts';
+import { keysBelow, keysOf } from '../objects/values/key-origins.ts';
+import type { Keys } from '../objects/values/key-origins.ts';
 import { resources } from '../objects/objects.ts';
-import { pack, packedOf } from '../objects/packed.ts';
-import type { Weight } from '../objects/packed.ts';
+import { pack, packedOf } from '../objects/values/packed.ts';
+import type { Weight } from '../objects/values/packed.ts';
 import type { KubeObject } from '../objects/types.ts';
-import { packedOverheadBytes, weigh } from '../objects/weight.ts';
+import { packedOverheadBytes, weigh } from '../objects/values/weight.ts';
 
 type Parts = Record<string, unknown>;
 

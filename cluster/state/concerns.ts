@@ -4,20 +4,20 @@
 // What always holds: the changes of one pod are in order; `nobody` is the one value for changes that neither
 // a kubelet nor a routing table need look at. This runs while an entry is applied, so no object may make it throw.
 
-import { csiResources } from '../objects/csi.ts';
+import { csiResources } from '../objects/kinds/csi.ts';
 import { textAt } from '../objects/fields.ts';
-import { floatingIps } from '../objects/floating-ip.ts';
-import { networkPolicies } from '../objects/network-policy.ts';
+import { floatingIps } from '../objects/network/floating-ip.ts';
+import { networkPolicies } from '../objects/kinds/network-policy.ts';
 import { resources, serviceNameLabel } from '../objects/objects.ts';
-import { volumeRecords } from '../objects/replicated-volume.ts';
-import { tokenKeysResource } from '../objects/service-account.ts';
-import { storage } from '../objects/storage.ts';
-import { storedImages } from '../objects/stored-images.ts';
+import { volumeRecords } from '../objects/records/replicated-volume.ts';
+import { tokenKeysResource } from '../objects/kinds/service-account.ts';
+import { storage } from '../objects/kinds/storage.ts';
+import { storedImages } from '../objects/records/stored-images.ts';
 import type { Pod } from '../objects/types.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import type { Change } from './types.ts';
-import { volumeTasks } from '../objects/volume-task.ts';
+import { volumeTasks } from '../objects/records/volume-task.ts';
 
 export interface Concerns {
   /** By the name of the node that they are bound to, or were. */

@@ -1,10 +1,10 @@
 // Questions about CSI volumes that the leader and the nodes both ask.
 
 import { memoize } from '../memoize.ts';
-import { csiDriverKey, csiResources } from '../objects/csi.ts';
-import type { CsiDriver, VolumeAttachment } from '../objects/csi.ts';
-import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import { csiDriverKey, csiResources } from '../objects/kinds/csi.ts';
+import type { CsiDriver, VolumeAttachment } from '../objects/kinds/csi.ts';
+import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { Pod } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';

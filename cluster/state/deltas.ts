@@ -3,8 +3,8 @@
 import type { ObjectKey } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { Command, DeltaOp, LoggedCommand, Op } from '../objects/commands.ts';
-import { applyDelta, deltaOf } from '../objects/delta.ts';
-import type { Json } from '../objects/json.ts';
+import { applyDelta, deltaOf } from '../objects/values/delta.ts';
+import type { Json } from '../objects/values/json.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { featureLevels } from '../release.ts';
 import { isKubeObject } from '../wire/command.ts';

@@ -2,7 +2,7 @@
 // leader lists a namespace's domains in an annotation on it, so that they outlive their Ingresses and are in backups.
 
 import { memoize } from '../memoize.ts';
-import { hostsOf, ingresses, proxyNamesOf, routesOf, wildcardOver } from '../objects/ingress.ts';
+import { hostsOf, ingresses, proxyNamesOf, routesOf, wildcardOver } from '../objects/network/ingress.ts';
 import { resources } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { list } from './query.ts';

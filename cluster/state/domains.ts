@@ -3,12 +3,12 @@
 import { objectKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { memoize } from '../memoize.ts';
-import { asksForCertificates, tlsEntriesOf } from '../objects/acme.ts';
-import { heldIn } from '../objects/acme-secret.ts';
-import { domainRecords } from '../objects/domain.ts';
-import type { DomainRecord } from '../objects/domain.ts';
-import { routesOf, wildcardOver } from '../objects/ingress.ts';
-import type { IngressRoute } from '../objects/ingress.ts';
+import { asksForCertificates, tlsEntriesOf } from '../objects/network/acme.ts';
+import { heldIn } from '../objects/network/acme-secret.ts';
+import { domainRecords } from '../objects/network/domain.ts';
+import type { DomainRecord } from '../objects/network/domain.ts';
+import { routesOf, wildcardOver } from '../objects/network/ingress.ts';
+import type { IngressRoute } from '../objects/network/ingress.ts';
 import { resources } from '../objects/objects.ts';
 import type { KubeObject, Secret, Service } from '../objects/types.ts';
 import { hashText } from '../random.ts';

@@ -3,10 +3,10 @@
 
 import { objectKey } from '../ids.ts';
 import { controllerOf, resources } from '../objects/objects.ts';
-import { containersOf } from '../objects/pod-containers.ts';
-import { isActive } from '../objects/pod-state.ts';
-import { claimKey, claimNamesOf, isClaimBound } from '../objects/storage.ts';
-import type { PersistentVolumeClaim } from '../objects/storage.ts';
+import { containersOf } from '../objects/kinds/pod-containers.ts';
+import { isActive } from '../objects/kinds/pod-state.ts';
+import { claimKey, claimNamesOf, isClaimBound } from '../objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { Deployment, Pod, ReplicaSet } from '../objects/types.ts';
 import { featureLevels } from '../release.ts';
 import { levelOf } from './level.ts';

@@ -6,10 +6,10 @@ import {
   leasedVolumesOf,
   leaseSecondsOf,
   volumeLeaseSeconds,
-} from '../objects/fencing.ts';
-import type { LeaseTerms } from '../objects/fencing.ts';
+} from '../objects/records/fencing.ts';
+import type { LeaseTerms } from '../objects/records/fencing.ts';
 import { resources } from '../objects/objects.ts';
-import { isReplicatedVolume } from '../objects/replicated-class.ts';
+import { isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
 import type { Lease, Pod } from '../objects/types.ts';
 import { persistentVolumesOf } from './mobility.ts';
 import { get, list } from './query.ts';

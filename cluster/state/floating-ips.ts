@@ -3,22 +3,22 @@
 import { objectKey } from '../ids.ts';
 import { floatingIpLimits } from '../limits/floating-ip.ts';
 import { memoize } from '../memoize.ts';
-import { floatingIps, isHostAddress, supportOf } from '../objects/floating-ip.ts';
-import type { FloatingIp } from '../objects/floating-ip.ts';
-import { parseFloatingIpSettings } from '../objects/floating-ip-settings.ts';
-import type { FloatingIpSettings } from '../objects/floating-ip-settings.ts';
-import { contains } from '../objects/ipv4.ts';
-import { networkConfigKey, parseNetworkConfig } from '../objects/network-config.ts';
-import { lansOf } from '../objects/node-lans.ts';
-import { internalAddress, owningPeer } from '../objects/node-network.ts';
+import { floatingIps, isHostAddress, supportOf } from '../objects/network/floating-ip.ts';
+import type { FloatingIp } from '../objects/network/floating-ip.ts';
+import { parseFloatingIpSettings } from '../objects/network/floating-ip-settings.ts';
+import type { FloatingIpSettings } from '../objects/network/floating-ip-settings.ts';
+import { contains } from '../objects/values/ipv4.ts';
+import { networkConfigKey, parseNetworkConfig } from '../objects/network/network-config.ts';
+import { lansOf } from '../objects/network/node-lans.ts';
+import { internalAddress, owningPeer } from '../objects/network/node-network.ts';
 import { resources } from '../objects/objects.ts';
-import { excludeFromBalancersLabel } from '../objects/service-claims.ts';
+import { excludeFromBalancersLabel } from '../objects/network/service-claims.ts';
 import type { ConfigMap, Node } from '../objects/types.ts';
 import { featureLevels } from '../release.ts';
 import { levelOf } from './level.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
-import { isWorkerNode } from '../objects/workers.ts';
+import { isWorkerNode } from '../objects/records/workers.ts';
 
 const unset: FloatingIpSettings = { virtualIP: null, ranges: [] };
 const parsed = memoize((stored: ConfigMap): FloatingIpSettings =>

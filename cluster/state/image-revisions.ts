@@ -3,7 +3,7 @@
 import { resourceName } from '../ids.ts';
 import { imageStoreLimits } from '../limits/image-store.ts';
 import { resources } from '../objects/objects.ts';
-import type { FormerImage, ImageTag } from '../objects/stored-images.ts';
+import type { FormerImage, ImageTag } from '../objects/records/stored-images.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { tagFor, usesByWorkloads } from './images.ts';
 import type { ImageUse } from './images.ts';

@@ -4,13 +4,13 @@ import { objectKey, resourceName } from '../ids.ts';
 import { imageStoreLimits } from '../limits/image-store.ts';
 import { conditionOf } from '../objects/conditions.ts';
 import { at } from '../objects/fields.ts';
-import { confinedLabel } from '../objects/grants.ts';
-import { fullName, parseImageName } from '../objects/image-name.ts';
-import type { ImageName } from '../objects/image-name.ts';
-import { owningPeer } from '../objects/node-network.ts';
+import { confinedLabel } from '../objects/records/grants.ts';
+import { fullName, parseImageName } from '../objects/records/image-name.ts';
+import type { ImageName } from '../objects/records/image-name.ts';
+import { owningPeer } from '../objects/network/node-network.ts';
 import { resources } from '../objects/objects.ts';
-import { imagesOfSpec } from '../objects/pod-images.ts';
-import { isEnded } from '../objects/pod-state.ts';
+import { imagesOfSpec } from '../objects/kinds/pod-images.ts';
+import { isEnded } from '../objects/kinds/pod-state.ts';
 import {
   aliasKey,
   blobId,
@@ -20,13 +20,13 @@ import {
   imageTags,
   storedImages,
   tagKey,
-} from '../objects/stored-images.ts';
-import type { ImageAlias, ImageBlob, ImageTag, StoredImage } from '../objects/stored-images.ts';
+} from '../objects/records/stored-images.ts';
+import type { ImageAlias, ImageBlob, ImageTag, StoredImage } from '../objects/records/stored-images.ts';
 import type { KubeObject, Node, Pod } from '../objects/types.ts';
 import { hash32, hashText } from '../random.ts';
 import { get, list, podsOnNode } from './query.ts';
 import type { State } from './state.ts';
-import { isWorkerNode } from '../objects/workers.ts';
+import { isWorkerNode } from '../objects/records/workers.ts';
 
 export const imagesIn = (state: State): readonly StoredImage[] => list<StoredImage>(state, storedImages);
 export const tagsIn = (state: State): readonly ImageTag[] => list<ImageTag>(state, imageTags);

@@ -3,11 +3,11 @@
 
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
-import { forget } from '../objects/encoded.ts';
-import { keysOf } from '../objects/key-origins.ts';
+import { forget } from '../objects/values/encoded.ts';
+import { keysOf } from '../objects/values/key-origins.ts';
 import { controllerOf, resources, serviceNameLabel } from '../objects/objects.ts';
 import type { EndpointSlice, KubeObject, Pod, Service } from '../objects/types.ts';
-import { heldBytes } from '../objects/weight.ts';
+import { heldBytes } from '../objects/values/weight.ts';
 import { claimed, released } from './allocate.ts';
 import { chargeOf, packIfTight, packParts } from './charge.ts';
 import { shareParts } from './sharing.ts';

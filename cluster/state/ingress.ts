@@ -3,7 +3,7 @@
 import { objectKey, resourceName } from '../ids.ts';
 import { memoize } from '../memoize.ts';
 import { textAt } from '../objects/fields.ts';
-import { copyAnnotation, ingresses, ingressNames } from '../objects/ingress.ts';
+import { copyAnnotation, ingresses, ingressNames } from '../objects/network/ingress.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import { slicesNaming } from './service-slices.ts';

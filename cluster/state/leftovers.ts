@@ -1,8 +1,8 @@
 // Files of copies that no volume uses: those of a node that has joined again, of a restored cluster, or of a volume
 // that was retained or salvaged. Only an administrator has them deleted.
 
-import { copyOn, storageNodes } from '../objects/replicated-volume.ts';
-import type { CopyFile, StorageNode } from '../objects/replicated-volume.ts';
+import { copyOn, storageNodes } from '../objects/records/replicated-volume.ts';
+import type { CopyFile, StorageNode } from '../objects/records/replicated-volume.ts';
 import { list } from './query.ts';
 import { recordOf } from './replicated-volumes.ts';
 import type { State } from './state.ts';

@@ -9,7 +9,7 @@ import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
 import type { Op } from './types.ts';
 import { featureLevels } from '../release.ts';
-import { isFromEarlyBuild } from '../objects/node-release.ts';
+import { isFromEarlyBuild } from '../objects/records/node-release.ts';
 
 export const levelOf = (state: State): number => contentsOf(state).level;
 

@@ -1,8 +1,8 @@
 // Whether a pod's claims let it run on another node.
 
 import type { NodeSelector } from '../objects/placement-types.ts';
-import { claimKey, localVolumeOf, volumeKey } from '../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import { claimKey, localVolumeOf, volumeKey } from '../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { Pod } from '../objects/types.ts';
 import { get } from './query.ts';
 import type { State } from './state.ts';

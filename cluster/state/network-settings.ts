@@ -1,20 +1,20 @@
 // Reads the cluster's network settings from the state.
 
-import { overlaps, parseSubnet } from '../objects/ipv4.ts';
-import type { Subnet } from '../objects/ipv4.ts';
-import { parseNetworkAccess } from '../objects/network-access.ts';
-import type { NetworkAccess } from '../objects/network-access.ts';
+import { overlaps, parseSubnet } from '../objects/values/ipv4.ts';
+import type { Subnet } from '../objects/values/ipv4.ts';
+import { parseNetworkAccess } from '../objects/network/network-access.ts';
+import type { NetworkAccess } from '../objects/network/network-access.ts';
 import {
   networkConfigKey,
   parseClusterCidrs,
   parseNetworkConfig,
   podRanges,
   usesWireguard,
-} from '../objects/network-config.ts';
-import type { NetworkBackend } from '../objects/network-config.ts';
-import { networkSettingErrors } from '../objects/network-setting-errors.ts';
-import { podSubnet } from '../objects/node-network.ts';
-import { wireguardOf } from '../objects/node-wireguard.ts';
+} from '../objects/network/network-config.ts';
+import type { NetworkBackend } from '../objects/network/network-config.ts';
+import { networkSettingErrors } from '../objects/network/network-setting-errors.ts';
+import { podSubnet } from '../objects/network/node-network.ts';
+import { wireguardOf } from '../objects/network/node-wireguard.ts';
 import { resources } from '../objects/objects.ts';
 import type { ConfigMap, Node } from '../objects/types.ts';
 import { featureLevels } from '../release.ts';

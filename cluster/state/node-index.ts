@@ -1,8 +1,8 @@
 // Finds a Node by its peer or by the address of one of its pods, without scanning the Nodes.
 
 import { memoize } from '../memoize.ts';
-import { parseAddress, subnetAround } from '../objects/ipv4.ts';
-import { owningPeer, podSubnet } from '../objects/node-network.ts';
+import { parseAddress, subnetAround } from '../objects/values/ipv4.ts';
+import { owningPeer, podSubnet } from '../objects/network/node-network.ts';
 import { resources } from '../objects/objects.ts';
 import type { Node } from '../objects/types.ts';
 import { list } from './query.ts';

@@ -3,15 +3,15 @@
 
 import { wireguardLimits } from '../limits/wireguard.ts';
 import { isReadyNode } from '../objects/conditions.ts';
-import { isLoopback } from '../objects/ipv4.ts';
-import { lansOf, sharedLan } from '../objects/node-lans.ts';
-import type { Lan } from '../objects/node-lans.ts';
-import { internalAddress, natAddress, owningPeer, podSubnet, runsProcesses } from '../objects/node-network.ts';
-import { everyNode, wireguardOf } from '../objects/node-wireguard.ts';
-import type { Detour, NodeWireguard } from '../objects/node-wireguard.ts';
+import { isLoopback } from '../objects/values/ipv4.ts';
+import { lansOf, sharedLan } from '../objects/network/node-lans.ts';
+import type { Lan } from '../objects/network/node-lans.ts';
+import { internalAddress, natAddress, owningPeer, podSubnet, runsProcesses } from '../objects/network/node-network.ts';
+import { everyNode, wireguardOf } from '../objects/network/node-wireguard.ts';
+import type { Detour, NodeWireguard } from '../objects/network/node-wireguard.ts';
 import { resources } from '../objects/objects.ts';
 import type { Node } from '../objects/types.ts';
-import { isWorkerNode } from '../objects/workers.ts';
+import { isWorkerNode } from '../objects/records/workers.ts';
 import type { PodPath } from '../ports/pod-network.ts';
 import { hashText } from '../random.ts';
 import { backendOf } from './network-settings.ts';

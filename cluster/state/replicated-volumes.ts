@@ -3,14 +3,14 @@
 import { objectKey } from '../ids.ts';
 import { isReadyNode } from '../objects/conditions.ts';
 import { resources } from '../objects/objects.ts';
-import { isRestarting } from '../objects/outages.ts';
-import { isReplicatedVolume, replicatedProvisioner } from '../objects/replicated-class.ts';
-import { copyOn, hashRun, recordKey, volumeRecords } from '../objects/replicated-volume.ts';
-import type { Comparison, Copy, VolumeRecord } from '../objects/replicated-volume.ts';
-import { claimKey, claimNamesOf, classKey, classNameOf, volumeKey } from '../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../objects/storage.ts';
+import { isRestarting } from '../objects/records/outages.ts';
+import { isReplicatedVolume, replicatedProvisioner } from '../objects/kinds/replicated-class.ts';
+import { copyOn, hashRun, recordKey, volumeRecords } from '../objects/records/replicated-volume.ts';
+import type { Comparison, Copy, VolumeRecord } from '../objects/records/replicated-volume.ts';
+import { claimKey, claimNamesOf, classKey, classNameOf, volumeKey } from '../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../objects/kinds/storage.ts';
 import type { Node, Pod } from '../objects/types.ts';
-import { addressText, isSilentTo, silentPortsText } from '../objects/volume-reach.ts';
+import { addressText, isSilentTo, silentPortsText } from '../objects/records/volume-reach.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 

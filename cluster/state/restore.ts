@@ -3,9 +3,9 @@
 import { objectKey, resourceName } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { backupLimits } from '../limits/backup.ts';
-import type { ClusterIdentity } from '../objects/backup-record.ts';
+import type { ClusterIdentity } from '../objects/records/backup-record.ts';
 import { resources } from '../objects/objects.ts';
-import { parseTime } from '../objects/time.ts';
+import { parseTime } from '../objects/values/time.ts';
 import type { KubeObject, Node, Pod, Taint } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';

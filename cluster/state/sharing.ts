@@ -3,7 +3,7 @@
 //
 // Parts are swapped in place, and only for parts with the same JSON text, so nobody can tell but by identity.
 
-import { hasPacked, packedOf } from '../objects/packed.ts';
+import { hasPacked, packedOf } from '../objects/values/packed.ts';
 import type { KubeObject } from '../objects/types.ts';
 
 type Parts = Record<string, unknown>;

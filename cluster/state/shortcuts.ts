@@ -1,11 +1,11 @@
 // How a node reaches the members on its LAN whose address is that of a router without hairpin NAT.
 
 import { memoize } from '../memoize.ts';
-import { lansOf, sharedLan } from '../objects/node-lans.ts';
-import type { AttachedNode } from '../objects/node-lans.ts';
-import { hasNoHairpin, internalAddress, natAddress } from '../objects/node-network.ts';
+import { lansOf, sharedLan } from '../objects/network/node-lans.ts';
+import type { AttachedNode } from '../objects/network/node-lans.ts';
+import { hasNoHairpin, internalAddress, natAddress } from '../objects/network/node-network.ts';
 import type { Node } from '../objects/types.ts';
-import { isWorkerNode } from '../objects/workers.ts';
+import { isWorkerNode } from '../objects/records/workers.ts';
 import type { Shortcut } from '../ports/pod-network.ts';
 
 /** A worker could claim any address, and so draw other nodes' traffic to itself. */

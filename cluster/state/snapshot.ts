@@ -7,7 +7,7 @@
 import { revision, term } from '../ids.ts';
 import type { ObjectKey, Revision, Term } from '../ids.ts';
 import { limits } from '../limits.ts';
-import { jsonOnce } from '../objects/encoded.ts';
+import { jsonOnce } from '../objects/values/encoded.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { eachTime } from '../ports.ts';
 import type { OncePort } from '../ports.ts';

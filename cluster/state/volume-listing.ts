@@ -1,6 +1,6 @@
 // What `shoal volume` and `shoal backup` exchange with a peer, under /shoal/v1/volumes.
 
-import type { VolumeSettings } from '../objects/volume-settings.ts';
+import type { VolumeSettings } from '../objects/records/volume-settings.ts';
 import type {
   BackupTask,
   Repository,
@@ -8,8 +8,8 @@ import type {
   RestoreTask,
   Snapshot,
   SwapTask,
-} from '../objects/volume-task.ts';
-import type { VolumeUse } from '../objects/volume-use.ts';
+} from '../objects/records/volume-task.ts';
+import type { VolumeUse } from '../objects/records/volume-use.ts';
 import type { Leftover } from './leftovers.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 

@@ -3,12 +3,12 @@
 import { objectKey } from '../ids.ts';
 import { isReadyNode } from '../objects/conditions.ts';
 import { resources } from '../objects/objects.ts';
-import { isEnded } from '../objects/pod-state.ts';
-import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import { isEnded } from '../objects/kinds/pod-state.ts';
+import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { Node, Pod } from '../objects/types.ts';
-import { claimText, isFinished, isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
-import type { ClaimReference, GroupedTask, SwapTask, Task, VolumeTask } from '../objects/volume-task.ts';
+import { claimText, isFinished, isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/records/volume-task.ts';
+import type { ClaimReference, GroupedTask, SwapTask, Task, VolumeTask } from '../objects/records/volume-task.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 

@@ -2,8 +2,8 @@
 
 import type { PeerId } from '../ids.ts';
 import { memoize } from '../memoize.ts';
-import { workerKey, workerRecords } from '../objects/workers.ts';
-import type { WorkerRecord } from '../objects/workers.ts';
+import { workerKey, workerRecords } from '../objects/records/workers.ts';
+import type { WorkerRecord } from '../objects/records/workers.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 

@@ -13,7 +13,7 @@ import type { KubeObject } from '../objects/types.ts';
 import type { Plain } from './codec.ts';
 import { malformed } from './fields.ts';
 import type { Fields } from './fields.ts';
-import type { Delta } from '../objects/delta.ts';
+import type { Delta } from '../objects/values/delta.ts';
 import type { CommandId, DeltaOp, Expectation, LoggedCommand, Op } from '../objects/commands.ts';
 import { budgetLimits } from '../limits/budget.ts';
 

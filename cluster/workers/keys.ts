@@ -4,7 +4,7 @@
 import { authorityKey } from '../api/access/authority.ts';
 import type { TokenKeys } from '../api/access/keys.ts';
 import type { StoredAuthority, Trust } from '../api/certificates/trust.ts';
-import { decodeBase64Text } from '../api/resources/base64.ts';
+import { decodeBase64Text } from '../api/resources/shared/base64.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { get } from '../state/query.ts';
 import type { State } from '../state/state.ts';

@@ -7,21 +7,21 @@ import { claimsOf, isMirror, namesIn } from '../api/access/podreferences.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { memoize } from '../memoize.ts';
-import { csiNodeKey, csiResources } from '../objects/csi.ts';
-import type { VolumeAttachment } from '../objects/csi.ts';
-import { isFenceLeaseKey } from '../objects/fencing.ts';
+import { csiNodeKey, csiResources } from '../objects/kinds/csi.ts';
+import type { VolumeAttachment } from '../objects/kinds/csi.ts';
+import { isFenceLeaseKey } from '../objects/records/fencing.ts';
 import { listAt, textAt } from '../objects/fields.ts';
-import { floatingIps } from '../objects/floating-ip.ts';
-import type { FloatingIp } from '../objects/floating-ip.ts';
-import { fullName, parseImageName } from '../objects/image-name.ts';
-import { networkConfigKey } from '../objects/network-config.ts';
+import { floatingIps } from '../objects/network/floating-ip.ts';
+import type { FloatingIp } from '../objects/network/floating-ip.ts';
+import { fullName, parseImageName } from '../objects/records/image-name.ts';
+import { networkConfigKey } from '../objects/network/network-config.ts';
 import { keyOf, resources } from '../objects/objects.ts';
-import { containersOf } from '../objects/pod-containers.ts';
-import { recordKey, storageNodeKey, storageNodes, volumeRecords } from '../objects/replicated-volume.ts';
-import type { VolumeRecord } from '../objects/replicated-volume.ts';
-import { runtimeClassKey } from '../objects/runtime-class.ts';
-import { accountKey, tokenKeysResource } from '../objects/service-account.ts';
-import type { ServiceAccount } from '../objects/service-account.ts';
+import { containersOf } from '../objects/kinds/pod-containers.ts';
+import { recordKey, storageNodeKey, storageNodes, volumeRecords } from '../objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../objects/records/replicated-volume.ts';
+import { runtimeClassKey } from '../objects/kinds/runtime-class.ts';
+import { accountKey, tokenKeysResource } from '../objects/kinds/service-account.ts';
+import type { ServiceAccount } from '../objects/kinds/service-account.ts';
 import {
   claimKey,
   classKey,
@@ -30,14 +30,14 @@ import {
   localVolumeOf,
   storage,
   volumeKey,
-} from '../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
-import { aliasKey, imageAliases, imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
-import type { ImageAlias, ImageTag } from '../objects/stored-images.ts';
+} from '../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/kinds/storage.ts';
+import { aliasKey, imageAliases, imageKey, imageTags, storedImages, tagKey } from '../objects/records/stored-images.ts';
+import type { ImageAlias, ImageTag } from '../objects/records/stored-images.ts';
 import type { KubeObject, Lease, Pod } from '../objects/types.ts';
-import { isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
-import type { Task } from '../objects/volume-task.ts';
-import { workerKey, workerRecords } from '../objects/workers.ts';
+import { isOfClaim, taskKey, taskNameFor, volumeTasks } from '../objects/records/volume-task.ts';
+import type { Task } from '../objects/records/volume-task.ts';
+import { workerKey, workerRecords } from '../objects/records/workers.ts';
 import { boundVolumesOf, nodeSecretsOf } from '../state/csi.ts';
 import { get, podsOnNode } from '../state/query.ts';
 import { recordOf } from '../state/replicated-volumes.ts';

@@ -1,6 +1,6 @@
 // Which ServiceAccount tokens a worker may ask for on behalf of one of its pods.
 
-import { csiVolumeOf } from '../objects/csi.ts';
+import { csiVolumeOf } from '../objects/kinds/csi.ts';
 import type { Pod } from '../objects/types.ts';
 import { defaultTokenSeconds } from '../objects/volumes.ts';
 import type { TokenRequest } from '../protocol/workers.ts';

@@ -1,8 +1,8 @@
 // Checks the types of what workers write into Shoal's own resources, which have no schema.
 
-import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../objects/shape.ts';
-import type { Shape } from '../objects/shape.ts';
-import { timeMsMax } from '../objects/time.ts';
+import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../objects/values/shape.ts';
+import type { Shape } from '../objects/values/shape.ts';
+import { timeMsMax } from '../objects/values/time.ts';
 
 const transfer: Shape = (value) =>
   having({ node: text, export: text })(value) &&

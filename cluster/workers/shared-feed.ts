@@ -6,7 +6,7 @@ import { splitKey } from '../ids.ts';
 import type { ObjectKey, Revision } from '../ids.ts';
 import { workerLimits } from '../limits/workers.ts';
 import type { Change } from '../objects/commands.ts';
-import { networkPolicies } from '../objects/network-policy.ts';
+import { networkPolicies } from '../objects/kinds/network-policy.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import { lowerBound } from '../state/order.ts';
 import { get, list } from '../state/query.ts';

@@ -1,6 +1,6 @@
 // The tokens that admit workers. They are bootstrap tokens without the usage that admits members.
 
-import { decodeBase64Text, encodeBase64 } from '../api/resources/base64.ts';
+import { decodeBase64Text, encodeBase64 } from '../api/resources/shared/base64.ts';
 import { secretFromToken, tokenFromSecret } from '../join.ts';
 import type { JoinToken, NewSecret, TokenText } from '../join.ts';
 import type { Secret } from '../objects/types.ts';

@@ -8,7 +8,7 @@ import type { ObjectKey } from '../ids.ts';
 import { memoize } from '../memoize.ts';
 import type { Refusal } from '../objects/commands.ts';
 import { at } from '../objects/fields.ts';
-import type { Json } from '../objects/json.ts';
+import type { Json } from '../objects/values/json.ts';
 import { keyOf } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { isProblem } from '../protocol/status.ts';

@@ -9,7 +9,7 @@ import {
   isUnconfinedGrant,
   personLabel,
   unconfinedAnnotation,
-} from '../../cluster/objects/grants.ts';
+} from '../../cluster/objects/records/grants.ts';
 import type { KubeObject, Role, RoleBinding } from '../../cluster/objects/types.ts';
 import type { Client, ObjectInput } from '../../sdk/client.ts';
 import { confine } from './confine.ts';

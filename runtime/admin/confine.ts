@@ -3,11 +3,11 @@
 import { runsPods, waysOut } from '../../cluster/api/access/grant-reach.ts';
 import { breachesOf } from '../../cluster/api/admission/confinement.ts';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import { confinedLabel, enforceLabel, isConfined } from '../../cluster/objects/grants.ts';
-import { runsProcesses } from '../../cluster/objects/node-network.ts';
+import { confinedLabel, enforceLabel, isConfined } from '../../cluster/objects/records/grants.ts';
+import { runsProcesses } from '../../cluster/objects/network/node-network.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
-import { imagesOfSpec, podTemplateOf } from '../../cluster/objects/pod-images.ts';
-import { isEnded } from '../../cluster/objects/pod-state.ts';
+import { imagesOfSpec, podTemplateOf } from '../../cluster/objects/kinds/pod-images.ts';
+import { isEnded } from '../../cluster/objects/kinds/pod-state.ts';
 import type { KubeObject, Node, Pod, Role, RoleBinding } from '../../cluster/objects/types.ts';
 import { imagesPath } from '../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../cluster/protocol/image-store.ts';

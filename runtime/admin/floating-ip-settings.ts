@@ -1,7 +1,7 @@
 // Floating addresses when a cluster begins, from nothing or from a backup.
 
-import { addressesIn, parseFloatingIpSettings } from '../../cluster/objects/floating-ip-settings.ts';
-import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import { addressesIn, parseFloatingIpSettings } from '../../cluster/objects/network/floating-ip-settings.ts';
+import type { NetworkConfig } from '../../cluster/objects/network/network-config.ts';
 import { networkSettingsName } from '../../cluster/state/network-settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { checkFloatingIps, isOnLan } from './doctor/floating-ips.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { limits } from '../../cluster/limits.ts';
-import { isLoopback } from '../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../cluster/objects/values/ipv4.ts';
 import { isOwnAddress } from '../host/free-port.ts';
 import { vxlanPort, wireguardPort } from '../network/podnetwork/names.ts';
 import { hasWireguardTools } from '../network/wireguard.ts';

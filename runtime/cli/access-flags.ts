@@ -2,7 +2,7 @@
 
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { duration } from './arguments.ts';
+import { duration } from './terminal/arguments.ts';
 import type { GrantFlags } from './access.ts';
 import type { ClientFlags } from '../client/requests.ts';
 

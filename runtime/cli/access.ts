@@ -4,9 +4,9 @@ import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { yamlText } from '../../cluster/api/output/yaml.ts';
 import { textAt } from '../../cluster/objects/fields.ts';
-import { userNameOf } from '../../cluster/objects/grants.ts';
-import { isLoopback } from '../../cluster/objects/ipv4.ts';
-import { labelValueError, nameError } from '../../cluster/objects/names.ts';
+import { userNameOf } from '../../cluster/objects/records/grants.ts';
+import { isLoopback } from '../../cluster/objects/values/ipv4.ts';
+import { labelValueError, nameError } from '../../cluster/objects/values/names.ts';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
 import { grantAccess, listAccess, revokeAccess } from '../admin/access.ts';
@@ -16,7 +16,7 @@ import { pemOf } from '../client/kubeconfig-files.ts';
 import { endpointOf, peersOf } from '../client/kubeconfig.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { createHttpTransport } from '../client/transport.ts';
-import { WrongCall } from './arguments.ts';
+import { WrongCall } from './terminal/arguments.ts';
 import { table } from './status.ts';
 
 export interface GrantFlags extends ClientFlags {

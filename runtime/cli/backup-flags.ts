@@ -7,11 +7,11 @@ import { backupLimits } from '../../cluster/limits/backup.ts';
 import { drillLimits } from '../../cluster/limits/drills.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { BackupSettings } from '../peer/settings.ts';
-import { duration, number, WrongCall } from './arguments.ts';
-import type { DrillFlags } from './backup-drill.ts';
-import type { ScheduleFlags } from './backup-schedule.ts';
-import type { SaveFlags, VerifyFlags } from './backup.ts';
-import type { NamespaceRestoreFlags } from './namespace-restore.ts';
+import { duration, number, WrongCall } from './terminal/arguments.ts';
+import type { DrillFlags } from './backup/backup-drill.ts';
+import type { ScheduleFlags } from './backup/backup-schedule.ts';
+import type { SaveFlags, VerifyFlags } from './backup/backup.ts';
+import type { NamespaceRestoreFlags } from './backup/namespace-restore.ts';
 import type { RestoreFlags } from './restore.ts';
 
 export interface BackupFlags {
@@ -52,10 +52,12 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
         )
         .addOption(maxPause()),
     ),
-  ).action(async (file: string, flags: SaveFlags) => (await import('./backup.ts')).save(file, flags));
+  ).action(async (file: string, flags: SaveFlags) => (await import('./backup/backup.ts')).save(file, flags));
   withSource(backup.command('verify'))
     .description('check that a backup can be restored, and show what it holds')
-    .action(async (file: string | undefined, flags: VerifyFlags) => (await import('./backup.ts')).verify(file, flags));
+    .action(async (file: string | undefined, flags: VerifyFlags) =>
+      (await import('./backup/backup.ts')).verify(file, flags),
+    );
   clientFlags(withPassword(backup.command('schedule')))
     .description("set the cluster's schedule, or show it; settings that you leave out stay as they are")
     .option('--repository <url>', 'the restic repository for the state, claims and pushed images')
@@ -71,7 +73,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     .addOption(maxPause())
     .option('--now', 'take a backup now, and wait for it')
     .option('--off', 'end the schedule')
-    .action(async (flags: ScheduleFlags) => (await import('./backup-schedule.ts')).schedule(flags));
+    .action(async (flags: ScheduleFlags) => (await import('./backup/backup-schedule.ts')).schedule(flags));
   clientFlags(backup.command('drill'))
     .description("prove the schedule's newest backup by restoring it into scratch space, and wait for the result")
     .option(
@@ -81,16 +83,16 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     )
     .option('--off', 'only turn the regular drills off')
     .option('--last', 'only show the result of the last drill')
-    .action(async (flags: DrillFlags) => (await import('./backup-drill.ts')).drill(flags));
+    .action(async (flags: DrillFlags) => (await import('./backup/backup-drill.ts')).drill(flags));
   withPassword(withKey(backup.command('list')))
     .description('list the scheduled backups in a repository')
     .option('--repository <url>', 'the restic repository (default: $RESTIC_REPOSITORY)')
-    .action(async (flags: VerifyFlags) => (await import('./backup.ts')).listStored(flags));
+    .action(async (flags: VerifyFlags) => (await import('./backup/backup.ts')).listStored(flags));
   backup
     .command('keygen')
     .description('create a backup key')
     .argument('<file>', 'the key file to create')
-    .action(async (file: string) => (await import('./backup.ts')).keygen(file));
+    .action(async (file: string) => (await import('./backup/backup.ts')).keygen(file));
 
   peerFlags(
     withSource(program.command('restore'))
@@ -114,7 +116,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     }
     // The default of --dir is for a new peer, and must not win over $KUBECONFIG.
     const named = command.getOptionValueSource('dir') === 'default' ? {} : { dir };
-    return (await import('./namespace-restore.ts')).restoreNamespace(file, { ...others, ...named, namespace });
+    return (await import('./backup/namespace-restore.ts')).restoreNamespace(file, { ...others, ...named, namespace });
   });
 }
 

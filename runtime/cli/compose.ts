@@ -3,7 +3,7 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { secondsOf } from '../admin/deploy/translate/project.ts';
-import { between, number, WrongCall } from './arguments.ts';
+import { between, number, WrongCall } from './terminal/arguments.ts';
 import type { CpFlags } from './compose/cp.ts';
 import type { DataFlags } from './compose/data.ts';
 import type { ExecFlags } from './compose/exec.ts';

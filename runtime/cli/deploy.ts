@@ -2,7 +2,7 @@
 
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { duration, WrongCall } from './arguments.ts';
+import { duration, WrongCall } from './terminal/arguments.ts';
 import type { DeployFlags } from './deploy/deploy.ts';
 
 const repeated = (text: string, before: readonly string[] = []): string[] => [...before, text];

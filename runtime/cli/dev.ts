@@ -22,21 +22,21 @@ import type { RuntimeChoice } from '../engines/choice.ts';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { createNetworkIdentity } from '../replication/libp2p.ts';
-import { portMax, WrongCall } from './arguments.ts';
+import { portMax, WrongCall } from './terminal/arguments.ts';
 import { openClient } from '../client/requests.ts';
 import type { Answer, Client } from '../client/requests.ts';
 import { serveDashboard } from './dashboard.ts';
 import { emptied } from '../admin/emptied.ts';
 import { freePort } from '../host/free-port.ts';
 import { hello } from './hello.ts';
-import { createProgress } from './progress.ts';
-import type { Progress } from './progress.ts';
+import { createProgress } from './terminal/progress.ts';
+import type { Progress } from './terminal/progress.ts';
 import { awaitRedundancy } from './redundancy.ts';
 import { runningPeer } from '../host/pid.ts';
 import { releaseTrafficOf, removePods } from '../admin/remove-pods.ts';
-import { makeToken } from './token.ts';
+import { makeToken } from './membership/token.ts';
 import { ownKubeletDirs } from '../host/kubelet-dirs.ts';
-import { pausedSetting } from './pause-flag.ts';
+import { pausedSetting } from './start/pause-flag.ts';
 
 export interface DevFlags {
   readonly peers?: number;

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Deployment, KubeObject, Node, Service } from '../../cluster/objects/types.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client } from '../client/requests.ts';
-import type { Progress } from './progress.ts';
+import type { Progress } from './terminal/progress.ts';
 import { readYamlDocuments } from '../host/yaml-file.ts';
 
 /** How the example's page begins. */

@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { address } from './arguments.ts';
-import { addTokenFlags } from './token-flags.ts';
+import { address } from './terminal/arguments.ts';
+import { addTokenFlags } from './start/token-flags.ts';
 import { servicePaths } from '../admin/service-unit.ts';
 
 export function addHostCommands(program: Command, peerFlags: (command: Command) => Command): void {
@@ -36,7 +36,7 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
       '\nIt also takes the peer flags of `shoal install`, such as --runtime, and applies them to every machine.',
     );
   const passedOn = recordArguments(add, peerOptions);
-  add.action(async (machines: string[]) => (await import('./add.ts')).add(machines, add.opts(), passedOn));
+  add.action(async (machines: string[]) => (await import('./host/add.ts')).add(machines, add.opts(), passedOn));
 
   const install = addTokenFlags(peerFlags(program.command('install')))
     .description('run a peer as a systemd service; repeat it to change flags or to upgrade')
@@ -47,8 +47,8 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     .option('--brief', 'end once the node is Ready, without advice on what to do next');
   const typed = recordArguments(install, peerOptions);
   install.action(async (member: string | undefined) => {
-    const config = (await import('./service-config.ts')).mergeServiceConfig(install, peerOptions, typed);
-    await (await import('./install.ts')).install(member, install.opts(), config);
+    const config = (await import('./host/service-config.ts')).mergeServiceConfig(install, peerOptions, typed);
+    await (await import('./host/install.ts')).install(member, install.opts(), config);
   });
 
   program
@@ -57,7 +57,7 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     .option('--keep-data', 'remove only the service; the peer stays a member and its pods keep running')
     .addOption(new Option('--delete-volumes', 'also delete its persistent volumes').conflicts('keepData'))
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (_, command: Command) => (await import('./uninstall.ts')).uninstall(command.opts()));
+    .action(async (_, command: Command) => (await import('./host/uninstall.ts')).uninstall(command.opts()));
 
   const doctor = peerFlags(program.command('doctor'))
     .description('check whether this machine can run a peer, and say how to fix it')
@@ -69,7 +69,7 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
       await applyFile(doctor, servicePaths.config, peerOptions);
       (await import('../admin/systemd.ts')).useServiceEnvironment();
     }
-    await (await import('./doctor.ts')).doctor(member, doctor.opts());
+    await (await import('./host/doctor.ts')).doctor(member, doctor.opts());
   });
 
   const foreground = program.commands.filter((command) => ['start', 'join', 'restore'].includes(command.name()));
@@ -93,6 +93,6 @@ function recordArguments(command: Command, options: readonly Option[]): Readonly
 
 async function applyFile(command: Command, path: string | undefined, options: readonly Option[]): Promise<void> {
   if (path === undefined) return;
-  const { applyConfig, readConfig } = await import('./config-file.ts');
+  const { applyConfig, readConfig } = await import('./host/config-file.ts');
   applyConfig(command, readConfig(path, options));
 }

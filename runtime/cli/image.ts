@@ -3,17 +3,17 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { imageStoreLimits } from '../../cluster/limits/image-store.ts';
-import { isSha256, parseImageName, shortName } from '../../cluster/objects/image-name.ts';
-import type { ImageName } from '../../cluster/objects/image-name.ts';
-import { humanDuration } from '../../cluster/objects/time.ts';
+import { isSha256, parseImageName, shortName } from '../../cluster/objects/records/image-name.ts';
+import type { ImageName } from '../../cluster/objects/records/image-name.ts';
+import { humanDuration } from '../../cluster/objects/values/time.ts';
 import { imagesPath, repositoryPath } from '../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../cluster/protocol/image-store.ts';
 import { openClient } from '../client/requests.ts';
-import { between, WrongCall } from './arguments.ts';
-import { imageName, megabytes } from './image-words.ts';
-import type { PushFlags } from './image-push.ts';
-import { imageScope } from './image-scope.ts';
-import type { ScopeFlags } from './image-scope.ts';
+import { between, WrongCall } from './terminal/arguments.ts';
+import { imageName, megabytes } from './image/image-words.ts';
+import type { PushFlags } from './image/image-push.ts';
+import { imageScope } from './image/image-scope.ts';
+import type { ScopeFlags } from './image/image-scope.ts';
 import { table } from './status.ts';
 
 export function addImageCommands(program: Command, clientFlags: (command: Command) => Command): void {
@@ -30,7 +30,7 @@ export function addImageCommands(program: Command, clientFlags: (command: Comman
       .option('--min-copies <n>', 'return once this many nodes have it (default: 3, or all that are up)', (text) =>
         between(text, 1, imageStoreLimits.copies),
       ),
-  ).action(async (sources: string[], flags: PushFlags) => (await import('./image-push.ts')).push(sources, flags));
+  ).action(async (sources: string[], flags: PushFlags) => (await import('./image/image-push.ts')).push(sources, flags));
   clientFlags(
     image
       .command('list')

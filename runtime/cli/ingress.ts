@@ -4,15 +4,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
-import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
-import { isPrivate } from '../../cluster/objects/ipv4.ts';
-import { publicAddressAnnotation } from '../../cluster/objects/zone.ts';
+import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
+import { isPrivate } from '../../cluster/objects/values/ipv4.ts';
+import { publicAddressAnnotation } from '../../cluster/objects/network/zone.ts';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
 import { describeDomain, listDomains } from '../client/domains.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import { createHttpTransport } from '../client/transport.ts';
-import { duration, WrongCall } from './arguments.ts';
+import { duration, WrongCall } from './terminal/arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { acmeSettings, addAcmeFlags } from './ingress/acme-flags.ts';
 import type { AcmeFlags } from './ingress/acme-flags.ts';
@@ -22,7 +22,7 @@ import { dnsProgramObstacle, installDns, planDns, uninstallDns } from './ingress
 import { addressesOf, install, installedAcme, obstacleOf, uninstall } from './ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
 import { releaseDomain } from './ingress/release.ts';
-import { createProgress } from './progress.ts';
+import { createProgress } from './terminal/progress.ts';
 
 interface WaitFlags extends ClientFlags {
   readonly wait: boolean;

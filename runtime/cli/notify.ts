@@ -10,11 +10,11 @@ import {
   notifyTestPath,
   receivers,
   receiverUrl,
-} from '../../cluster/objects/notifications.ts';
-import type { NotifySettings, Receiver } from '../../cluster/objects/notifications.ts';
+} from '../../cluster/objects/records/notifications.ts';
+import type { NotifySettings, Receiver } from '../../cluster/objects/records/notifications.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
-import { WrongCall } from './arguments.ts';
+import { WrongCall } from './terminal/arguments.ts';
 
 interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;

@@ -10,7 +10,7 @@ import { defaultDir } from '../host/default-dir.ts';
 import {
   address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, nodeLabels, number, peerAddresses,
   peers, port, socketPath, tlsSans, WrongCall,
-} from './arguments.ts';
+} from './terminal/arguments.ts';
 import { addAccessCommands } from './access-flags.ts';
 import { addCompletion } from './completion.ts';
 import { addCompose } from './compose.ts';
@@ -20,20 +20,20 @@ import type { DevFlags } from './dev.ts';
 import { addHostCommands } from './host-commands.ts';
 import { addImageCommands } from './image.ts';
 import { addIngress } from './ingress.ts';
-import type { LeaveFlags } from './leave.ts';
+import type { LeaveFlags } from './membership/leave.ts';
 import { addNotify } from './notify.ts';
 import { addRehearse } from './rehearse.ts';
-import { addNetworkFlags } from './network-flags.ts';
-import type { ResetFlags } from './reset.ts';
+import { addNetworkFlags } from './start/network-flags.ts';
+import type { ResetFlags } from './host/reset.ts';
 import type { StartFlags } from './start.ts';
-import { addTokenFlags } from './token-flags.ts';
-import type { TokenFlags } from './token-flags.ts';
-import { evictionHard, systemReserved } from './resource-flags.ts';
+import { addTokenFlags } from './start/token-flags.ts';
+import type { TokenFlags } from './start/token-flags.ts';
+import { evictionHard, systemReserved } from './start/resource-flags.ts';
 import { addUpgrade } from './upgrade.ts';
 import { addBackupCommands, addBackupFlags } from './backup-flags.ts';
-import { addElectionFlags } from './election-flags.ts';
-import { addOidcFlags } from './oidc-flags.ts';
-import { kubeletFlags } from './kubelet-flags.ts';
+import { addElectionFlags } from './start/election-flags.ts';
+import { addOidcFlags } from './start/oidc-flags.ts';
+import { kubeletFlags } from './start/kubelet-flags.ts';
 import { addVolumeCommands } from './volume-flags.ts';
 
 const program = new Command('shoal')
@@ -136,26 +136,26 @@ clientFlags(token.command('create').description('create a join token and print i
   .option('--worker', 'admit workers, which run pods but never vote and hold no key of the cluster')
   .addOption(new Option('--ttl <duration>', 'token lifetime, such as 30m or 7d').argParser(duration)
     .default(duration('24h'), '24h')))
-  .action(lazy(async () => (await import('./token.ts')).createToken));
-clientFlags(token.command('list').description('list join tokens')).action(lazy(async () => (await import('./token.ts')).listTokens));
+  .action(lazy(async () => (await import('./membership/token.ts')).createToken));
+clientFlags(token.command('list').description('list join tokens')).action(lazy(async () => (await import('./membership/token.ts')).listTokens));
 clientFlags(token.command('delete').description('revoke a join token')
   .argument('<token>', 'the token, or its ID (the part before the dot)'))
-  .action(lazy(async () => (await import('./token.ts')).deleteToken));
+  .action(lazy(async () => (await import('./membership/token.ts')).deleteToken));
 clientFlags(token.command('rotate-keys').description('rotate the key that signs ServiceAccount tokens'))
-  .action(lazy(async () => (await import('./token.ts')).rotateKeys));
+  .action(lazy(async () => (await import('./membership/token.ts')).rotateKeys));
 
 addAccessCommands(program).forEach(clientFlags);
 
 const certs = program.command('certs').description('inspect, renew and rotate certificates and keys');
 clientFlags(certs.command('status').description('show when the CA and this kubeconfig expire'))
-  .action(lazy(async () => (await import('./certs.ts')).showCertificates));
+  .action(lazy(async () => (await import('./certs/certs.ts')).showCertificates));
 clientFlags(certs.command('renew').description('give a copied kubeconfig a new certificate, valid for a year'))
-  .action(lazy(async () => (await import('./certs.ts')).renewCertificate));
+  .action(lazy(async () => (await import('./certs/certs.ts')).renewCertificate));
 clientFlags(certs.command('rotate').description('replace the CA and the signing keys, and revoke what they signed')
   .addOption(new Option('--grace <duration>', 'how long old credentials keep working').argParser(duration)
     .default(duration('2m'), '2m'))
   .option('--no-wait', 'return without waiting for the end of the grace period'))
-  .action(lazy(async () => (await import('./certs.ts')).rotateCertificates));
+  .action(lazy(async () => (await import('./certs/certs.ts')).rotateCertificates));
 
 clientFlags(program.command('status').description(
   'show the members, the leader, and how many failures the cluster can survive')
@@ -173,24 +173,24 @@ clientFlags(program.command('leave').alias('remove').description('permanently re
   .argument('[name]', 'the peer to remove (default: the one that the kubeconfig points to)')
   .option('-y, --yes', 'do not ask for confirmation; required to remove a live peer from a script')
   .option('--force', 'go on even if a replicated volume loses its last good copy, or too many for writes'))
-  .action(async (name: string | undefined, flags: LeaveFlags) => (await import('./leave.ts')).leave(name, flags));
+  .action(async (name: string | undefined, flags: LeaveFlags) => (await import('./membership/leave.ts')).leave(name, flags));
 
 clientFlags(program.command('promote').description('make a worker a member; its pods keep running')
   .argument('<name>', 'the worker')
   .option('-y, --yes', 'do not ask for confirmation'))
-  .action(lazy(async () => (await import('./promote.ts')).promote));
+  .action(lazy(async () => (await import('./membership/promote.ts')).promote));
 
 clientFlags(program.command('recover').description(
   'rebuild the cluster from the surviving peers after a permanent loss of quorum')
   .option('--through <name>', 'the peer whose log to continue from (default: the one with the longest log)')
   .option('-y, --yes', 'do not ask for confirmation'))
-  .action(lazy(async () => (await import('./recover.ts')).recover));
+  .action(lazy(async () => (await import('./membership/recover.ts')).recover));
 
 program.command('reset').description('remove a stopped peer, its pods and its network rules from this machine')
   .option('--dir <dir>', 'the peer\'s data directory', defaultDir())
   .option('--delete-volumes', 'also delete its persistent volumes')
   .option('-y, --yes', 'do not ask for confirmation')
-  .action(async (flags: ResetFlags) => (await import('./reset.ts')).reset(flags));
+  .action(async (flags: ResetFlags) => (await import('./host/reset.ts')).reset(flags));
 
 program.command('dev').description('run a development cluster of several peers on this machine')
   .option('--peers <n>', 'number of peers (default: as many as --dir holds, at least 3)', peers)

@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
-import { number, WrongCall } from './arguments.ts';
+import { number, WrongCall } from './terminal/arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { sim } from './sim.ts';
 

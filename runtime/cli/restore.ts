@@ -4,9 +4,13 @@ import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
 import { index, peerId } from '../../cluster/ids.ts';
-import { networkConfigKey, networkConfigObject, parseNetworkConfig } from '../../cluster/objects/network-config.ts';
+import {
+  networkConfigKey,
+  networkConfigObject,
+  parseNetworkConfig,
+} from '../../cluster/objects/network/network-config.ts';
 import { keyOf, newborn } from '../../cluster/objects/objects.ts';
-import { volumeKey } from '../../cluster/objects/storage.ts';
+import { volumeKey } from '../../cluster/objects/kinds/storage.ts';
 import { get } from '../../cluster/state/query.ts';
 import { encodeState } from '../../cluster/state/snapshot.ts';
 import type { State } from '../../cluster/state/state.ts';
@@ -26,8 +30,8 @@ import { openDisk } from '../replication/disk.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
-import { describeBackup, localVolumes, withSource } from './backup.ts';
-import type { VerifyFlags } from './backup.ts';
+import { describeBackup, localVolumes, withSource } from './backup/backup.ts';
+import type { VerifyFlags } from './backup/backup.ts';
 import { merged, start } from './start.ts';
 import type { StartFlags } from './start.ts';
 

@@ -2,16 +2,16 @@
 
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
-import { describeBackups } from './backup-status.ts';
-import { certificateWarnings } from './certs.ts';
+import { describeBackups } from './status/backup-status.ts';
+import { certificateWarnings } from './certs/certs.ts';
 import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
-import { floatingIpColumns, floatingIpRows } from './floating-ips.ts';
+import { floatingIpColumns, floatingIpRows } from './status/floating-ips.ts';
 import { domainColumns, domainRows } from './ingress/domains.ts';
 import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
-import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './worker-status.ts';
+import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './status/worker-status.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const worker = localWorker(flags);

@@ -3,10 +3,10 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { addSourceFlags } from './backup-flags.ts';
-import type { RepairFlags } from './volume-repair.ts';
-import type { VolumeRestoreFlags } from './volume-restore.ts';
-import type { PruneFlags, SalvageFlags } from './volume-salvage.ts';
-import type { CompareFlags, ListFlags, MoveFlags } from './volume.ts';
+import type { RepairFlags } from './volume/volume-repair.ts';
+import type { VolumeRestoreFlags } from './volume/volume-restore.ts';
+import type { PruneFlags, SalvageFlags } from './volume/volume-salvage.ts';
+import type { CompareFlags, ListFlags, MoveFlags } from './volume/volume.ts';
 
 type AddFlags = (command: Command) => Command;
 
@@ -21,11 +21,13 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
   withClaim(volume.command('list', { isDefault: true }), '[claim]')
     .description('show volumes, their copies and their health (the default)')
     .addOption(output())
-    .action(async (claim: string | undefined, flags: ListFlags) => (await import('./volume.ts')).list(claim, flags));
+    .action(async (claim: string | undefined, flags: ListFlags) =>
+      (await import('./volume/volume.ts')).list(claim, flags),
+    );
   withClaim(volume.command('compare'), '<claim>')
     .description('check that the copies of a replicated volume are equal')
     .addOption(output())
-    .action(async (claim: string, flags: CompareFlags) => (await import('./volume.ts')).compare(claim, flags));
+    .action(async (claim: string, flags: CompareFlags) => (await import('./volume/volume.ts')).compare(claim, flags));
   addSourceFlags(withClaim(volume.command('restore'), '<claim>'))
     .description("bring a claim back from a backup, by default from the schedule's repository")
     .option('--key-file <file>', 'the backup key')
@@ -34,28 +36,34 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
     .option('--cancel', 'stop a restore in place, and keep the present volume')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (claim: string, flags: VolumeRestoreFlags) =>
-      (await import('./volume-restore.ts')).restore(claim, flags),
+      (await import('./volume/volume-restore.ts')).restore(claim, flags),
     );
   withClaim(volume.command('salvage'), '<claim>')
     .description('start a replicated claim from a copy of your choice, also a stale or leftover one')
     .option('--from <copy>', 'the node of the copy, or a leftover file as `shoal volume` lists it')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (claim: string, flags: SalvageFlags) => (await import('./volume-salvage.ts')).salvage(claim, flags));
+    .action(async (claim: string, flags: SalvageFlags) =>
+      (await import('./volume/volume-salvage.ts')).salvage(claim, flags),
+    );
   withClaim(volume.command('repair'), '<claim>')
     .description('repair the damaged file system of a replicated claim, and keep a copy of it as it was')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (claim: string, flags: RepairFlags) => (await import('./volume-repair.ts')).repair(claim, flags));
+    .action(async (claim: string, flags: RepairFlags) =>
+      (await import('./volume/volume-repair.ts')).repair(claim, flags),
+    );
   clientFlags(volume.command('prune'))
     .description('delete leftover files of replicated volumes')
     .argument('<names...>', 'files as `shoal volume` lists them, or a volume for all of its leftovers')
     .option('--force', "delete even a volume's last copy")
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (names: string[], flags: PruneFlags) => (await import('./volume-salvage.ts')).prune(names, flags));
+    .action(async (names: string[], flags: PruneFlags) =>
+      (await import('./volume/volume-salvage.ts')).prune(names, flags),
+    );
   withClaim(volume.command('move'), '<claim>')
     .description('move a local claim to a replicated volume; its pods stop meanwhile')
     .option('--class <name>', 'the StorageClass to move it to (default: replicated)')
     .option('--size <quantity>', "the size of the new volume (default: the claim's)")
     .option('--cancel', 'stop a move that is under way, and keep the old volume')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (claim: string, flags: MoveFlags) => (await import('./volume.ts')).move(claim, flags));
+    .action(async (claim: string, flags: MoveFlags) => (await import('./volume/volume.ts')).move(claim, flags));
 }

@@ -1,8 +1,8 @@
 // Asks the cluster what visitors of its domains get.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { domainsPath } from '../../cluster/objects/domain.ts';
-import type { DomainStatus } from '../../cluster/objects/domain.ts';
+import { domainsPath } from '../../cluster/objects/network/domain.ts';
+import type { DomainStatus } from '../../cluster/objects/network/domain.ts';
 import type { Client } from '../../sdk/client.ts';
 
 const pollMs = 1_000;

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
-import { isFinished } from '../../cluster/objects/volume-task.ts';
-import type { BackupTask, QuiesceTask } from '../../cluster/objects/volume-task.ts';
+import { isFinished } from '../../cluster/objects/records/volume-task.ts';
+import type { BackupTask, QuiesceTask } from '../../cluster/objects/records/volume-task.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import type {
   RepositoryTaskSummary,

@@ -34,7 +34,7 @@ import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from '../network/podnetwork/sandboxes.ts';
 import type { EngineFiles } from '../storage/volumes/node-storage.ts';
 import { allowedScore } from '../host/oom-score.ts';
-import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/cgroup-values.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/values/cgroup-values.ts';
 import { removableImages, removeImage } from './images/own-images.ts';
 import { podImages } from './images/pod-images.ts';
 import type { ClusterImages, PodImages } from './images/pod-images.ts';

@@ -3,7 +3,7 @@
 
 import { availableParallelism, loadavg } from 'node:os';
 import { memoryLimits } from '../../cluster/limits/memory.ts';
-import { dropUnusedTexts } from '../../cluster/objects/encoded.ts';
+import { dropUnusedTexts } from '../../cluster/objects/values/encoded.ts';
 import { releaseStartupMemory } from './node-flags.ts';
 
 export interface MemorySample {

@@ -1,7 +1,7 @@
 // Reads a text file that a user saved, in any encoding that editors and shells write.
 
 import { readFileSync } from 'node:fs';
-import { decodeText } from '../../cluster/objects/text.ts';
+import { decodeText } from '../../cluster/objects/values/text.ts';
 
 export function readTextFile(path: string): string {
   return textOf(readFileSync(path), path);

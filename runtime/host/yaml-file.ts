@@ -1,8 +1,8 @@
 // Reads a YAML file that a user wrote. Errors name the file and the line.
 
 import { readFileSync } from 'node:fs';
-import type { Json } from '../../cluster/objects/json.ts';
-import { isYamlError, readYaml } from '../../cluster/objects/yaml.ts';
+import type { Json } from '../../cluster/objects/values/json.ts';
+import { isYamlError, readYaml } from '../../cluster/objects/values/yaml.ts';
 
 /** The file's only document. */
 export function readYamlFile(path: string): Json {

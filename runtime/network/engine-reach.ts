@@ -1,7 +1,7 @@
 // What the pod network needs to know about the container engine.
 
 import type { Duplex } from 'node:stream';
-import type { Subnet } from '../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../cluster/objects/values/ipv4.ts';
 import type { Backend } from '../../cluster/ports/traffic.ts';
 
 export interface EngineReach {

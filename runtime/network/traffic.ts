@@ -6,9 +6,9 @@
 import { join } from 'node:path';
 import { sameContent } from '../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
-import { isLoopback } from '../../cluster/objects/ipv4.ts';
-import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
-import { probeAddress } from '../../cluster/objects/node-network.ts';
+import { isLoopback } from '../../cluster/objects/values/ipv4.ts';
+import type { NetworkConfig } from '../../cluster/objects/network/network-config.ts';
+import { probeAddress } from '../../cluster/objects/network/node-network.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 import type { EngineReach } from './engine-reach.ts';

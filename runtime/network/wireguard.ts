@@ -5,7 +5,7 @@ import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../cluster/error-message.ts';
-import type { WireguardHost } from '../../cluster/objects/node-wireguard.ts';
+import type { WireguardHost } from '../../cluster/objects/network/node-wireguard.ts';
 import { hasProgram } from '../host/command.ts';
 import { writeOwnFile } from '../host/ownership.ts';
 import type { TableObject } from './nftables/table.ts';

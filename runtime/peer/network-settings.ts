@@ -1,8 +1,8 @@
 // Turns a peer's settings into what its pod network needs.
 
-import { isLoopback } from '../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, networkConfigKey } from '../../cluster/objects/network-config.ts';
-import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import { isLoopback } from '../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkConfig, networkConfigKey } from '../../cluster/objects/network/network-config.ts';
+import type { NetworkConfig } from '../../cluster/objects/network/network-config.ts';
 import type { ConfigMap } from '../../cluster/objects/types.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';

@@ -1,6 +1,6 @@
 // Log lines about the paths to other nodes' pods.
 
-import type { PathFault } from '../../cluster/objects/path-report.ts';
+import type { PathFault } from '../../cluster/objects/network/path-report.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -8,7 +8,7 @@ import type { RuntimeChoice } from '../engines/choice.ts';
 import { hostAddresses } from '../host/interfaces.ts';
 import type { LogSettings } from '../host/logging.ts';
 import { writeOwnFile } from '../host/ownership.ts';
-import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import type { NetworkConfig } from '../../cluster/objects/network/network-config.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import type { StaleReads } from '../../actors/core/core.ts';
 import type { KubeletSettings } from '../../actors/core/kubelet-settings.ts';

@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { unreachable } from '../../cluster/assert.ts';
-import { uniqueVolumeName } from '../../cluster/objects/csi.ts';
-import type { CsiVolume } from '../../cluster/objects/csi.ts';
+import { uniqueVolumeName } from '../../cluster/objects/kinds/csi.ts';
+import type { CsiVolume } from '../../cluster/objects/kinds/csi.ts';
 import type { CsiCall, CsiEvent, CsiPort, CsiResult } from '../../cluster/ports/csi.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import { GrpcError } from '../host/grpc/service.ts';

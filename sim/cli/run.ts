@@ -5,7 +5,7 @@ import { BadInput, readRecipe, writeArtefact } from '../world/artefact.ts';
 import type { Recipe } from '../world/artefact.ts';
 import type { FaultPlan } from '../world/faults/plan.ts';
 import { ranElsewhere } from '../swarm/mutants/launch.ts';
-import { eventText, noteLine, notesText, planText, verdictText } from '../world/report.ts';
+import { eventText, noteLine, notesText, planText, verdictText } from '../world/reporting/report.ts';
 import { runPlan } from '../swarm/run.ts';
 import type { RunResult } from '../swarm/run.ts';
 import { draw, drawFlags, drawText, range, seed, workersOption } from './options.ts';

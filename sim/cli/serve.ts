@@ -2,7 +2,7 @@
 
 import { delimiter } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { nameError } from '../../cluster/objects/names.ts';
+import { nameError } from '../../cluster/objects/values/names.ts';
 import { BadInput } from '../world/artefact.ts';
 import { integer } from './options.ts';
 

@@ -8,7 +8,7 @@ import type { Recipe } from '../world/artefact.ts';
 import { oracles } from '../world/check/oracle.ts';
 import type { FaultPlan } from '../world/faults/plan.ts';
 import { launchWith } from '../swarm/mutants/launch.ts';
-import { planText } from '../world/report.ts';
+import { planText } from '../world/reporting/report.ts';
 import { shrink } from '../swarm/search/shrink.ts';
 import type { ShrinkProgress, Shrunk } from '../swarm/search/shrink.ts';
 import { JobLost, startWorker } from '../swarm/search/worker.ts';

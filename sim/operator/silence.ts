@@ -3,7 +3,7 @@
 import { isReady } from '../../cluster/objects/conditions.ts';
 import { numberAt } from '../../cluster/objects/fields.ts';
 import { resources } from '../../cluster/objects/objects.ts';
-import { isEnded, isTerminating } from '../../cluster/objects/pod-state.ts';
+import { isEnded, isTerminating } from '../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';

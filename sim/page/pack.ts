@@ -3,7 +3,7 @@
 
 import { unreachable } from '../../cluster/assert.ts';
 import type { FaultPlan } from '../world/faults/plan.ts';
-import type { RunResult } from '../world/result.ts';
+import type { RunResult } from '../world/reporting/result.ts';
 import type { Item, Sent, Told } from './book.ts';
 import { groups } from './data.ts';
 import type { FaultSpan, Group, Items, Messages, PeerState, Recording, Verdict } from './data.ts';

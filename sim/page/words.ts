@@ -6,7 +6,7 @@ import { unreachable } from '../../cluster/assert.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
 import { decodeFeed, decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import type { Fault } from '../world/faults/plan.ts';
-import { faultText, fieldsText } from '../world/report.ts';
+import { faultText, fieldsText } from '../world/reporting/report.ts';
 import type { FaultSpan, Group } from './data.ts';
 import type { Plane } from '../world/ports/network.ts';
 import { decodeWorkerMessage, isWorkerFrame } from '../../cluster/wire/workers.ts';

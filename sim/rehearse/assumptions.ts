@@ -2,8 +2,8 @@
 
 import { at, textAt } from '../../cluster/objects/fields.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
-import { isReplicatedVolume } from '../../cluster/objects/replicated-class.ts';
-import type { PersistentVolume } from '../../cluster/objects/storage.ts';
+import { isReplicatedVolume } from '../../cluster/objects/kinds/replicated-class.ts';
+import type { PersistentVolume } from '../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, PodSpec, Service } from '../../cluster/objects/types.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import type { Workload } from '../scenario/runner/applications.ts';

@@ -7,7 +7,7 @@ import { builtIn } from '../../cluster/api/routing/registry.ts';
 import { validateMetadata } from '../../cluster/api/write/metadata.ts';
 import { sameContent } from '../../cluster/canonical.ts';
 import { at, numberAt } from '../../cluster/objects/fields.ts';
-import type { Json } from '../../cluster/objects/json.ts';
+import type { Json } from '../../cluster/objects/values/json.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../cluster/objects/types.ts';
 import { badRequest, invalid, isProblem } from '../../cluster/protocol/status.ts';
 import type { Problem } from '../../cluster/protocol/status.ts';

@@ -1,7 +1,7 @@
 // Proposes nodes to add or move, for a lost quorum and for pods that have nowhere to go.
 
 import { quorum } from '../../cluster/log/voters.ts';
-import { requestOf } from '../../cluster/objects/requests.ts';
+import { requestOf } from '../../cluster/objects/kinds/requests.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { plural } from '../scenario/output/table.ts';
 import { hostnameLabel, membersOf, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';

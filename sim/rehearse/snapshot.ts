@@ -1,7 +1,7 @@
 // Turns an inventory into the copy that trials start from: whole objects, with every pod on its node, less their secrets.
 
 import { quorum } from '../../cluster/log/voters.ts';
-import { isActive } from '../../cluster/objects/pod-state.ts';
+import { isActive } from '../../cluster/objects/kinds/pod-state.ts';
 import type { KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { parseTimings } from '../../cluster/state/timings.ts';
 import type { Timings } from '../../cluster/state/timings.ts';

@@ -2,8 +2,8 @@
 // service account or storage driver.
 
 import { isReady } from '../../cluster/objects/conditions.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
-import { classNameOf } from '../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/objects/kinds/storage.ts';
+import { classNameOf } from '../../cluster/objects/kinds/storage.ts';
 import type { Container, KubeObject, Pod, PodSpec } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { Workload } from '../scenario/runner/applications.ts';

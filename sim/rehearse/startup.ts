@@ -1,7 +1,7 @@
 // How long an application's pods take from being placed until they are ready.
 
 import { conditionOf } from '../../cluster/objects/conditions.ts';
-import { parseTime } from '../../cluster/objects/time.ts';
+import { parseTime } from '../../cluster/objects/values/time.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import type { Startup } from './report.ts';
 

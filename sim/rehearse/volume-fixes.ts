@@ -1,9 +1,9 @@
 // Proposes the class `replicated` for an application that a local claim ties to one node.
 
 import { replicatedLimits } from '../../cluster/limits/replicated-volumes.ts';
-import { replicatedClassName, replicatedProvisioner } from '../../cluster/objects/replicated-class.ts';
-import { claimNamesOf, localProvisioner } from '../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../cluster/objects/storage.ts';
+import { replicatedClassName, replicatedProvisioner } from '../../cluster/objects/kinds/replicated-class.ts';
+import { claimNamesOf, localProvisioner } from '../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../cluster/objects/kinds/storage.ts';
 import { ownersAmong } from './copy/owners.ts';
 import { ofKind } from './copy/types.ts';
 import type { Fix } from './fix.ts';

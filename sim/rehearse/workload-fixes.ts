@@ -3,7 +3,7 @@
 import { numberAt, textAt } from '../../cluster/objects/fields.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
-import type { PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../cluster/objects/kinds/storage.ts';
 import type { Workload } from '../scenario/runner/applications.ts';
 import type { Budget } from '../scenario/runner/measure.ts';
 import { hostnameLabel, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';

@@ -2,8 +2,8 @@
 
 import { readFileSync, statSync } from 'node:fs';
 import type { z } from 'zod';
-import { isYamlError, readYaml } from '../../cluster/objects/yaml.ts';
-import type { YamlDocument, YamlPath } from '../../cluster/objects/yaml.ts';
+import { isYamlError, readYaml } from '../../cluster/objects/values/yaml.ts';
+import type { YamlDocument, YamlPath } from '../../cluster/objects/values/yaml.ts';
 import { BadInput } from '../world/artefact.ts';
 import { scenarioLimits } from './limits.ts';
 

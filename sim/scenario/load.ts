@@ -5,8 +5,8 @@ import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path
 import { pathToFileURL } from 'node:url';
 import { limits } from '../../cluster/limits.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
-import { labelValueError } from '../../cluster/objects/names.ts';
-import type { YamlPath } from '../../cluster/objects/yaml.ts';
+import { labelValueError } from '../../cluster/objects/values/names.ts';
+import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
 import type { Timings } from '../../cluster/state/timings.ts';
 import { controllerError } from '../../sdk/controller.ts';
 import type { Controller } from '../../sdk/controller.ts';

@@ -1,7 +1,7 @@
 // The scalar values of scenario and experiment files.
 
 import { z } from 'zod';
-import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/names.ts';
+import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/values/names.ts';
 import { quantityValue } from '../../cluster/objects/quantity.ts';
 import { parseLabelSelector } from '../../cluster/objects/selector.ts';
 import { defaultTimings, timingSecondsMax } from '../../cluster/state/timings.ts';

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { ApiRequest, ApiResponse } from '../../cluster/protocol/request.ts';
 import { failure } from '../../cluster/protocol/status.ts';
-import { rfc3339 } from '../../cluster/objects/time.ts';
+import { rfc3339 } from '../../cluster/objects/values/time.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { Cluster } from '../scenario/runner/cluster.ts';
 import { createInjector } from '../scenario/runner/inject.ts';

@@ -2,7 +2,7 @@
 
 import { splitKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { notificationRecordKey } from '../../cluster/objects/notifications.ts';
+import { notificationRecordKey } from '../../cluster/objects/records/notifications.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
 import { excusesAtRest, unsettled } from '../world/check/convergence.ts';
@@ -11,16 +11,16 @@ import type { FaultPlan } from '../world/faults/plan.ts';
 import { startAudits } from '../world/audits.ts';
 import { startRounds } from '../world/rounds.ts';
 import { judgeTwin } from '../world/twin.ts';
-import { scheduleCore } from '../world/core.ts';
-import { injectFaults } from '../world/inject.ts';
+import { scheduleCore } from '../world/injection/core.ts';
+import { injectFaults } from '../world/injection/inject.ts';
 import type { SimRequest } from '../world/ports/clients.ts';
 import { createWorld } from '../world/world.ts';
 import type { World, WorldOptions } from '../world/world.ts';
 import { judgeClusterRestore } from './cluster-restore.ts';
 import { startUsers } from './users/workload.ts';
 import { toleratingPods } from '../world/check/controllers/tolerating.ts';
-import { fencedPodAnnotation } from '../../cluster/objects/fencing.ts';
-import type { RunResult } from '../world/result.ts';
+import { fencedPodAnnotation } from '../../cluster/objects/records/fencing.ts';
+import type { RunResult } from '../world/reporting/result.ts';
 
 export type { RunResult };
 

@@ -9,7 +9,7 @@
 import { isReady } from '../../cluster/objects/conditions.ts';
 import { assert } from '../../cluster/assert.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
-import { zoneLabel } from '../../cluster/objects/node-network.ts';
+import { zoneLabel } from '../../cluster/objects/network/node-network.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseSubnet } from '../../cluster/objects/ipv4.ts';
+import { parseSubnet } from '../../cluster/objects/values/ipv4.ts';
 import { createContainerdRuntime } from '../../runtime/engines/containerd.ts';
 import { checkContainerd } from '../../runtime/engines/containerd/check.ts';
 import { connectCri } from '../../runtime/engines/containerd/client.ts';

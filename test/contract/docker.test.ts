@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseSubnet } from '../../cluster/objects/ipv4.ts';
+import { parseSubnet } from '../../cluster/objects/values/ipv4.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
 import { createDockerRuntime } from '../../runtime/engines/docker.ts';
 import { dockerImages } from '../../runtime/engines/docker/images.ts';

@@ -1,7 +1,7 @@
 // Runs the real paths adapter on a test host with a pod bridge. It reads calls and prints replies, as lines of JSON.
 
 import { createInterface } from 'node:readline';
-import { parseSubnet } from '../../cluster/objects/ipv4.ts';
+import { parseSubnet } from '../../cluster/objects/values/ipv4.ts';
 import { createPaths } from '../../runtime/network/paths.ts';
 import { ensureBridge } from '../../runtime/network/podnetwork/bridge.ts';
 

@@ -5,7 +5,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withWireguard } from '../../cluster/objects/node-wireguard.ts';
+import { withWireguard } from '../../cluster/objects/network/node-wireguard.ts';
 import { hasProgram } from '../../runtime/host/command.ts';
 import { until } from '../e2e/cluster.ts';
 import { needingHosts, startHosts } from '../e2e/hosts.ts';

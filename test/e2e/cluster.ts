@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { openClient } from '../../runtime/client/requests.ts';
 import { removePods } from '../../runtime/admin/remove-pods.ts';
-import { makeToken } from '../../runtime/cli/token.ts';
+import { makeToken } from '../../runtime/cli/membership/token.ts';
 import { nodeFlags } from '../../runtime/host/node-flags.ts';
 import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
 import { endWithUs, forget } from '../ending.ts';

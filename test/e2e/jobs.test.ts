@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse, stringify } from 'yaml';
-import type { Job } from '../../cluster/objects/job.ts';
+import type { Job } from '../../cluster/objects/kinds/job.ts';
 import type { Cluster } from './cluster.ts';
 import { clusterTests } from './cluster.ts';
 

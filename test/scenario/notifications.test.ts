@@ -4,9 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { statusFor } from '../../actors/member/serving/observers.ts';
 import { applicationProblems } from '../../actors/member/status/application-problems.ts';
-import { parseTime } from '../../cluster/objects/time.ts';
-import { notifySecret, notifyTestPath } from '../../cluster/objects/notifications.ts';
-import { database } from './replicated.ts';
+import { parseTime } from '../../cluster/objects/values/time.ts';
+import { notifySecret, notifyTestPath } from '../../cluster/objects/records/notifications.ts';
+import { database } from './volumes/replicated.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath } from './world.ts';
 
 const host = 'hooks.example';

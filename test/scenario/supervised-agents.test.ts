@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { agentList } from '../../actors/agents/list.ts';
 import { leaderUnits } from '../../actors/leader/leader.ts';
 import { list } from '../../cluster/state/query.ts';
-import { database } from './replicated.ts';
+import { database } from './volumes/replicated.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
 const podsPath = '/api/v1/namespaces/default/pods';

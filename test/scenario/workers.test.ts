@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { get, list } from '../../cluster/state/query.ts';
 import { workersIn } from '../../cluster/state/workers.ts';
-import { database } from './replicated.ts';
+import { database } from './volumes/replicated.ts';
 import { clusterWithWorkers, core } from './workers.ts';
 import { accepted, deployment, deploymentsPath, isReady } from './world.ts';
 

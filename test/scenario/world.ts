@@ -7,7 +7,7 @@ import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import type { Fault, FaultPlan } from '../../sim/world/faults/plan.ts';
-import { injectNow } from '../../sim/world/inject.ts';
+import { injectNow } from '../../sim/world/injection/inject.ts';
 import type { Machine } from '../../sim/world/machine.ts';
 import { trueClock } from '../../sim/world/ports/clock.ts';
 import { viewOf } from '../../sim/swarm/run.ts';

@@ -1,5 +1,5 @@
 // Faults as data: how they are drawn, printed, read back and refused, and that the atlas keeps what is
-// committed. What losses do to a cluster is in `test/scenario/lost-disks.test.ts`.
+// committed. What losses do to a cluster is in `test/scenario/log/lost-disks.test.ts`.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -19,7 +19,7 @@ import { changesOf, cloggedBy, isDown, outsideRing } from '../../sim/world/links
 import { isSound } from '../../sim/world/losing.ts';
 import type { Machine } from '../../sim/world/machine.ts';
 import { driftPpmMax } from '../../sim/world/ports/clock.ts';
-import { planText } from '../../sim/world/report.ts';
+import { planText } from '../../sim/world/reporting/report.ts';
 import { runPlan } from '../../sim/swarm/run.ts';
 import { mixingUserNames, userNames } from '../../sim/world/faults/users.ts';
 import type { World } from '../../sim/world/world.ts';

@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { CronJob, Job } from '../../cluster/objects/job.ts';
+import type { CronJob, Job } from '../../cluster/objects/kinds/job.ts';
 import { newborn, ownerReference, resources } from '../../cluster/objects/objects.ts';
 import type { Container, KubeObject, Pod, PodStatus } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';

@@ -5,7 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { printTable } from '../../bench/figures.ts';
-import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
+import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
 import { until } from '../e2e/cluster.ts';
 import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { service, webSpec, workload } from '../e2e/three-hosts/fixtures.ts';

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { cpuMs } from '../../bench/process.ts';
-import { tlsAcmeAnnotation } from '../../cluster/objects/acme.ts';
+import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
 import { runningPeer } from '../../runtime/host/pid.ts';
 import { until } from '../e2e/cluster.ts';
 import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';

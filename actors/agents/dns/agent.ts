@@ -2,7 +2,7 @@
 
 import { objectKey, peerId } from '../../../cluster/ids.ts';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
-import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { DnsAnswer, DnsEvent, DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';

@@ -2,12 +2,12 @@
 // can carry data, so the pod's egress policies apply. In Kubernetes they do because the DNS server is a pod.
 
 import { objectKey } from '../../../cluster/ids.ts';
-import { contains, firstAddress, formatAddress, parseSubnet } from '../../../cluster/objects/ipv4.ts';
-import { networkPolicies } from '../../../cluster/objects/network-policy.ts';
-import type { PolicyPeer, PolicyPort, PolicyRule } from '../../../cluster/objects/network-policy.ts';
-import { podSubnet } from '../../../cluster/objects/node-network.ts';
+import { contains, firstAddress, formatAddress, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
+import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import type { PolicyPeer, PolicyPort, PolicyRule } from '../../../cluster/objects/kinds/network-policy.ts';
+import { podSubnet } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { networkAccessOf } from '../../../cluster/state/network-settings.ts';

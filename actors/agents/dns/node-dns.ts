@@ -1,8 +1,8 @@
 // Chooses the nameservers for this node's pods: their own peer, and a standby for the time when that restarts.
 
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
-import { firstAddress } from '../../../cluster/objects/ipv4.ts';
-import { podSubnet } from '../../../cluster/objects/node-network.ts';
+import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
+import { podSubnet } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
@@ -10,7 +10,7 @@ import { lowerBound } from '../../../cluster/state/order.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { memoize } from '../../../cluster/memoize.ts';
-import { isWorkerNode } from '../../../cluster/objects/workers.ts';
+import { isWorkerNode } from '../../../cluster/objects/records/workers.ts';
 
 /** Null if the peer has no DNS port. */
 export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>): NodeDns | null {

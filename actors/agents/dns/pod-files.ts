@@ -1,8 +1,8 @@
 // A pod's host name, /etc/resolv.conf and /etc/hosts. Source: Kubernetes, "DNS for Services and Pods".
 
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
-import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
-import type { PodDnsSpec } from '../../../cluster/objects/pod-dns.ts';
+import { clusterDomain } from '../../../cluster/objects/kinds/pod-dns.ts';
+import type { PodDnsSpec } from '../../../cluster/objects/kinds/pod-dns.ts';
 import type { ObjectMeta } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
 import { formatResolvConf, parseResolvConf } from './resolv-conf.ts';

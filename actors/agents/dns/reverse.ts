@@ -1,6 +1,6 @@
 // Maps addresses back to names, for PTR records.
 
-import { contains, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { contains, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Service } from '../../../cluster/objects/types.ts';
 import { nodeOfPodAddress } from '../../../cluster/state/node-index.ts';

@@ -1,6 +1,6 @@
 // The DNS names of a Service and of its ready endpoints.
 
-import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
+import { clusterDomain } from '../../../cluster/objects/kinds/pod-dns.ts';
 import type { EndpointSlice, Service } from '../../../cluster/objects/types.ts';
 import { slicesOfService } from '../../../cluster/state/service-slices.ts';
 import type { State } from '../../../cluster/state/state.ts';

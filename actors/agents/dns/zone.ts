@@ -3,11 +3,11 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
-import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
-import { nameError } from '../../../cluster/objects/names.ts';
+import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
+import { nameError } from '../../../cluster/objects/values/names.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
-import { dnsAliasAnnotation } from '../../../cluster/objects/service-annotations.ts';
+import { clusterDomain } from '../../../cluster/objects/kinds/pod-dns.ts';
+import { dnsAliasAnnotation } from '../../../cluster/objects/network/service-annotations.ts';
 import type { Service } from '../../../cluster/objects/types.ts';
 import type { DnsAnswer, DnsQuestion, DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';

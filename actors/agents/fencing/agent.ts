@@ -4,8 +4,8 @@
 // Each lease has a supervisor of its own. A holder that fails is replaced within a second, and its pod keeps running.
 
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
-import type { LeaseTerms } from '../../../cluster/objects/fencing.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import type { LeaseTerms } from '../../../cluster/objects/records/fencing.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
 import { mobilityOf } from '../../../cluster/state/mobility.ts';

@@ -1,9 +1,9 @@
 // The write that renews a fenced pod's Lease, and the rule for when it counts.
 
-import { fenceLeaseKey, newFenceLease } from '../../../cluster/objects/fencing.ts';
-import type { LeaseTerms } from '../../../cluster/objects/fencing.ts';
+import { fenceLeaseKey, newFenceLease } from '../../../cluster/objects/records/fencing.ts';
+import type { LeaseTerms } from '../../../cluster/objects/records/fencing.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Lease, Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

@@ -3,8 +3,8 @@
 import type { PeerId } from '../../../cluster/ids.ts';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
 import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
-import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../cluster/objects/floating-ip.ts';
+import { isVirtualIp } from '../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../cluster/objects/network/floating-ip.ts';
 import { floatingIpsOf, peerNodes, usesFloatingIps } from '../../../cluster/state/floating-ips.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';

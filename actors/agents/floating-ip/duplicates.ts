@@ -1,8 +1,8 @@
 // Checks that no other host on the LAN has a newly assigned address, and records the result.
 
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
-import { floatingIps, inUseMessage } from '../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../cluster/objects/floating-ip.ts';
+import { floatingIps, inUseMessage } from '../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../cluster/objects/network/floating-ip.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
 import type { FloatingIpReply } from '../../../cluster/ports/floating-ip.ts';
 import { floatingIpAt } from '../../../cluster/state/floating-ips.ts';

@@ -2,9 +2,9 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
-import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../cluster/objects/floating-ip.ts';
-import { internalAddress } from '../../../cluster/objects/node-network.ts';
+import { isVirtualIp } from '../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../cluster/objects/network/floating-ip.ts';
+import { internalAddress } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Handover } from '../../../cluster/ports/floating-ip.ts';

@@ -1,8 +1,8 @@
 // Publishes on the Node whether it can hold floating addresses, so that the leader lists only nodes that can.
 
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
-import { supportAnnotation } from '../../../cluster/objects/floating-ip.ts';
-import type { FloatingIpSupport } from '../../../cluster/objects/floating-ip.ts';
+import { supportAnnotation } from '../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIpSupport } from '../../../cluster/objects/network/floating-ip.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { createSingleWriter } from '../../core/single-writer.ts';
 import { annotateOp, ownNode } from '../own-node.ts';

@@ -3,9 +3,9 @@
 // Source: Kubernetes, pkg/kubelet/lifecycle/predicate.go, whose reasons and messages these are.
 
 import type { Pod, ResourceList } from '../../../cluster/objects/types.ts';
-import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
-import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
-import type { HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
+import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/kinds/requests.ts';
+import type { HostPort, PodRequest } from '../../../cluster/objects/kinds/requests.ts';
 import type { Verdict } from '../pod/context.ts';
 
 export interface NodeOffer {

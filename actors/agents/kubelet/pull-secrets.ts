@@ -1,13 +1,13 @@
 // Reads the credentials for an image from a pod's imagePullSecrets.
 
-import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text } from '../../../cluster/api/resources/shared/base64.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { authsOf, loginsFor } from '../../../cluster/objects/docker-config.ts';
-import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import { authsOf, loginsFor } from '../../../cluster/objects/kinds/docker-config.ts';
+import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { accountKey } from '../../../cluster/objects/service-account.ts';
-import type { ServiceAccount } from '../../../cluster/objects/service-account.ts';
+import { accountKey } from '../../../cluster/objects/kinds/service-account.ts';
+import type { ServiceAccount } from '../../../cluster/objects/kinds/service-account.ts';
 import type { Pod, Secret } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

@@ -7,7 +7,7 @@
 import { canonicalQuantity } from '../../../cluster/objects/quantity.ts';
 import { createOp, keyOf, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { withCondition } from '../../../cluster/objects/conditions.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { memoryBudgetKey } from '../../../cluster/state/capacity.ts';
@@ -18,9 +18,9 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
-import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
-import { pausedAnnotation } from '../../../cluster/objects/node-pause.ts';
-import { workerLabel } from '../../../cluster/objects/workers.ts';
+import { upgradeAnnotations } from '../../../cluster/objects/records/node-release.ts';
+import { pausedAnnotation } from '../../../cluster/objects/records/node-pause.ts';
+import { workerLabel } from '../../../cluster/objects/records/workers.ts';
 import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
 import { engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabilities.ts';
 

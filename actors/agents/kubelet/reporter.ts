@@ -6,13 +6,13 @@
 
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import type { Node, Pod, PodStatus } from '../../../cluster/objects/types.ts';
 import { objectKey, uid as asUid } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import type { PodView } from '../pod/status.ts';

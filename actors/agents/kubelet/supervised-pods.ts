@@ -4,7 +4,7 @@
 
 import { limits } from '../../../cluster/limits.ts';
 import { supervisionLimits } from '../../../cluster/limits/supervision.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact, SandboxFact } from '../../../cluster/ports.ts';
 import type { PeerServices } from '../../core/services.ts';

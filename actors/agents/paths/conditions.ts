@@ -1,8 +1,8 @@
 // Writes the outcome of the probes to this node's conditions.
 
 import { conditionOf, withCondition } from '../../../cluster/objects/conditions.ts';
-import { conditionFor, pathCondition } from '../../../cluster/objects/path-report.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { conditionFor, pathCondition } from '../../../cluster/objects/network/path-report.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
 import type { Standing } from './standing.ts';
 

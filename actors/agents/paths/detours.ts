@@ -5,8 +5,8 @@
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
-import { everyNode } from '../../../cluster/objects/node-wireguard.ts';
-import type { Detour } from '../../../cluster/objects/node-wireguard.ts';
+import { everyNode } from '../../../cluster/objects/network/node-wireguard.ts';
+import type { Detour } from '../../../cluster/objects/network/node-wireguard.ts';
 import type { ChosenPath } from '../../../cluster/state/pod-paths.ts';
 import type { Path } from './verdict.ts';
 

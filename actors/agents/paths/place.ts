@@ -2,11 +2,16 @@
 
 import { peerId } from '../../../cluster/ids.ts';
 import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
-import { usesWireguard } from '../../../cluster/objects/network-config.ts';
-import { withLans } from '../../../cluster/objects/node-lans.ts';
-import { natAddress, owningPeer, withNatAddress, withNoHairpin } from '../../../cluster/objects/node-network.ts';
-import { withWireguard } from '../../../cluster/objects/node-wireguard.ts';
-import type { Detour } from '../../../cluster/objects/node-wireguard.ts';
+import { usesWireguard } from '../../../cluster/objects/network/network-config.ts';
+import { withLans } from '../../../cluster/objects/network/node-lans.ts';
+import {
+  natAddress,
+  owningPeer,
+  withNatAddress,
+  withNoHairpin,
+} from '../../../cluster/objects/network/node-network.ts';
+import { withWireguard } from '../../../cluster/objects/network/node-wireguard.ts';
+import type { Detour } from '../../../cluster/objects/network/node-wireguard.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Contacts } from '../../../cluster/ports/contacts.ts';

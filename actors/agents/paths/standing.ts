@@ -3,8 +3,8 @@
 // A node's own probes can't show that nobody reaches it. That takes the reports of two other nodes.
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { isCut } from '../../../cluster/objects/path-report.ts';
-import type { BrokenPath, PathReport } from '../../../cluster/objects/path-report.ts';
+import { isCut } from '../../../cluster/objects/network/path-report.ts';
+import type { BrokenPath, PathReport } from '../../../cluster/objects/network/path-report.ts';
 import type { Prober } from './targets.ts';
 
 export interface Evidence {

@@ -10,17 +10,17 @@ import {
   podSubnet,
   probeAddress,
   runsProcesses,
-} from '../../../cluster/objects/node-network.ts';
+} from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { reportOf } from '../../../cluster/objects/path-report.ts';
-import type { PathReport } from '../../../cluster/objects/path-report.ts';
+import { reportOf } from '../../../cluster/objects/network/path-report.ts';
+import type { PathReport } from '../../../cluster/objects/network/path-report.ts';
 import type { EndpointSlice, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ConnectGroup, PathTarget } from '../../../cluster/ports/paths.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { createPolicyCompiler } from '../podnetwork/policy.ts';
-import { contains } from '../../../cluster/objects/ipv4.ts';
-import { networkPolicies } from '../../../cluster/objects/network-policy.ts';
+import { contains } from '../../../cluster/objects/values/ipv4.ts';
+import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 
 /** A node that sends and answers probes. */
 export interface Prober extends PathTarget {

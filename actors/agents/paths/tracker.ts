@@ -1,9 +1,9 @@
 // This node's view of its paths: runs the rounds of probes and the connection tests, and keeps their verdicts.
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { checksIn } from '../../../cluster/objects/node-checks.ts';
-import { describePaths } from '../../../cluster/objects/path-report.ts';
-import type { BrokenPath } from '../../../cluster/objects/path-report.ts';
+import { checksIn } from '../../../cluster/objects/records/node-checks.ts';
+import { describePaths } from '../../../cluster/objects/network/path-report.ts';
+import type { BrokenPath } from '../../../cluster/objects/network/path-report.ts';
 import type { PathsPort, PathTarget } from '../../../cluster/ports/paths.ts';
 import type { HostServices, PeerServices } from '../../core/services.ts';
 import { batchOf, endpointsToTry, podsToTry, probersIn } from './targets.ts';

@@ -4,7 +4,7 @@
 // They lead to a test with TCP connections to that node's pods, and that test decides.
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import type { PathFault } from '../../../cluster/objects/path-report.ts';
+import type { PathFault } from '../../../cluster/objects/network/path-report.ts';
 import type { ConnectOutcome, ProbeOutcome } from '../../../cluster/ports/paths.ts';
 
 /** Kept only for a path that has recently failed a probe. The counts are of probes in a row. */

@@ -13,7 +13,7 @@ import type { ProbeInput, ProbeKind } from './probe-machine.ts';
 import { mayRestart, restartPolicyOf } from './restart-policy.ts';
 import type { CallInput } from './runtime-call.ts';
 import { isSuperseded } from './restart-all.ts';
-import { finishOnSuccessAnnotation, isMarked } from '../../../cluster/objects/compose-annotations.ts';
+import { finishOnSuccessAnnotation, isMarked } from '../../../cluster/objects/records/compose-annotations.ts';
 
 export interface ContainerInput {
   readonly deps: PodDependencies;

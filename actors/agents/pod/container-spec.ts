@@ -12,7 +12,7 @@ import { words } from './words.ts';
 import { profilesOf } from './profiles.ts';
 import { resourcesInPod } from './resize.ts';
 import { hasPodCgroup } from './sandbox-spec.ts';
-import { devicesAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import { devicesAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
 
 interface ConfigError {
   readonly error: string;

@@ -6,11 +6,11 @@
 import { assert } from '../../../cluster/assert.ts';
 import type { ContainerFact, ContainerResources, PodIdentity, SandboxFact } from '../../../cluster/ports.ts';
 import type { ConfigMap, Container, ContainerStatus, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
-import { initContainersOf, ephemeralContainersOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
-import type { RuntimeClass } from '../../../cluster/objects/runtime-class.ts';
+import { initContainersOf, ephemeralContainersOf, containersOf } from '../../../cluster/objects/kinds/pod-containers.ts';
+import type { RuntimeClass } from '../../../cluster/objects/kinds/runtime-class.ts';
 import type { ProbeCount } from './probe-counts.ts';
 
-export { initContainersOf, ephemeralContainersOf, sidecarsOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
+export { initContainersOf, ephemeralContainersOf, sidecarsOf, containersOf } from '../../../cluster/objects/kinds/pod-containers.ts';
 
 export interface Time { readonly nowMs: number; readonly wallMs: number }
 

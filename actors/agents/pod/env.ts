@@ -3,15 +3,15 @@
 // Source: Kubernetes documentation, "Define dependent environment variables" and "Service".
 // What always holds: a reference that can't be resolved and is not optional gives an error that names it.
 
-import { decodeBase64 } from '../../../cluster/api/resources/base64.ts';
+import { decodeBase64 } from '../../../cluster/api/resources/shared/base64.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Container, EnvVar, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { NodeCapacity } from '../../core/services.ts';
 import { containersOf } from './context.ts';
 import type { Lookup } from './context.ts';
-import { resourceValue } from '../../../cluster/objects/resource-value.ts';
-import { withPodLimits } from '../../../cluster/objects/pod-resources.ts';
-import { ownValue } from '../../../cluster/objects/json.ts';
+import { resourceValue } from '../../../cluster/objects/kinds/resource-value.ts';
+import { withPodLimits } from '../../../cluster/objects/kinds/pod-resources.ts';
+import { ownValue } from '../../../cluster/objects/values/json.ts';
 
 export interface EnvPlace {
   readonly pod: Pod;

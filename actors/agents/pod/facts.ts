@@ -3,7 +3,7 @@
 
 import type { ContainerFact, SandboxFact } from '../../../cluster/ports.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { unreachable } from '../../../cluster/assert.ts';
 import type { KnownContainer, PodContext, PodEvent, PodInput, Time } from './context.ts';

@@ -3,7 +3,7 @@
 
 import type { Container } from '../../../cluster/objects/types.ts';
 
-export { isImageReference } from '../../../cluster/objects/image-reference.ts';
+export { isImageReference } from '../../../cluster/objects/values/image-reference.ts';
 
 /** `Always` where the spec asks for it, or asks for nothing and the image is `latest`. */
 export function pullPolicy({ image, imagePullPolicy }: Container): 'Always' | 'IfNotPresent' | 'Never' {

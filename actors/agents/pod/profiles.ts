@@ -1,6 +1,6 @@
 // The seccomp and AppArmor profiles of a container, which depend on what its node has.
 
-import { appArmorOf, needsAppArmor } from '../../../cluster/objects/apparmor.ts';
+import { appArmorOf, needsAppArmor } from '../../../cluster/objects/kinds/apparmor.ts';
 import type { Container, Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerSecurity } from '../../../cluster/ports.ts';
 import type { KubeletSettings } from '../../core/kubelet-settings.ts';

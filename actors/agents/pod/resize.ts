@@ -5,14 +5,14 @@
 // Nothing is checkpointed: a restarted peer reads the allocation from the pod's status, and the rest from the runtime.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
+import { cpuQuotaUs, cpuShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import { cpuMilli, formatQuantity, memoryBytes } from '../../../cluster/objects/quantity.ts';
-import { containerStatusOf, mayBeResized, withResources } from '../../../cluster/objects/resize.ts';
+import { containerStatusOf, mayBeResized, withResources } from '../../../cluster/objects/kinds/resize.ts';
 import type { Container, Pod, ResourceList, ResourceRequirements } from '../../../cluster/objects/types.ts';
 import type { ContainerResources } from '../../../cluster/ports.ts';
 import { containerNamed, containersOf, newest, sidecarsOf } from './context.ts';
 import type { PodContext } from './context.ts';
-import { withPodLimits } from '../../../cluster/objects/pod-resources.ts';
+import { withPodLimits } from '../../../cluster/objects/kinds/pod-resources.ts';
 
 /** A running container whose actual resources aren't the allocated ones. */
 export interface Difference {

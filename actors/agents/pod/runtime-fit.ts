@@ -1,6 +1,6 @@
 // Which pods a node's container runtime can and may run. The scheduler and the kubelet both ask.
 
-import { sysctlNamespace } from '../../../cluster/objects/sysctls.ts';
+import { sysctlNamespace } from '../../../cluster/objects/values/sysctls.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Verdict } from './context.ts';
 import { securityOf } from './security.ts';

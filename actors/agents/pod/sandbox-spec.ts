@@ -1,19 +1,19 @@
 // Describes a pod's next sandbox to the container runtime.
 
-import { offlineAnnotation } from '../../../cluster/objects/drill-record.ts';
-import { dottedSysctl } from '../../../cluster/objects/sysctls.ts';
+import { offlineAnnotation } from '../../../cluster/objects/records/drill-record.ts';
+import { dottedSysctl } from '../../../cluster/objects/values/sysctls.ts';
 import type { ContainerResources, SandboxSpec } from '../../../cluster/ports.ts';
 import { podHostname, podHostnameError } from '../dns/pod-files.ts';
 import { identityOf, sidecarsOf } from './context.ts';
 import type { Lookup, PodContext } from './context.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { hasPodResources } from '../../../cluster/objects/pod-resources.ts';
+import { hasPodResources } from '../../../cluster/objects/kinds/pod-resources.ts';
 import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import { hasFeature } from '../../core/kubelet-settings.ts';
 import type { KubeletSettings } from '../../core/kubelet-settings.ts';
 import { runtimeResources } from './resize.ts';
-import { dockerResolverAnnotation, isMarked } from '../../../cluster/objects/compose-annotations.ts';
+import { dockerResolverAnnotation, isMarked } from '../../../cluster/objects/records/compose-annotations.ts';
 
 export function sandboxSpec(
   { pod, sandboxAttempts }: PodContext,

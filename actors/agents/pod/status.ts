@@ -6,7 +6,7 @@ import { conditionOf, withCondition } from '../../../cluster/objects/conditions.
 import type {
   Condition, Container, ContainerState, ContainerStatus, Pod, PodStatus,
 } from '../../../cluster/objects/types.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { ContainerView } from './containers.ts';
 import {
   containerNamed, currentSandbox, ephemeralContainersOf, initContainersOf, newest, nextAttempt, roleOf, storedStatus,
@@ -15,7 +15,7 @@ import type { KnownContainer, PodContext, Time, Trouble, Verdict } from './conte
 import { mayRestart } from './restart-policy.ts';
 import { actualResources, differences } from './resize.ts';
 import { asksToRecurse } from './volumes/container-mounts.ts';
-import { int32Max } from '../../../cluster/api/resources/validate.ts';
+import { int32Max } from '../../../cluster/api/resources/shared/validate.ts';
 
 /** The facts about a pod, and the states of its machines. */
 export interface PodView {

@@ -1,7 +1,7 @@
 // The messages of a pod's events and statuses, in Kubernetes' own words, so that people and tools that know
 // Kubernetes read them at once. Source: Kubernetes, pkg/kubelet/events and pkg/kubelet/images.
 
-import { goDuration } from '../../../cluster/objects/time.ts';
+import { goDuration } from '../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 
 const podText = ({ metadata: { name, namespace = '', uid } }: Pod): string => `${name}_${namespace}(${uid})`;

@@ -1,21 +1,21 @@
 // Resolves NetworkPolicies to the addresses and ports that a pod may talk to.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { parseSubnet, subnetAround } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { networkPolicies } from '../../../cluster/objects/network-policy.ts';
+import { parseSubnet, subnetAround } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 import type {
   NetworkPolicy,
   PolicyPeer,
   PolicyPort,
   PolicyRule,
   PolicyType,
-} from '../../../cluster/objects/network-policy.ts';
+} from '../../../cluster/objects/kinds/network-policy.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
-import { servedPorts } from '../../../cluster/objects/served-ports.ts';
-import { disjoint, isInAny, without } from '../../../cluster/objects/subnet-sets.ts';
+import { servedPorts } from '../../../cluster/objects/kinds/served-ports.ts';
+import { disjoint, isInAny, without } from '../../../cluster/objects/values/subnet-sets.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { AllowRule, PortRange } from '../../../cluster/ports/pod-network.ts';
 import { podsMatching } from '../../../cluster/state/pods-by-label.ts';

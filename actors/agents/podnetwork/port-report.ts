@@ -1,6 +1,6 @@
 // Publishes the ports that this node's host programs listen on. The load balancer and the other nodes leave them alone.
 
-import { listeningPortsAnnotation } from '../../../cluster/objects/node-ports.ts';
+import { listeningPortsAnnotation } from '../../../cluster/objects/network/node-ports.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import type { PeerServices } from '../../core/services.ts';

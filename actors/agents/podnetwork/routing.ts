@@ -2,9 +2,9 @@
 // encrypted packets to, and which traffic for a node's own address joins them.
 
 import { peerId } from '../../../cluster/ids.ts';
-import { contains, isIpv4, isPrivate } from '../../../cluster/objects/ipv4.ts';
-import { sharedLan } from '../../../cluster/objects/node-lans.ts';
-import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { contains, isIpv4, isPrivate } from '../../../cluster/objects/values/ipv4.ts';
+import { sharedLan } from '../../../cluster/objects/network/node-lans.ts';
+import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { noContacts } from '../../../cluster/ports/contacts.ts';
 import type { Contact, Contacts } from '../../../cluster/ports/contacts.ts';
 import type { PodPath, Routing } from '../../../cluster/ports/pod-network.ts';

@@ -1,8 +1,8 @@
 // Removes unused images, least recently used first. The runtime lists only those that this peer pulled.
 
 import { imageLimits } from '../../../cluster/limits/images.ts';
-import { containersOf } from '../../../cluster/objects/pod-containers.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { containersOf } from '../../../cluster/objects/kinds/pod-containers.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { ImageFact } from '../../../cluster/ports.ts';
 import type { Supply } from '../../../cluster/ports/pressure.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';

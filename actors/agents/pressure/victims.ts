@@ -2,14 +2,14 @@
 
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Container, Pod } from '../../../cluster/objects/types.ts';
 import { containersOf, initContainersOf, sidecarsOf } from '../pod/context.ts';
 import type { Verdict } from '../pod/context.ts';
 import type { Footprint } from '../pod/volumes/footprint.ts';
 import { isCritical } from './conditions.ts';
 import type { Shortage } from './conditions.ts';
-import { ownValue } from '../../../cluster/objects/json.ts';
+import { ownValue } from '../../../cluster/objects/values/json.ts';
 
 /** How many bytes of one resource a pod uses, by the name of each container and emptyDir volume. */
 export interface PodUse {

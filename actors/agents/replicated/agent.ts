@@ -4,10 +4,10 @@
 import { splitKey } from '../../../cluster/ids.ts';
 import { memoizeLong } from '../../../cluster/memoize.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import { storage } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import { storageNodes, volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
+import { storage } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { list } from '../../../cluster/state/query.ts';

@@ -2,9 +2,9 @@
 // file system.
 
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
-import { hasMark, isChecked, isOpen, writeSet } from '../../../cluster/objects/replicated-volume.ts';
-import type { Attachment, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import { addressText } from '../../../cluster/objects/volume-reach.ts';
+import { hasMark, isChecked, isOpen, writeSet } from '../../../cluster/objects/records/replicated-volume.ts';
+import type { Attachment, VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
+import { addressText } from '../../../cluster/objects/records/volume-reach.ts';
 import type { DeviceCall, StoreTarget, WriterStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { attachmentHere, emptyMemory, targetOf } from './view.ts';
 import type { DeviceMemory, Memory, Task, View } from './view.ts';

@@ -1,8 +1,8 @@
 // Runs one replicated volume's statechart on this node, under a supervisor of its own.
 
 import { updateOp } from '../../../cluster/objects/objects.ts';
-import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
-import { volumeKey } from '../../../cluster/objects/storage.ts';
+import { volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
+import { volumeKey } from '../../../cluster/objects/kinds/storage.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';

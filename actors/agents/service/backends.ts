@@ -1,6 +1,6 @@
 // Chooses the endpoints of a Service port that this node sends new connections to.
 
-import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
+import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
 import type { EndpointSlice, ServicePort } from '../../../cluster/objects/types.ts';
 import type { Backend } from '../../../cluster/ports/traffic.ts';
 

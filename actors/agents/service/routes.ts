@@ -4,11 +4,11 @@
 // What always holds: routes are sorted by name, their backends by address and port, so that equal states give
 // equal routes. Where no endpoint is ready, those that still serve while they end get the connections.
 
-import { isIngressService } from '../../../cluster/objects/ingress.ts';
-import { isIpv4, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { isIngressService } from '../../../cluster/objects/network/ingress.ts';
+import { isIpv4, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
-import { allPortsAnnotation, localFallbackAnnotation } from '../../../cluster/objects/service-annotations.ts';
-import { grantedClaims, nameOfPort } from '../../../cluster/objects/service-claims.ts';
+import { allPortsAnnotation, localFallbackAnnotation } from '../../../cluster/objects/network/service-annotations.ts';
+import { grantedClaims, nameOfPort } from '../../../cluster/objects/network/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import type { ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';

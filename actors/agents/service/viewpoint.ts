@@ -2,8 +2,8 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
-import { checksIn } from '../../../cluster/objects/node-checks.ts';
-import { internalAddress, zoneLabel } from '../../../cluster/objects/node-network.ts';
+import { checksIn } from '../../../cluster/objects/records/node-checks.ts';
+import { internalAddress, zoneLabel } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';

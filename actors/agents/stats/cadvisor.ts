@@ -2,7 +2,7 @@
 
 import { single } from '../../../cluster/metrics.ts';
 import type { Family, Labels } from '../../../cluster/metrics.ts';
-import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import type { DiskCounters, InterfaceCounters } from '../../../cluster/usage.ts';
 import { familiesOf, podLabels } from './snapshot.ts';
 import type { ContainerStats, Metric, Snapshot } from './snapshot.ts';

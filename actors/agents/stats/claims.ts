@@ -1,8 +1,8 @@
 // The use of this node's claims, under the kubelet's names.
 
 import type { Family } from '../../../cluster/metrics.ts';
-import { claimNamesOf } from '../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimUse } from '../agent.ts';
 import { familiesOf } from './snapshot.ts';

@@ -8,7 +8,7 @@ import type { InterfaceCounters, RuntimeUsage, UsageCounters, UsageDetails } fro
 import { currentSandbox } from '../pod/context.ts';
 import type { PodContext } from '../pod/context.ts';
 import type { PodUse } from '../pressure/victims.ts';
-import { ownValue } from '../../../cluster/objects/json.ts';
+import { ownValue } from '../../../cluster/objects/values/json.ts';
 
 export interface Snapshot {
   readonly atMs: number;

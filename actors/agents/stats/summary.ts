@@ -1,6 +1,6 @@
 // /stats/summary, in the shape of the kubelet's Summary API. What isn't known is undefined, and so left out of the JSON.
 
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { ephemeralBytes } from '../pressure/victims.ts';
 import type { Supply } from '../../../cluster/ports/pressure.ts';
 import type { NodeUsage, PodUsage, UsageCounters, UsageDetails } from '../../../cluster/usage.ts';

@@ -1,8 +1,8 @@
 // Keeps a supervised actor for each of this node's volume tasks, and lets them work one at a time.
 
 import { keyOf } from '../../../cluster/objects/objects.ts';
-import { claimText, isFinished, isOfClaim, volumeTasks } from '../../../cluster/objects/volume-task.ts';
-import type { Task } from '../../../cluster/objects/volume-task.ts';
+import { claimText, isFinished, isOfClaim, volumeTasks } from '../../../cluster/objects/records/volume-task.ts';
+import type { Task } from '../../../cluster/objects/records/volume-task.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { claimOfTask } from '../../../cluster/state/volume-tasks.ts';
 import type { Unit } from '../../core/failures.ts';

@@ -1,11 +1,11 @@
 // Which volume tasks this node can work on now, and on what.
 
-import { dataAnnotation } from '../../../cluster/objects/local-data.ts';
-import { copyOn, isServing } from '../../../cluster/objects/replicated-volume.ts';
-import { localVolumeOf } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
-import { isOfClaim } from '../../../cluster/objects/volume-task.ts';
-import type { Task } from '../../../cluster/objects/volume-task.ts';
+import { dataAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
+import { copyOn, isServing } from '../../../cluster/objects/records/replicated-volume.ts';
+import { localVolumeOf } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
+import { isOfClaim } from '../../../cluster/objects/records/volume-task.ts';
+import type { Task } from '../../../cluster/objects/records/volume-task.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../cluster/state/volume-tasks.ts';

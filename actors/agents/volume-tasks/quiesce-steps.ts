@@ -2,8 +2,8 @@
 
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { goDuration } from '../../../cluster/objects/time.ts';
-import type { BackupHook, QuiesceTask } from '../../../cluster/objects/volume-task.ts';
+import { goDuration } from '../../../cluster/objects/values/time.ts';
+import type { BackupHook, QuiesceTask } from '../../../cluster/objects/records/volume-task.ts';
 import type { PeerServices } from '../../core/services.ts';
 
 export interface Outcome {

@@ -3,16 +3,16 @@
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
-import { localVolumeOf, storage } from '../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import {
   claimText,
   finished,
   isOfClaim,
   restoredAnnotation,
   volumeTasks,
-} from '../../../cluster/objects/volume-task.ts';
-import type { Saved, Task, TaskPhase } from '../../../cluster/objects/volume-task.ts';
+} from '../../../cluster/objects/records/volume-task.ts';
+import type { Saved, Task, TaskPhase } from '../../../cluster/objects/records/volume-task.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { TaskCall } from '../../../cluster/ports/volume-tasks.ts';
 import { boundVolumeOf, claimOfTask, podsUsing } from '../../../cluster/state/volume-tasks.ts';

@@ -4,7 +4,7 @@ import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerOf, createOp, deleteOp, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { workloads } from '../../../cluster/objects/workloads.ts';
+import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { awaitedNodes } from '../../../cluster/state/restore.ts';
 import type { AwaitedNode } from '../../../cluster/state/restore.ts';

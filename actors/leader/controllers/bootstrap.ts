@@ -5,11 +5,11 @@
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { isBehindNat, zoneLabel } from '../../../cluster/objects/node-network.ts';
+import { isBehindNat, zoneLabel } from '../../../cluster/objects/network/node-network.ts';
 import {
   createOp, deleteOp, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Endpoint, EndpointSlice, KubeObject, Node } from '../../../cluster/objects/types.ts';
 import { objectKey, resourceName, splitKey } from '../../../cluster/ids.ts';
 import { get, list } from '../../../cluster/state/query.ts';
@@ -17,11 +17,11 @@ import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
 import { namespace as namespaceResource } from '../../../cluster/api/resources/namespace.ts';
-import { service as serviceResource } from '../../../cluster/api/resources/service.ts';
+import { service as serviceResource } from '../../../cluster/api/resources/network/service.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
-import { apiPortOf } from '../../../cluster/objects/node-ports.ts';
+import { apiPortOf } from '../../../cluster/objects/network/node-ports.ts';
 import { unguarded } from './culprits.ts';
 import type { PerObject } from './culprits.ts';
 

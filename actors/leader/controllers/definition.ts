@@ -7,7 +7,7 @@
 // and messages.
 
 import { withCondition } from '../../../cluster/objects/conditions.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { approvalCondition } from '../../../cluster/api/custom/approval.ts';
 import { cleanupFinalizer, isTrue } from '../../../cluster/api/custom/definition.ts';

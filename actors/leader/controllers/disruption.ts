@@ -10,7 +10,7 @@ import type { BudgetStatus, PodDisruptionBudget } from '../../../cluster/api/ver
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { formatSelector, matchesSelector } from '../../../cluster/objects/selector.ts';
-import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
+import { parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { splitKey } from '../../../cluster/ids.ts';
@@ -24,9 +24,9 @@ import { nothing } from './controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from './controller.ts';
 import { expectedPods, replicasOf } from './expected.ts';
 import type { Expected } from './expected.ts';
-import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { resolve } from './deployment/rolling.ts';
-import { int32Max } from '../../../cluster/api/resources/validate.ts';
+import { int32Max } from '../../../cluster/api/resources/shared/validate.ts';
 
 const budgets = resources.podDisruptionBudgets;
 

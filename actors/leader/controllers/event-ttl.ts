@@ -2,7 +2,7 @@
 // What always holds: an Event that was said again lives on from then.
 
 import { resources } from '../../../cluster/objects/objects.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeEvent } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { list } from '../../../cluster/state/query.ts';

@@ -8,7 +8,7 @@ import type { Rotation } from '../../../cluster/api/certificates/trust.ts';
 import { tokenFromSecret } from '../../../cluster/join.ts';
 import { certificateLimits } from '../../../cluster/limits/certificates.ts';
 import { deleteOp, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { Secret } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

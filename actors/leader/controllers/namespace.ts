@@ -7,7 +7,7 @@
 import { withCondition } from '../../../cluster/objects/conditions.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
+import { parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, KubeObject, Namespace } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';

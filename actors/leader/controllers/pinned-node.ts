@@ -5,7 +5,7 @@ import { forbidden, subjectOf } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { tolerates } from '../../../cluster/objects/taints.ts';
+import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import type { KubeObject, Node, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

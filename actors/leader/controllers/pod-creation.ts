@@ -7,7 +7,7 @@ import type { Callout } from '../../../cluster/protocol/call.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { createOp, resources } from '../../../cluster/objects/objects.ts';
 import type { UserInfo } from '../../../cluster/protocol/request.ts';
-import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../cluster/api/resources/pod/pod.ts';
 import { isProblem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';

@@ -4,7 +4,7 @@
 // DefaultTolerationSeconds. What always holds: the pod passes the API's own validation if its template did.
 
 import { newborn, ownerReference } from '../../../cluster/objects/objects.ts';
-import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../cluster/api/resources/pod/pod.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { ReconcileContext } from './controller.ts';
 

@@ -25,7 +25,7 @@ import {
 } from '../../../cluster/objects/quota/usage.ts';
 import type { Usage } from '../../../cluster/objects/quota/usage.ts';
 import type { Quantity } from '../../../cluster/objects/quantity.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { quotasIn } from '../../../cluster/state/quota.ts';

@@ -3,8 +3,8 @@
 
 import { workloadLimits } from '../../../cluster/limits/workloads.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
-import { isTerminating } from '../../../cluster/objects/pod-state.ts';
-import { isAhead, parseTime } from '../../../cluster/objects/time.ts';
+import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
+import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { backoffMs } from '../../core/backoff.ts';
 

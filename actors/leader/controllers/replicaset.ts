@@ -9,11 +9,11 @@ import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
 import { controllerOf, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { withFastFailover } from '../../../cluster/objects/outages.ts';
+import { withFastFailover } from '../../../cluster/objects/records/outages.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
-import { workloads } from '../../../cluster/objects/workloads.ts';
+import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { withSingleReplicaMark } from '../../../cluster/state/exclusive-claims.ts';
 import { claimable, get, list } from '../../../cluster/state/query.ts';
@@ -25,11 +25,11 @@ import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from './controller.ts';
 import { creations, deletions } from './pod-creation.ts';
 import type { Creation } from './pod-creation.ts';
-import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/pod-state.ts';
+import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { podFromTemplate } from './pod-template.ts';
 import { rejectionWaitMs } from './replacement.ts';
 import { keysOfAll } from './steps.ts';
-import { isFinished } from '../../../cluster/objects/compose-annotations.ts';
+import { isFinished } from '../../../cluster/objects/records/compose-annotations.ts';
 
 export const replicaSetController: ControllerDefinition = {
   name: 'replicaset',

@@ -14,7 +14,7 @@ import {
 import type { DefaultBinding, DefaultRole } from '../../../cluster/api/access/roles.ts';
 import { createOp, deleteOp, keyOf, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { sameJson } from '../../../cluster/api/resources/validate.ts';
+import { sameJson } from '../../../cluster/api/resources/shared/validate.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { KubeObject, PolicyRule, Role, RoleBinding } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';

@@ -12,7 +12,7 @@ import type { KeyRing } from '../../../cluster/api/access/keys.ts';
 import { caBundle, rotationIn } from '../../../cluster/api/certificates/trust.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { decodeBase64Text, encodeBase64 } from '../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text, encodeBase64 } from '../../../cluster/api/resources/shared/base64.ts';
 import type { KubeObject, Secret } from '../../../cluster/objects/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';

@@ -3,10 +3,10 @@
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
-import { availableInMs, isActive, isEnded } from '../../../cluster/objects/pod-state.ts';
+import { availableInMs, isActive, isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { revisionLabel } from '../../../cluster/objects/workloads.ts';
-import type { Revisioned } from '../../../cluster/objects/workloads.ts';
+import { revisionLabel } from '../../../cluster/objects/kinds/workloads.ts';
+import type { Revisioned } from '../../../cluster/objects/kinds/workloads.ts';
 import type { Step } from './controller.ts';
 import { recreationWaitMs } from './replacement.ts';
 

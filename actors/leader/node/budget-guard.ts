@@ -5,7 +5,7 @@ import { budgetsOf } from '../../../cluster/api/verbs/budget.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';

@@ -3,7 +3,7 @@
 
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
-import { tolerates } from '../../../cluster/objects/taints.ts';
+import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import type { Taint, Toleration } from '../../../cluster/objects/types.ts';
 
 /** How long the taint is tolerated: the shortest time that a matching toleration sets. Null if none matches. */

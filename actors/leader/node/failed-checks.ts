@@ -4,9 +4,9 @@
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isReplaceable } from '../../../cluster/objects/outages.ts';
+import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';

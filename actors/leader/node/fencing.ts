@@ -16,12 +16,12 @@ import {
   leasedVolumesOf,
   leaseSecondsOf,
   newFenceLease,
-} from '../../../cluster/objects/fencing.ts';
-import { owningPeer } from '../../../cluster/objects/node-network.ts';
-import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
+} from '../../../cluster/objects/records/fencing.ts';
+import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
+import { releaseOfNode } from '../../../cluster/objects/records/node-release.ts';
 import { createOp, deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject, Lease, Node, Pod } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';

@@ -4,11 +4,11 @@
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
-import { isRestarting } from '../../../cluster/objects/outages.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
-import { isAhead, parseTime } from '../../../cluster/objects/time.ts';
+import { isRestarting } from '../../../cluster/objects/records/outages.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { dependents, get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

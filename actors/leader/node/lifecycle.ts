@@ -6,13 +6,13 @@
 // keep the old deadline.
 
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import type { Beat } from '../../../cluster/protocol/gossip.ts';
 import { updateOp, resources } from '../../../cluster/objects/objects.ts';
-import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
+import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Step, Note } from '../controllers/controller.ts';
 import type { NodePhase } from './machine.ts';
 

@@ -5,7 +5,7 @@
 import type { Beat, Liveness } from '../../../cluster/protocol/gossip.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
-import { checksIn, failedChecksOf } from '../../../cluster/objects/node-checks.ts';
+import { checksIn, failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import { deleteOp, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';

@@ -4,7 +4,7 @@
 
 import { disrupted, isOutOfService } from '../../../cluster/objects/conditions.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
+import { parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
@@ -14,8 +14,8 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
-import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
-import { fenceLeaseKey } from '../../../cluster/objects/fencing.ts';
+import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 import { deletionSteps } from '../controllers/bulk-deletion.ts';
 

@@ -2,7 +2,7 @@
 // A pod moves only to a node that became Ready after the pod was created, so its replacement never moves there again.
 
 import { admitOwn, controllerUser } from '../../../cluster/api/admission/own.ts';
-import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../cluster/api/resources/pod/pod.ts';
 import { chargeFor } from '../../../cluster/api/verbs/eviction.ts';
 import { isProblem } from '../../../cluster/protocol/status.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
@@ -12,8 +12,8 @@ import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf, disrupted, isReady } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
 import { controllerOf, keyOf, resources } from '../../../cluster/objects/objects.ts';
-import { isReplaceable } from '../../../cluster/objects/outages.ts';
-import { deletionOrder, isActive, isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
+import { deletionOrder, isActive, isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { claimable, dependents, get, list } from '../../../cluster/state/query.ts';
 import { isSpreadingAfterRestore } from '../../../cluster/state/restore.ts';

@@ -4,7 +4,7 @@
 import { disrupted, withCondition } from '../../../cluster/objects/conditions.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, Pod } from '../../../cluster/objects/types.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 

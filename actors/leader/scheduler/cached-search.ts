@@ -5,7 +5,7 @@
 // spreading become comparisons in arrays of counts.
 
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import type { DomainBound, NodeCheck, PreparedFilter, Score } from './plugin.ts';
 import type { Profile } from './profile.ts';
 import { sampleOf } from './sample.ts';

@@ -1,15 +1,15 @@
 // Places a pod where its CSI drivers run and can attach one more volume. Follows Kubernetes' NodeVolumeLimits plugin.
 
-import { csiNodeKey, csiVolumeOf, isBuiltInDriver } from '../../../cluster/objects/csi.ts';
-import type { CsiNodeDriver } from '../../../cluster/objects/csi.ts';
+import { csiNodeKey, csiVolumeOf, isBuiltInDriver } from '../../../cluster/objects/kinds/csi.ts';
+import type { CsiNodeDriver } from '../../../cluster/objects/kinds/csi.ts';
 import {
   classKey,
   classNameOf,
   isClaimBound,
   selectedNodeAnnotation,
   volumeKey,
-} from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+} from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { content } from './plugin.ts';
 import type { Filter } from './plugin.ts';

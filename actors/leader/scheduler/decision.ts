@@ -1,6 +1,6 @@
 // Decides what happens to one waiting pod: bind it, reserve its volumes, preempt for it, or leave it Pending.
 
-import { candidateOf } from '../../../cluster/objects/requests.ts';
+import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Op } from '../../../cluster/state/types.ts';

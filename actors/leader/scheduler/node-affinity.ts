@@ -1,6 +1,6 @@
 // Node selectors and node affinity: required terms filter and preferred terms score.
 
-import { matchesNodeAffinity, matchesNodeTerm } from '../../../cluster/objects/node-affinity.ts';
+import { matchesNodeAffinity, matchesNodeTerm } from '../../../cluster/objects/kinds/node-affinity.ts';
 import { content, isNodeRelabelled, normalize } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
 

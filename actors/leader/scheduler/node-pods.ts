@@ -1,10 +1,10 @@
 // `node.pods` for scheduling policies. The list is built when a policy first reads it after a change of the node,
 // so the scheduler does no work for policies that don't.
 
-import { isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { PolicyPlacedPod } from '../../../cluster/objects/scheduling-policy.ts';
-import { candidateOf } from '../../../cluster/objects/requests.ts';
+import type { PolicyPlacedPod } from '../../../cluster/objects/records/scheduling-policy.ts';
+import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { ClusterView, NodeView, Weight } from './view.ts';
 
 /** A symbol, so that a policy can still print a node as JSON. */

@@ -2,10 +2,10 @@
 // pods that fitted nowhere get another chance where the change may help them.
 // What always holds: what the scheduler itself writes on a waiting pod (why it waits) wakes nobody.
 
-import { csiResources } from '../../../cluster/objects/csi.ts';
-import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import { storage } from '../../../cluster/objects/storage.ts';
+import { csiResources } from '../../../cluster/objects/kinds/csi.ts';
+import { storageNodes, volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
+import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { splitKey } from '../../../cluster/ids.ts';
@@ -13,7 +13,7 @@ import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isForScheduler } from './bind.ts';
 import type { ClusterEvent } from './plugin.ts';
 import { defaultProfile } from './profile.ts';
@@ -22,7 +22,7 @@ import { drop, moveOne, moveUp, offer } from './queue.ts';
 import type { PodQueue } from './queue.ts';
 import { updateView } from './view.ts';
 import type { ClusterView } from './view.ts';
-import { isResized } from '../../../cluster/objects/requests.ts';
+import { isResized } from '../../../cluster/objects/kinds/requests.ts';
 
 const watched = [
   resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, storageNodes, volumeRecords,

@@ -2,7 +2,7 @@
 // The answer is a function of the pod, the view and the profile.
 
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { searchCached } from './cached-search.ts';
 import type { Shortlist } from './cached-search.ts';
 import type { Filter, PreparedFilter } from './plugin.ts';

@@ -1,7 +1,7 @@
 // The interfaces of filters and scores. To add one, write a file and list it in filters.ts or scores.ts.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
 import type { DomainCounts } from './topology.ts';
 import type { ClusterView, NodeView } from './view.ts';

@@ -7,19 +7,19 @@
 
 import { budgetsOf } from '../../../cluster/api/verbs/budget.ts';
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { compareRanks, isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { compareRanks, isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { prepareChecks } from './placement.ts';
 import { defaultProfile } from './profile.ts';
 import type { Profile } from './profile.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { countPod, nodesPromised, trialOf, weightOf } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
-import { ownValue } from '../../../cluster/objects/json.ts';
+import { ownValue } from '../../../cluster/objects/values/json.ts';
 
 export interface Preemption {
   readonly node: string;

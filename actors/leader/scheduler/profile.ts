@@ -3,11 +3,11 @@
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { filters } from './filters.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
-import type { SchedulingPolicy, Verdict } from '../../../cluster/objects/scheduling-policy.ts';
+import type { SchedulingPolicy, Verdict } from '../../../cluster/objects/records/scheduling-policy.ts';
 import { scores } from './scores.ts';
 import type { ClusterView, NodeView } from './view.ts';
 

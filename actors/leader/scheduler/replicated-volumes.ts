@@ -1,11 +1,11 @@
 // Places the pods of replicated volumes: on a node that has the engine, beside the claim's other pods, and if
 // possible where a copy is, so that they read locally.
 
-import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
-import { inSyncSet, recordKey, storageNodeKey } from '../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { inSyncSet, recordKey, storageNodeKey } from '../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import { classKey, classNameOf, volumeKey } from '../../../cluster/objects/storage.ts';
+import { classKey, classNameOf, volumeKey } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';

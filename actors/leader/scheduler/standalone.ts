@@ -1,7 +1,7 @@
 // Lets a program ask one filter or score about some nodes without a view of the cluster, as release 0.1.0 did.
 // Claims, pod affinity and topology spread need that view, so pass it for pods that use them.
 
-import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
 import { createView } from './view.ts';

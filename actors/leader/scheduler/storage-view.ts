@@ -2,12 +2,12 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import { csiResources } from '../../../cluster/objects/csi.ts';
-import type { CsiDriver, CsiNode, CsiStorageCapacity, VolumeAttachment } from '../../../cluster/objects/csi.ts';
-import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
-import type { StorageNode, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
-import { claimKey, claimNamesOf, storage } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+import { csiResources } from '../../../cluster/objects/kinds/csi.ts';
+import type { CsiDriver, CsiNode, CsiStorageCapacity, VolumeAttachment } from '../../../cluster/objects/kinds/csi.ts';
+import { storageNodes, volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
+import type { StorageNode, VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
+import { claimKey, claimNamesOf, storage } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { tally } from './tally.ts';
 

@@ -1,11 +1,11 @@
 // Topology spread constraints: DoNotSchedule is a filter and ScheduleAnyway a score.
 // Follows Kubernetes' PodTopologySpread plugin.
 
-import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
 import type { TopologySpreadConstraint } from '../../../cluster/objects/placement-types.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { tolerates } from '../../../cluster/objects/taints.ts';
+import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import { selectorFor } from './affinity-terms.ts';
 import { allOf, content, withBounds } from './plugin.ts';
 import type { Filter, NodeCheck, Score } from './plugin.ts';

@@ -4,9 +4,9 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import { csiDriverKey } from '../../../cluster/objects/csi.ts';
+import { csiDriverKey } from '../../../cluster/objects/kinds/csi.ts';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
-import { matchesNodeSelector } from '../../../cluster/objects/node-affinity.ts';
+import { matchesNodeSelector } from '../../../cluster/objects/kinds/node-affinity.ts';
 import { controllerOf, updateOp } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
@@ -24,8 +24,8 @@ import {
   volumeFits,
   volumeKey,
   volumeSize,
-} from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+} from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { content, isNodeRelabelled } from './plugin.ts';

@@ -3,7 +3,7 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import type { Term } from '../../../cluster/ids.ts';
-import { networkConfigKey, usesWireguard } from '../../../cluster/objects/network-config.ts';
+import { networkConfigKey, usesWireguard } from '../../../cluster/objects/network/network-config.ts';
 import { createOp, keyOf, newborn, resources } from '../../../cluster/objects/objects.ts';
 import type { Namespace } from '../../../cluster/objects/types.ts';
 import { backendOf } from '../../../cluster/state/network-settings.ts';

@@ -2,7 +2,7 @@
 
 import { requestId } from '../../../cluster/ids.ts';
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import { basicAuthorization, receiverUrl } from '../../../cluster/objects/notifications.ts';
+import { basicAuthorization, receiverUrl } from '../../../cluster/objects/records/notifications.ts';
 import type { OutboundFailure, OutboundResult } from '../../../cluster/ports.ts';
 import type { Callout } from '../../../cluster/protocol/call.ts';
 import { newThinking } from '../../core/callouts.ts';

@@ -1,8 +1,8 @@
 // Decides what the webhook hears next, from the problems that exist and those that it knows of.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import type { Notice, OpenProblem } from '../../../cluster/objects/notifications.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { Notice, OpenProblem } from '../../../cluster/objects/records/notifications.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 
 const { settleMs, singlesMax, stormMs, problemsPerReasonMax } = notificationLimits;
 

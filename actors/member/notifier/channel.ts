@@ -1,7 +1,7 @@
 // Makes one call to a receiver at a time, and backs off while they fail.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import type { Receiver } from '../../../cluster/objects/notifications.ts';
+import type { Receiver } from '../../../cluster/objects/records/notifications.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { callReceiver } from './calls.ts';

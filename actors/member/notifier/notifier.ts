@@ -3,7 +3,7 @@
 
 import type { Term } from '../../../cluster/ids.ts';
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import { notifySecretKey, notifySettingsIn } from '../../../cluster/objects/notifications.ts';
+import { notifySecretKey, notifySettingsIn } from '../../../cluster/objects/records/notifications.ts';
 import type { DiskPort, DiskRecovery } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';

@@ -2,8 +2,8 @@
 // can again. It can't write to the log, so it remembers that on its own disk.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import type { NotifySettings } from '../../../cluster/objects/notifications.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { NotifySettings } from '../../../cluster/objects/records/notifications.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { PeerStatus } from '../../peer/status.ts';
 import type { Notice } from './changes.ts';

@@ -9,8 +9,13 @@ import {
   notificationRecordKey,
   notificationRecordName,
   notificationRecords,
-} from '../../../cluster/objects/notifications.ts';
-import type { NotificationRecord, NotifySettings, Receiver, Sent } from '../../../cluster/objects/notifications.ts';
+} from '../../../cluster/objects/records/notifications.ts';
+import type {
+  NotificationRecord,
+  NotifySettings,
+  Receiver,
+  Sent,
+} from '../../../cluster/objects/records/notifications.ts';
 import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';

@@ -2,8 +2,8 @@
 // by one when nothing else waits. Meanwhile a problem of its own tells the owner.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import { refusedReason } from '../../../cluster/objects/notifications.ts';
-import type { Notice, Sent } from '../../../cluster/objects/notifications.ts';
+import { refusedReason } from '../../../cluster/objects/records/notifications.ts';
+import type { Notice, Sent } from '../../../cluster/objects/records/notifications.ts';
 import { idOf } from './changes.ts';
 
 const { problemsPerMessageMax, refusedEndsMax, refusedRetryMs } = notificationLimits;

@@ -12,7 +12,7 @@ import type { SubmitOutcome } from '../../core/services.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
-import { notifyTestPath } from '../../../cluster/objects/notifications.ts';
+import { notifyTestPath } from '../../../cluster/objects/records/notifications.ts';
 import type { Caller } from '../notifier/calls.ts';
 import { serveTestCall } from '../notifier/test-call.ts';
 import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
@@ -31,7 +31,7 @@ import { domainsAt, domainsNamespace, mayObserve, statusFor } from './observers.
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { workerRecords } from '../../../cluster/objects/workers.ts';
+import { workerRecords } from '../../../cluster/objects/records/workers.ts';
 import { workerNamed, workersIn } from '../../../cluster/state/workers.ts';
 
 export interface AdminHooks {

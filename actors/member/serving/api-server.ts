@@ -1,7 +1,7 @@
 // The serving subsystem: API requests, watches, and the log, exec and proxy streams that clients open.
 
 import type { PeerId } from '../../../cluster/ids.ts';
-import type { Finding } from '../../../cluster/objects/node-checks.ts';
+import type { Finding } from '../../../cluster/objects/records/node-checks.ts';
 import type { ClientsEvent } from '../../../cluster/ports.ts';
 import type { Applied } from '../../../cluster/state/types.ts';
 import type { PathAgent } from '../../agents/paths/agent.ts';

@@ -1,16 +1,16 @@
 // The routes below `/shoal/v1/backup/` (protocol/backups.ts): they set the schedule, hand each due backup to one
 // member, and record the results.
 
-import { cronZone, scheduleError } from '../../../cluster/api/resources/cron.ts';
+import { cronZone, scheduleError } from '../../../cluster/api/resources/shared/cron.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { backupRecordKey, backupRecordName, backupRecords } from '../../../cluster/objects/backup-record.ts';
-import type { BackupRecord, BackupResult, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
+import { backupRecordKey, backupRecordName, backupRecords } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupRecord, BackupResult, BackupSchedule } from '../../../cluster/objects/records/backup-record.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { fullName, shortName } from '../../../cluster/objects/image-name.ts';
-import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { fullName, shortName } from '../../../cluster/objects/records/image-name.ts';
+import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import {
@@ -23,8 +23,8 @@ import {
   optional,
   orNull,
   text,
-} from '../../../cluster/objects/shape.ts';
-import { blobId, blobsOf } from '../../../cluster/objects/stored-images.ts';
+} from '../../../cluster/objects/values/shape.ts';
+import { blobId, blobsOf } from '../../../cluster/objects/records/stored-images.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../../../cluster/protocol/backups.ts';

@@ -1,12 +1,12 @@
 // The routes of drills (protocol/drills.ts): they set the interval, hand each due drill to one member, and record results.
 
 import { drillLimits } from '../../../cluster/limits/drills.ts';
-import { drillRecordKey, drillRecords } from '../../../cluster/objects/drill-record.ts';
-import type { DrillRecord, DrillReport } from '../../../cluster/objects/drill-record.ts';
+import { drillRecordKey, drillRecords } from '../../../cluster/objects/records/drill-record.ts';
+import type { DrillRecord, DrillReport } from '../../../cluster/objects/records/drill-record.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../../../cluster/objects/shape.ts';
+import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../../../cluster/objects/values/shape.ts';
 import { drillPath } from '../../../cluster/protocol/drills.ts';
 import type { DrillChange } from '../../../cluster/protocol/drills.ts';
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';

@@ -3,8 +3,8 @@
 
 import { authorize } from '../../../cluster/api/access/authorize.ts';
 import { workerOf } from '../../../cluster/api/access/workers.ts';
-import { domainsPath } from '../../../cluster/objects/domain.ts';
-import type { DomainStatus } from '../../../cluster/objects/domain.ts';
+import { domainsPath } from '../../../cluster/objects/network/domain.ts';
+import type { DomainStatus } from '../../../cluster/objects/network/domain.ts';
 import type { ApiRequest, UserInfo } from '../../../cluster/protocol/request.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';

@@ -7,7 +7,7 @@ import { permitted } from '../../../cluster/api/access/access.ts';
 import { accountUserName, authenticate } from '../../../cluster/api/access/authenticate.ts';
 import { parseQuery } from '../../../cluster/api/model/query.ts';
 import type { RequestId } from '../../../cluster/ids.ts';
-import { userNameOf } from '../../../cluster/objects/grants.ts';
+import { userNameOf } from '../../../cluster/objects/records/grants.ts';
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { isProblem } from '../../../cluster/protocol/status.ts';
 import type { Change } from '../../../cluster/state/types.ts';

@@ -7,7 +7,7 @@ import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { controllerOf, createOp, newborn, resources } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
-import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
+import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
 import {
   claimKey,
   classKey,
@@ -17,10 +17,10 @@ import {
   requestedSize,
   selectedNodeAnnotation,
   storage,
-} from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+} from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { settingsOf } from '../../../cluster/objects/volume-settings.ts';
+import { settingsOf } from '../../../cluster/objects/records/volume-settings.ts';
 import {
   emptySnapshotId,
   newRestoreTask,
@@ -28,8 +28,8 @@ import {
   taskLabel,
   taskNameFor,
   volumeTasks,
-} from '../../../cluster/objects/volume-task.ts';
-import type { ReplaceTask, RestoreGroup, RestoreSource } from '../../../cluster/objects/volume-task.ts';
+} from '../../../cluster/objects/records/volume-task.ts';
+import type { ReplaceTask, RestoreGroup, RestoreSource } from '../../../cluster/objects/records/volume-task.ts';
 import { badRequest, invalid, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels } from '../../../cluster/release.ts';

@@ -21,7 +21,7 @@ import { deadlineExceeded, failure, isProblem, problem, problemResponse } from '
 import type {
   ApiContext, ApiRequest, ApiResponse, ApiResult, PendingCommand, UserInfo,
 } from '../../../cluster/protocol/request.ts';
-import type { Finding } from '../../../cluster/objects/node-checks.ts';
+import type { Finding } from '../../../cluster/objects/records/node-checks.ts';
 import type { ClientsEvent } from '../../../cluster/ports.ts';
 import type { Op, Outcome } from '../../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../../core/services.ts';

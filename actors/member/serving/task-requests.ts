@@ -4,8 +4,8 @@ import { objectKey } from '../../../cluster/ids.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
-import { isObject } from '../../../cluster/objects/json.ts';
-import type { Json } from '../../../cluster/objects/json.ts';
+import { isObject } from '../../../cluster/objects/values/json.ts';
+import type { Json } from '../../../cluster/objects/values/json.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import {
@@ -19,10 +19,10 @@ import {
   orNull,
   text,
   textMap,
-} from '../../../cluster/objects/shape.ts';
+} from '../../../cluster/objects/values/shape.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { isRepositoryVariable, newTaskFields } from '../../../cluster/objects/volume-task.ts';
-import type { Repository, RepositoryTask, Task } from '../../../cluster/objects/volume-task.ts';
+import { isRepositoryVariable, newTaskFields } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository, RepositoryTask, Task } from '../../../cluster/objects/records/volume-task.ts';
 import { badRequest, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';

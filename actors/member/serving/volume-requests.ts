@@ -2,7 +2,7 @@
 
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
-import { dataAnnotation, usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
+import { dataAnnotation, usedBytesAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
@@ -10,12 +10,12 @@ import {
   isReplicatedVolume,
   replicatedClassName,
   replicatedProvisioner,
-} from '../../../cluster/objects/replicated-class.ts';
-import { claimKey, classKey, localVolumeOf, volumeSize } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
-import { mebibytes } from '../../../cluster/objects/volume-files.ts';
-import { claimText, finished, newTaskFields, taskNameFor } from '../../../cluster/objects/volume-task.ts';
-import type { BackupTask, ClaimReference, MoveTask, VolumeTask } from '../../../cluster/objects/volume-task.ts';
+} from '../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey, classKey, localVolumeOf, volumeSize } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { claimText, finished, newTaskFields, taskNameFor } from '../../../cluster/objects/records/volume-task.ts';
+import type { BackupTask, ClaimReference, MoveTask, VolumeTask } from '../../../cluster/objects/records/volume-task.ts';
 import { badRequest, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { featureLevels } from '../../../cluster/release.ts';

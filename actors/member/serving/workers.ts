@@ -2,9 +2,9 @@
 
 import type { PeerId } from '../../../cluster/ids.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
-import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
+import { releaseOfNode } from '../../../cluster/objects/records/node-release.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
-import { workerRecords } from '../../../cluster/objects/workers.ts';
+import { workerRecords } from '../../../cluster/objects/records/workers.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';

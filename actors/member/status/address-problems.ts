@@ -1,7 +1,7 @@
 // Node addresses at which the other members can't reach the node, as `shoal status` lists them.
 
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
-import { internalAddress, natAddress } from '../../../cluster/objects/node-network.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import { internalAddress, natAddress } from '../../../cluster/objects/network/node-network.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
 import { nodeOf } from './member-nodes.ts';

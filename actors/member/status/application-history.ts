@@ -7,12 +7,12 @@
 import { objectKey } from '../../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../../cluster/ids.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
-import type { CronJob } from '../../../cluster/objects/job.ts';
+import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import { workloads } from '../../../cluster/objects/workloads.ts';
+import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { dependents, get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';

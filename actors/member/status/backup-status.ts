@@ -1,12 +1,12 @@
 // The scheduled backups and their problems, as `shoal status` and the dashboard show them.
 
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { backupRecords, noRepository, unsavedText } from '../../../cluster/objects/backup-record.ts';
-import type { BackupRecord, BackupResult } from '../../../cluster/objects/backup-record.ts';
-import { claimKey } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
-import { withoutCredentials } from '../../../cluster/objects/volume-task.ts';
+import { backupRecords, noRepository, unsavedText } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupRecord, BackupResult } from '../../../cluster/objects/records/backup-record.ts';
+import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { withoutCredentials } from '../../../cluster/objects/records/volume-task.ts';
 import type { BackupStatus } from '../../../cluster/protocol/backups.ts';
 import { backupAnnotation, fateOf } from '../../../cluster/state/backup-claims.ts';
 import { get, list } from '../../../cluster/state/query.ts';

@@ -1,9 +1,9 @@
 // When the cluster's next backup is due, and which member may take it.
 
-import { cronZone, parseSchedule } from '../../../cluster/api/resources/cron.ts';
+import { cronZone, parseSchedule } from '../../../cluster/api/resources/shared/cron.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import type { BackupRecord, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
-import { isAhead } from '../../../cluster/objects/time.ts';
+import type { BackupRecord, BackupSchedule } from '../../../cluster/objects/records/backup-record.ts';
+import { isAhead } from '../../../cluster/objects/values/time.ts';
 import { reachableNodes } from '../../../cluster/state/images.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { backoffMs } from '../../core/backoff.ts';

@@ -1,15 +1,15 @@
 // The certificates of Ingresses, and what is wrong with them.
 
-import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text } from '../../../cluster/api/resources/shared/base64.ts';
 import { readCertificate } from '../../../cluster/api/certificates/x509.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
 import { certificateLimits } from '../../../cluster/limits/certificates.ts';
 import { memoize } from '../../../cluster/memoize.ts';
-import { tlsAcmeAnnotation, tlsEntriesOf } from '../../../cluster/objects/acme.ts';
-import { dueAtMs, whenLeft } from '../../../cluster/objects/acme-secret.ts';
+import { tlsAcmeAnnotation, tlsEntriesOf } from '../../../cluster/objects/network/acme.ts';
+import { dueAtMs, whenLeft } from '../../../cluster/objects/network/acme-secret.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Secret } from '../../../cluster/objects/types.ts';
 import { acmeSettingsOf, standingOf, wantedCertificates } from '../../../cluster/state/acme.ts';
 import type { Standing, WantedCertificate } from '../../../cluster/state/acme.ts';

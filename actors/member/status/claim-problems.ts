@@ -1,11 +1,11 @@
 // The claims that are nearly full or hold more than their size, as `shoal status` lists them.
 
-import { usedBytesAnnotation } from '../../../cluster/objects/local-data.ts';
+import { usedBytesAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
-import { localVolumeOf, storage, volumeSize } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
-import { mebibytes } from '../../../cluster/objects/volume-files.ts';
-import { fullnessOf, usedPercent } from '../../../cluster/objects/volume-use.ts';
+import { localVolumeOf, storage, volumeSize } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { fullnessOf, usedPercent } from '../../../cluster/objects/records/volume-use.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';

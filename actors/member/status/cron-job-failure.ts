@@ -1,10 +1,10 @@
 // Decides whether a CronJob keeps failing: its last run has failed, and either the one before it didn't succeed, or the
 // next is too far off to wait for.
 
-import { cronZone, parseSchedule } from '../../../cluster/api/resources/cron.ts';
+import { cronZone, parseSchedule } from '../../../cluster/api/resources/shared/cron.ts';
 import { at } from '../../../cluster/objects/fields.ts';
-import type { CronJob } from '../../../cluster/objects/job.ts';
-import { parseTime } from '../../../cluster/objects/time.ts';
+import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { dependents } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

@@ -4,8 +4,14 @@
 import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import { domainLimits } from '../../../cluster/limits/domains.ts';
 import { fieldsOf, at } from '../../../cluster/objects/fields.ts';
-import { hostsOf, ingressNames, proxyNamesOf, routesOf, traefikOption } from '../../../cluster/objects/ingress.ts';
-import type { IngressRoute } from '../../../cluster/objects/ingress.ts';
+import {
+  hostsOf,
+  ingressNames,
+  proxyNamesOf,
+  routesOf,
+  traefikOption,
+} from '../../../cluster/objects/network/ingress.ts';
+import type { IngressRoute } from '../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { matchesLabels } from '../../../cluster/objects/selector.ts';
 import type { Labels } from '../../../cluster/objects/selector.ts';

@@ -1,8 +1,8 @@
 // What visitors of each domain get: the leader's last visits, and the backends as they are now.
 
 import { domainLimits } from '../../../cluster/limits/domains.ts';
-import { checkPathAnnotation, domainRecords } from '../../../cluster/objects/domain.ts';
-import type { DomainRecord, DomainStatus, NodeResult } from '../../../cluster/objects/domain.ts';
+import { checkPathAnnotation, domainRecords } from '../../../cluster/objects/network/domain.ts';
+import type { DomainRecord, DomainStatus, NodeResult } from '../../../cluster/objects/network/domain.ts';
 import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
 import {
   backendOf,

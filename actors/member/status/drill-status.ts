@@ -3,11 +3,11 @@
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { drillLimits } from '../../../cluster/limits/drills.ts';
 import type { Family } from '../../../cluster/metrics.ts';
-import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
-import type { BackupRecord } from '../../../cluster/objects/backup-record.ts';
-import { drillOutcome, drillRecordKey } from '../../../cluster/objects/drill-record.ts';
-import type { DrillPart, DrillRecord } from '../../../cluster/objects/drill-record.ts';
-import { isAhead, rfc3339 } from '../../../cluster/objects/time.ts';
+import { backupRecordKey } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupRecord } from '../../../cluster/objects/records/backup-record.ts';
+import { drillOutcome, drillRecordKey } from '../../../cluster/objects/records/drill-record.ts';
+import type { DrillPart, DrillRecord } from '../../../cluster/objects/records/drill-record.ts';
+import { isAhead, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { DrillStatus } from '../../../cluster/protocol/drills.ts';
 import { featureLevels } from '../../../cluster/release.ts';

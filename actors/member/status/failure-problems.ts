@@ -1,8 +1,8 @@
 // The failures that peers have contained lately, as problems.
 
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { failuresOn, toPublish } from '../../../cluster/objects/node-failures.ts';
-import type { PublishedFailure } from '../../../cluster/objects/node-failures.ts';
+import { failuresOn, toPublish } from '../../../cluster/objects/records/node-failures.ts';
+import type { PublishedFailure } from '../../../cluster/objects/records/node-failures.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';

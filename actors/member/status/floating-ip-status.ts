@@ -1,11 +1,11 @@
 // Who holds each floating address in this peer's view, and the addresses that nobody holds, for `shoal status`.
 
 import { splitKey } from '../../../cluster/ids.ts';
-import { inUseMessage, isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../cluster/objects/floating-ip.ts';
-import { parseFloatingIpSettings } from '../../../cluster/objects/floating-ip-settings.ts';
-import { parseAddress } from '../../../cluster/objects/ipv4.ts';
-import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
+import { inUseMessage, isVirtualIp } from '../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../cluster/objects/network/floating-ip.ts';
+import { parseFloatingIpSettings } from '../../../cluster/objects/network/floating-ip-settings.ts';
+import { parseAddress } from '../../../cluster/objects/values/ipv4.ts';
+import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network/network-config.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { finishUpgradeHint } from '../../../cluster/release.ts';
 import {

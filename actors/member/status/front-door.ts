@@ -1,6 +1,6 @@
 // The ingress's part of the status: the domains, their problems, and whether each certificate is served.
 
-import type { DomainStatus } from '../../../cluster/objects/domain.ts';
+import type { DomainStatus } from '../../../cluster/objects/network/domain.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Failures } from '../../core/failures.ts';
 import { attempt } from '../../core/supervisor.ts';

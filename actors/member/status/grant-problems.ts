@@ -2,7 +2,7 @@
 
 import { runsPods, waysOut } from '../../../cluster/api/access/grant-reach.ts';
 import { objectKey } from '../../../cluster/ids.ts';
-import { isConfined, isUnconfinedGrant, personLabel } from '../../../cluster/objects/grants.ts';
+import { isConfined, isUnconfinedGrant, personLabel } from '../../../cluster/objects/records/grants.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Role, RoleBinding } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';

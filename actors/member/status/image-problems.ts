@@ -1,7 +1,7 @@
 // The pushed images that are short of copies, as `shoal status` lists them and as `shoal leave` guards them.
 
-import { shortName } from '../../../cluster/objects/image-name.ts';
-import type { StoredImage } from '../../../cluster/objects/stored-images.ts';
+import { shortName } from '../../../cluster/objects/records/image-name.ts';
+import type { StoredImage } from '../../../cluster/objects/records/stored-images.ts';
 import {
   copiesWanted,
   imagesIn,

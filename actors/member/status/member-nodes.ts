@@ -5,7 +5,7 @@ import type { PeerId } from '../../../cluster/ids.ts';
 import type { NatSites } from '../../../cluster/log/connectivity.ts';
 import { domainLabels } from '../../../cluster/log/domains.ts';
 import type { Domains } from '../../../cluster/log/domains.ts';
-import { natAddress } from '../../../cluster/objects/node-network.ts';
+import { natAddress } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';

@@ -1,8 +1,8 @@
 // What keeps nodes from the pod network that the settings ask for, as `shoal status` lists it.
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { networkConfigKey, usesWireguard } from '../../../cluster/objects/network-config.ts';
-import { isBehindNat, runsProcesses } from '../../../cluster/objects/node-network.ts';
+import { networkConfigKey, usesWireguard } from '../../../cluster/objects/network/network-config.ts';
+import { isBehindNat, runsProcesses } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../cluster/objects/types.ts';
 import { finishUpgradeHint } from '../../../cluster/release.ts';

@@ -6,8 +6,8 @@ import {
   notifySettingsIn,
   receivers,
   refusedReason,
-} from '../../../cluster/objects/notifications.ts';
-import type { NotificationRecord } from '../../../cluster/objects/notifications.ts';
+} from '../../../cluster/objects/records/notifications.ts';
+import type { NotificationRecord } from '../../../cluster/objects/records/notifications.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';

@@ -1,9 +1,9 @@
 // The broken paths of the pod network, as `shoal status` lists them.
 
-import { usesWireguard } from '../../../cluster/objects/network-config.ts';
-import { wireguardPort } from '../../../cluster/objects/node-network.ts';
-import { describePaths, isCut, reportOf } from '../../../cluster/objects/path-report.ts';
-import type { BrokenPath, PathFault, PathReport } from '../../../cluster/objects/path-report.ts';
+import { usesWireguard } from '../../../cluster/objects/network/network-config.ts';
+import { wireguardPort } from '../../../cluster/objects/network/node-network.ts';
+import { describePaths, isCut, reportOf } from '../../../cluster/objects/network/path-report.ts';
+import type { BrokenPath, PathFault, PathReport } from '../../../cluster/objects/network/path-report.ts';
 import { backendOf } from '../../../cluster/state/network-settings.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { nodeOf } from './member-nodes.ts';

@@ -3,8 +3,8 @@
 import { wellConnected } from '../../../cluster/log/connectivity.ts';
 import { domainLabels } from '../../../cluster/log/domains.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
-import { checksIn, fixes } from '../../../cluster/objects/node-checks.ts';
-import { pausedAnnotation } from '../../../cluster/objects/node-pause.ts';
+import { checksIn, fixes } from '../../../cluster/objects/records/node-checks.ts';
+import { pausedAnnotation } from '../../../cluster/objects/records/node-pause.ts';
 import type { DuplicateMember } from '../../../cluster/ports.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Failures } from '../../core/failures.ts';

@@ -1,10 +1,10 @@
 // Network settings and addresses that don't have the effect that was asked for, as `shoal status` lists them.
 
-import { inRanges } from '../../../cluster/objects/floating-ip-settings.ts';
-import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
-import { networkConfigKey } from '../../../cluster/objects/network-config.ts';
-import { lansOf } from '../../../cluster/objects/node-lans.ts';
-import { hasNoHairpin, internalAddress } from '../../../cluster/objects/node-network.ts';
+import { inRanges } from '../../../cluster/objects/network/floating-ip-settings.ts';
+import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
+import { networkConfigKey } from '../../../cluster/objects/network/network-config.ts';
+import { lansOf } from '../../../cluster/objects/network/node-lans.ts';
+import { hasNoHairpin, internalAddress } from '../../../cluster/objects/network/node-network.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { floatingIpSettingsOf, peerNodes } from '../../../cluster/state/floating-ips.ts';
 import { networkSettingsName, settingErrorsIn } from '../../../cluster/state/network-settings.ts';

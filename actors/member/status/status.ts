@@ -10,8 +10,8 @@ import type { MemberStatus, PeerStatus, WorkerStatus } from '../../peer/status.t
 import { backupProblems, backupStatuses } from './backup-status.ts';
 import { certificateProblems, certificateStatuses } from './certificate-problems.ts';
 import { problemsOf } from './problems.ts';
-import { checksIn } from '../../../cluster/objects/node-checks.ts';
-import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
+import { checksIn } from '../../../cluster/objects/records/node-checks.ts';
+import { releaseOfNode } from '../../../cluster/objects/records/node-release.ts';
 import { nodeOf } from './member-nodes.ts';
 import { upgradeStatus } from './upgrade-status.ts';
 import { failureProblems } from './failure-problems.ts';

@@ -1,6 +1,6 @@
 // Nodes that can't get a pod subnet, as `shoal status` lists them.
 
-import { lacksSubnetTaint } from '../../../cluster/objects/node-network.ts';
+import { lacksSubnetTaint } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { subnetShortage } from '../../../cluster/state/network-settings.ts';

@@ -1,6 +1,6 @@
 // How far an upgrade has come, and who holds it back.
 
-import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
+import { releaseOfNode } from '../../../cluster/objects/records/node-release.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { levelOf, upgradeModeOf } from '../../../cluster/state/level.ts';
 import type { State } from '../../../cluster/state/state.ts';

@@ -1,16 +1,16 @@
 // The replicated volumes that aren't healthy and the claims that await their data, as `shoal status` lists them.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { claimText, isFinished } from '../../../cluster/objects/volume-task.ts';
-import type { GroupedTask, VolumeTask } from '../../../cluster/objects/volume-task.ts';
+import { claimText, isFinished } from '../../../cluster/objects/records/volume-task.ts';
+import type { GroupedTask, VolumeTask } from '../../../cluster/objects/records/volume-task.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
 import { allLeftovers, leftoversOf } from '../../../cluster/state/leftovers.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
 import { allTasks, groupedTasks, moveTargetOf } from '../../../cluster/state/volume-tasks.ts';
-import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
-import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
+import { storageNodes } from '../../../cluster/objects/records/replicated-volume.ts';
+import type { StorageNode } from '../../../cluster/objects/records/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { Problem } from '../../peer/status.ts';
 

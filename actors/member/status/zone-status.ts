@@ -1,11 +1,11 @@
 // What the records that the leader has read back mean for each domain, and the problems of the DNS zone.
 
 import { zoneLimits } from '../../../cluster/limits/zone.ts';
-import { ingressNames } from '../../../cluster/objects/ingress.ts';
-import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
+import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
+import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isInZone, publicAddressAnnotation, zoneNames } from '../../../cluster/objects/zone.ts';
-import type { Verdict, ZoneRecord, ZoneSettings } from '../../../cluster/objects/zone.ts';
+import { isInZone, publicAddressAnnotation, zoneNames } from '../../../cluster/objects/network/zone.ts';
+import type { Verdict, ZoneRecord, ZoneSettings } from '../../../cluster/objects/network/zone.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { activeZone, verdictOn, zoneRecordKey, zoneSettingsKey, zoneSettingsOf } from '../../../cluster/state/zone.ts';

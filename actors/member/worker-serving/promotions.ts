@@ -2,7 +2,7 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { deleteOp, resources } from '../../../cluster/objects/objects.ts';
-import { isWorkerNode, workerRecords } from '../../../cluster/objects/workers.ts';
+import { isWorkerNode, workerRecords } from '../../../cluster/objects/records/workers.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { workerNamed } from '../../../cluster/state/workers.ts';
 import type { Core } from '../../core/core.ts';

@@ -7,7 +7,7 @@
 import { flag } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import { parseFieldSelector } from '../../objects/selector.ts';
-import { nameError } from '../../objects/names.ts';
+import { nameError } from '../../objects/values/names.ts';
 import { pathSegments } from '../model/path.ts';
 
 export type Attributes = ResourceAttributes | PathAttributes;

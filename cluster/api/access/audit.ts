@@ -13,8 +13,8 @@ import type { Attributes } from './attributes.ts';
 import type { AuditLevel, AuditScope, AuditStage } from './auditpolicy.ts';
 import type { Decision } from './authorize.ts';
 import { shownUser } from './tokenreview.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 /** A request that is written down, from its coming to its end. */
 export interface AuditTrail {

@@ -4,10 +4,10 @@
 // pkg/apis/audit/validation. What always holds: the first rule that fits decides; what no rule fits is not
 // written down.
 
-import { nameError } from '../../objects/names.ts';
+import { nameError } from '../../objects/values/names.ts';
 import type { UserInfo } from '../../protocol/request.ts';
-import { invalid, notSupported, required } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { invalid, notSupported, required } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes, ResourceAttributes } from './attributes.ts';
 import { pathCovers } from './rules.ts';

@@ -14,15 +14,15 @@ import { resources } from '../../objects/objects.ts';
 import type { UserInfo } from '../../protocol/request.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { parseTime } from '../../objects/time.ts';
+import { parseTime } from '../../objects/values/time.ts';
 import type { KubeObject, Secret } from '../../objects/types.ts';
-import { encodeBase64 } from '../resources/base64.ts';
+import { encodeBase64 } from '../resources/shared/base64.ts';
 import { parseToken, recall, verifyToken } from './jwt.ts';
 import type { Claims, UnverifiedToken } from './jwt.ts';
 import { keyRingOf } from './keys.ts';
 import type { KeyRing } from './keys.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 /** Who says so in a token, and whom it is for unless it says otherwise. */
 export const issuer = 'https://kubernetes.default.svc.cluster.local';

@@ -6,7 +6,7 @@
 import { objectKey, resourceName } from '../../ids.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import { decodeBase64Text } from '../resources/base64.ts';
+import { decodeBase64Text } from '../resources/shared/base64.ts';
 import type { Secret } from '../../objects/types.ts';
 
 /** Private keys that all peers share and no client sees, each in the shape of a Secret. */

@@ -8,7 +8,7 @@ import type { State } from '../../state/state.ts';
 import type { UserInfo } from '../../protocol/request.ts';
 import type { Resource } from '../model/resource.ts';
 import { rbacGroup } from '../resources/rbac.ts';
-import { sameJson } from '../resources/validate.ts';
+import { sameJson } from '../resources/shared/validate.ts';
 import { badRequest, forbidden, isProblem, notFound } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, PolicyRule, Role, RoleBinding } from '../../objects/types.ts';

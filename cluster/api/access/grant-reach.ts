@@ -1,7 +1,7 @@
 // Whether a role in one namespace leads out of it. `shoal access grant` and the status both ask.
 
-import { grantsNamespace } from '../../objects/grants.ts';
-import { ingressNames } from '../../objects/ingress.ts';
+import { grantsNamespace } from '../../objects/records/grants.ts';
+import { ingressNames } from '../../objects/network/ingress.ts';
 import type { Role, RoleBinding, Subject } from '../../objects/types.ts';
 import { ruleAllows } from './rules.ts';
 

@@ -5,7 +5,7 @@
 // of their own. Source: Kubernetes, "User impersonation"; apiserver endpoints/filters/impersonation.go.
 
 import type { State } from '../../state/state.ts';
-import { nameError } from '../../objects/names.ts';
+import { nameError } from '../../objects/values/names.ts';
 import type { ApiRequest, UserInfo } from '../../protocol/request.ts';
 import { badRequest } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';

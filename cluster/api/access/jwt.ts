@@ -10,8 +10,8 @@ import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { limits } from '../../limits.ts';
 import { decodeBase64url, encodeBase64url } from './base64url.ts';
 import type { KeyRing, SigningKey } from './keys.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 export type Claims = JsonObject;
 

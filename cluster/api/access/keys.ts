@@ -14,8 +14,8 @@ import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
 import { updateOp } from '../../objects/objects.ts';
-import { tokenKeysResource } from '../../objects/service-account.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { tokenKeysResource } from '../../objects/kinds/service-account.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { decodeBase64url, encodeBase64url } from './base64url.ts';
 

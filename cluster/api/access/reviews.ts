@@ -9,17 +9,17 @@ import { conform } from '../decoding/decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
 import { apiVersionOf } from '../output/output.ts';
 import type { UserInfo } from '../../protocol/request.ts';
-import { invalid as invalidValue, required, forbidden, sameJson } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { invalid as invalidValue, required, forbidden, sameJson } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import { badRequest, invalid, isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { PolicyRule } from '../../objects/types.ts';
 import type { Attributes } from './attributes.ts';
 import { authorize, rulesFor } from './authorize.ts';
 import { shownUser } from './tokenreview.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/values/json.ts';
 
 export type AccessReview =
   | 'SubjectAccessReview' | 'LocalSubjectAccessReview' | 'SelfSubjectAccessReview' | 'SelfSubjectRulesReview'

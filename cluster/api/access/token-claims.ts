@@ -1,7 +1,7 @@
 // The claims of ServiceAccount tokens, for TokenRequests and for pods' volumes. Source: Kubernetes, serviceaccount/claims.go.
 
 import { objectKey } from '../../ids.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject, Node, Pod } from '../../objects/types.ts';
 import type { ApiContext } from '../../protocol/request.ts';

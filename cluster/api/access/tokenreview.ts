@@ -8,8 +8,8 @@ import type { UserInfo } from '../../protocol/request.ts';
 import { badRequest, isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { apiAudiences, examine, isTokenRefusal } from './authenticate.ts';
-import { isObject } from '../../objects/json.ts';
-import type { JsonObject, ParsedBody } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { JsonObject, ParsedBody } from '../../objects/values/json.ts';
 
 const schema = schemaOf('io.k8s.api.authentication.v1.TokenReview');
 

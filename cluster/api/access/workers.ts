@@ -1,8 +1,8 @@
 // What a worker's client certificate allows. A worker reads and writes the state over its link to a member, so the
 // certificate covers only what needs HTTP: its pods' images, the callers of its kubelet port, and its own Node.
 
-import { fullName } from '../../objects/image-name.ts';
-import { blobsOf } from '../../objects/stored-images.ts';
+import { fullName } from '../../objects/records/image-name.ts';
+import { blobsOf } from '../../objects/records/stored-images.ts';
 import type { UserInfo } from '../../protocol/request.ts';
 import { imageNamed, usesOnNode } from '../../state/images.ts';
 import type { State } from '../../state/state.ts';

@@ -9,7 +9,7 @@
 
 import { isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { qosClass } from '../resources/podspec.ts';
+import { qosClass } from '../resources/pod/podspec.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
 import { checkClaimResize } from './claim-resize.ts';

@@ -2,8 +2,8 @@
 
 import type { Problem } from '../../protocol/status.ts';
 import { compareQuantities } from '../../objects/quantity.ts';
-import { classKey, classNameOf, requestedSize, storage } from '../../objects/storage.ts';
-import type { PersistentVolumeClaim, StorageClass } from '../../objects/storage.ts';
+import { classKey, classNameOf, requestedSize, storage } from '../../objects/kinds/storage.ts';
+import type { PersistentVolumeClaim, StorageClass } from '../../objects/kinds/storage.ts';
 import { get } from '../../state/query.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';

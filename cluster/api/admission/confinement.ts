@@ -1,13 +1,13 @@
 // Confinement: keeps the pods of a colleague's namespace from the nodes' files and from other namespaces' images.
 // Unlike PodSecurity it also refuses workloads, so that an update doesn't stop old pods for new ones that can't start.
 
-import { drillImageAnnotation } from '../../objects/drill-record.ts';
+import { drillImageAnnotation } from '../../objects/records/drill-record.ts';
 import { listAt, textAt } from '../../objects/fields.ts';
-import { confinedLabel } from '../../objects/grants.ts';
-import { parseImageName } from '../../objects/image-name.ts';
-import { imagesOfSpec, podTemplateOf } from '../../objects/pod-images.ts';
-import { imageKey } from '../../objects/stored-images.ts';
-import type { StoredImage } from '../../objects/stored-images.ts';
+import { confinedLabel } from '../../objects/records/grants.ts';
+import { parseImageName } from '../../objects/records/image-name.ts';
+import { imagesOfSpec, podTemplateOf } from '../../objects/kinds/pod-images.ts';
+import { imageKey } from '../../objects/records/stored-images.ts';
+import type { StoredImage } from '../../objects/records/stored-images.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { confinementOf } from '../../state/images.ts';

@@ -2,8 +2,8 @@
 // write adds is checked, so stored Ingresses stay writable.
 
 import { objectKey } from '../../ids.ts';
-import { tlsEntriesOf } from '../../objects/acme.ts';
-import { hostsOf, ingresses, proxyNamesOf, routesOf, traefikOption } from '../../objects/ingress.ts';
+import { tlsEntriesOf } from '../../objects/network/acme.ts';
+import { hostsOf, ingresses, proxyNamesOf, routesOf, traefikOption } from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject, Secret } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';

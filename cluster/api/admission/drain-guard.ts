@@ -5,13 +5,13 @@ import { objectKey } from '../../ids.ts';
 import type { Op } from '../../objects/commands.ts';
 import { createOp, deleteOp, newborn, resources } from '../../objects/objects.ts';
 import type { Birth } from '../../objects/objects.ts';
-import { isHandingOver } from '../../objects/replicated-class.ts';
+import { isHandingOver } from '../../objects/kinds/replicated-class.ts';
 import type { KubeObject, Node, Pod } from '../../objects/types.ts';
 import { drainObstacle } from '../../state/last-copies.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Writing } from '../model/writing.ts';
-import { pod as podResource } from '../resources/pod.ts';
+import { pod as podResource } from '../resources/pod/pod.ts';
 
 export const drainGuardLabel = 'shoal.dev/drain-guard';
 

@@ -3,7 +3,7 @@
 
 import { objectKey } from '../../ids.ts';
 import { resources } from '../../objects/objects.ts';
-import { isHandingOver } from '../../objects/replicated-class.ts';
+import { isHandingOver } from '../../objects/kinds/replicated-class.ts';
 import type { Node, Pod } from '../../objects/types.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';

@@ -31,8 +31,8 @@ import {
   checkingConditions, matchingPolicies, namespaceWritten, paramsOf, policyResources,
 } from './policies.ts';
 import type { Binding, Condition, Policy, PolicySpec } from './policies.ts';
-import { isObject, ownValue } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject, ownValue } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import type { Sliced } from '../../protocol/computations.ts';
 import { list } from '../../state/query.ts';
 

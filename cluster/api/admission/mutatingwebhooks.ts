@@ -11,7 +11,7 @@ import { isTooDeep } from '../decoding/body.ts';
 import { isWanted } from '../../protocol/call.ts';
 import { parseJson } from '../decoding/json.ts';
 import { isPatchRefusal, jsonPatch } from '../patch/json.ts';
-import { decodeBase64Text } from '../resources/base64.ts';
+import { decodeBase64Text } from '../resources/shared/base64.ts';
 import type { Resource } from '../model/resource.ts';
 import { isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
@@ -21,8 +21,8 @@ import type { Admission } from '../policy/attributes.ts';
 import { CallFailure, failureOf, hooksOf, internalError, invocationOf, judgement, refusalOf, seenIn,
   webhookResources } from './webhooks.ts';
 import type { Hook, Verdict } from './webhooks.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 /** What one round of webhooks leaves for the next. */
 export interface Rounds {

@@ -1,7 +1,12 @@
 // Refuses wrong network settings. Only what a write changes is checked, so stored settings stay editable.
 
-import { contains, formatSubnet } from '../../objects/ipv4.ts';
-import { networkConfigKey, parseNetworkConfig, podRanges, usesWireguard } from '../../objects/network-config.ts';
+import { contains, formatSubnet } from '../../objects/values/ipv4.ts';
+import {
+  networkConfigKey,
+  parseNetworkConfig,
+  podRanges,
+  usesWireguard,
+} from '../../objects/network/network-config.ts';
 import { keyOf, resources } from '../../objects/objects.ts';
 import type { ConfigMap, Node } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';

@@ -3,14 +3,14 @@
 import { at, fieldsOf, listAt, textAt } from '../../objects/fields.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { apiAccessPrefix } from '../../objects/volumes.ts';
-import { isEmpty } from '../resources/unsupported.ts';
-import { zoneMs } from '../resources/cron.ts';
-import { fenceAnnotation } from '../../objects/fencing.ts';
+import { isEmpty } from '../resources/shared/unsupported.ts';
+import { zoneMs } from '../resources/shared/cron.ts';
+import { fenceAnnotation } from '../../objects/records/fencing.ts';
 import {
   devicesAnnotation,
   finishOnSuccessAnnotation,
   inspectImageAnnotation,
-} from '../../objects/compose-annotations.ts';
+} from '../../objects/records/compose-annotations.ts';
 
 /** By path, whether a value that isn't empty has an effect. */
 type Rules = Readonly<Record<string, (value: unknown) => boolean>>;

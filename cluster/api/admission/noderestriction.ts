@@ -11,7 +11,7 @@ import { claimsOf, mirrorAnnotation, namesIn } from '../access/podreferences.ts'
 import { parseRequest } from '../certificates/request.ts';
 import { kubeletClientSigner, kubeletServingSigner } from '../certificates/signers.ts';
 import { resources } from '../../objects/objects.ts';
-import { decodeBase64Text } from '../resources/base64.ts';
+import { decodeBase64Text } from '../resources/shared/base64.ts';
 import { at, listAt, textAt } from '../../objects/fields.ts';
 import { notFound } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';

@@ -1,15 +1,15 @@
 // RuntimeClass: a new pod gets the overhead, node selector and tolerations of the class that it names.
 
 import { compareQuantities } from '../../objects/quantity.ts';
-import { runtimeClassKey } from '../../objects/runtime-class.ts';
-import type { RuntimeClass } from '../../objects/runtime-class.ts';
+import { runtimeClassKey } from '../../objects/kinds/runtime-class.ts';
+import type { RuntimeClass } from '../../objects/kinds/runtime-class.ts';
 import type { KubeObject, Pod, PodSpec, ResourceList } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { get } from '../../state/query.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
-import { canonicalList } from '../resources/resource-list.ts';
-import { sameJson } from '../resources/validate.ts';
+import { canonicalList } from '../resources/shared/resource-list.ts';
+import { sameJson } from '../resources/shared/validate.ts';
 
 export function withRuntimeClass(write: Admission, object: KubeObject): KubeObject | Problem {
   const pod = object as Pod;

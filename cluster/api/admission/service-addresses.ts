@@ -2,11 +2,11 @@
 // addresses that a Service names, so a free choice would let its author intercept any connection (CVE-2020-8554).
 // Only what a write adds is checked, so stored Services stay writable.
 
-import { inRanges } from '../../objects/floating-ip-settings.ts';
-import { contains } from '../../objects/ipv4.ts';
-import { networkConfigKey, parseNetworkConfig } from '../../objects/network-config.ts';
-import { internalAddress } from '../../objects/node-network.ts';
-import { reservedPorts } from '../../objects/node-ports.ts';
+import { inRanges } from '../../objects/network/floating-ip-settings.ts';
+import { contains } from '../../objects/values/ipv4.ts';
+import { networkConfigKey, parseNetworkConfig } from '../../objects/network/network-config.ts';
+import { internalAddress } from '../../objects/network/node-network.ts';
+import { reservedPorts } from '../../objects/network/node-ports.ts';
 import { resources } from '../../objects/objects.ts';
 import {
   collide,
@@ -16,8 +16,8 @@ import {
   internalAddressError,
   nameOfPort,
   nodePortClaims,
-} from '../../objects/service-claims.ts';
-import type { Claim } from '../../objects/service-claims.ts';
+} from '../../objects/network/service-claims.ts';
+import type { Claim } from '../../objects/network/service-claims.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { nodePortMax, nodePortMin } from '../../state/allocate.ts';

@@ -1,8 +1,8 @@
 // ServiceAccount admission: gives a pod its account's pull secrets and a volume with a token for the API.
 // Source: Kubernetes documentation, "Managing Service Accounts: ServiceAccount admission controller".
 
-import { accountKey, wantsToken } from '../../objects/service-account.ts';
-import type { ServiceAccount } from '../../objects/service-account.ts';
+import { accountKey, wantsToken } from '../../objects/kinds/service-account.ts';
+import type { ServiceAccount } from '../../objects/kinds/service-account.ts';
 import type { Container, KubeObject, Pod } from '../../objects/types.ts';
 import {
   apiAccessPath,

@@ -2,8 +2,8 @@
 // replicated claim do they take turns.
 
 import { resources } from '../../objects/objects.ts';
-import { claimKey, storage } from '../../objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../objects/storage.ts';
+import { claimKey, storage } from '../../objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
 import type { Deployment } from '../../objects/types.ts';
 import { writtenClaimsOf } from '../../state/exclusive-claims.ts';
 import { get, list } from '../../state/query.ts';

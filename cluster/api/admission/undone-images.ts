@@ -5,11 +5,11 @@
 
 import { sameContent } from '../../canonical.ts';
 import { at, withAt } from '../../objects/fields.ts';
-import { parseImageName } from '../../objects/image-name.ts';
+import { parseImageName } from '../../objects/records/image-name.ts';
 import { controllerOf } from '../../objects/objects.ts';
-import { imagesOfSpec, mapImages } from '../../objects/pod-images.ts';
-import { imageKey } from '../../objects/stored-images.ts';
-import type { ImageTag } from '../../objects/stored-images.ts';
+import { imagesOfSpec, mapImages } from '../../objects/kinds/pod-images.ts';
+import { imageKey } from '../../objects/records/stored-images.ts';
+import type { ImageTag } from '../../objects/records/stored-images.ts';
 import type { KubeObject, PodTemplateSpec } from '../../objects/types.ts';
 import { formerImageOf, revisionsIn } from '../../state/image-revisions.ts';
 import { tagFor, tagsIn } from '../../state/images.ts';

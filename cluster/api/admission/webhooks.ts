@@ -33,8 +33,8 @@ import { namespaceMatches, objectMatches, ruleFits } from './match.ts';
 import type { ResourceRule } from './match.ts';
 import { checkingConditions, namespaceWritten } from './policies.ts';
 import type { Condition, NamedExpression } from './policies.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 export interface Webhook {
   readonly name: string;

@@ -18,8 +18,8 @@ import { isProblem } from '../../protocol/status.ts';
 import { remoteHeaders, serverOf } from './proxy.ts';
 import { isAvailable } from '../resources/apiservices.ts';
 import type { Aggregated } from '../resources/apiservices.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 /** Whom it is asked for: it may see everything. */
 export const aggregator: UserInfo = { name: 'system:kube-aggregator', groups: ['system:masters'] };

@@ -17,8 +17,8 @@ import type { Authority } from '../access/authority.ts';
 import { issueCertificate } from '../certificates/issue.ts';
 import { commonNameOid } from '../certificates/request.ts';
 import { newAuthority, newKeyPair } from '../certificates/selfsigned.ts';
-import { decodeBase64Text, encodeBase64 } from '../resources/base64.ts';
-import { parseTime, rfc3339 } from '../../objects/time.ts';
+import { decodeBase64Text, encodeBase64 } from '../resources/shared/base64.ts';
+import { parseTime, rfc3339 } from '../../objects/values/time.ts';
 import type { Secret } from '../../objects/types.ts';
 
 export const trustMapName = 'extension-apiserver-authentication';

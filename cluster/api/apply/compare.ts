@@ -10,8 +10,8 @@ import { fieldElement, sortNames } from './elements.ts';
 import { inOrder, leaf, noFields, nodeOf } from './fields.ts';
 import type { Fields } from './fields.ts';
 import { alwaysThere, fieldSchema, isNamed, itemsByElement, kindOf, listIn, objectIn } from './shape.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 type Step = readonly [string, Fields];
 

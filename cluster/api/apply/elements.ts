@@ -6,7 +6,7 @@
 // their texts are; and texts have one order, which is that of Kubernetes' own.
 // Source: Kubernetes, "Server-Side Apply", and the FieldsV1 format of structured-merge-diff, by what it does.
 
-import type { Json, JsonObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import { memoize } from '../../memoize.ts';
 
 export type Scalar = null | boolean | number | string;

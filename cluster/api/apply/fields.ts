@@ -8,7 +8,7 @@
 // Source: structured-merge-diff, fieldpath, by what it does.
 
 import { compareElements, normalElement, sortedByElement } from './elements.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 export interface Fields { readonly [element: string]: Fields }
 type Building = Record<string, Fields>;

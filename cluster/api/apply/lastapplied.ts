@@ -10,8 +10,8 @@ import { apply } from './ownership.ts';
 import type { Application, Applied } from './ownership.ts';
 import { objectIn } from './shape.ts';
 import { typeErrors } from './typed.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import type { Passes } from '../../protocol/passes.ts';
 
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';

@@ -7,12 +7,12 @@
 
 import { limits } from '../../limits.ts';
 import { memoize } from '../../memoize.ts';
-import { parseTime } from '../../objects/time.ts';
+import { parseTime } from '../../objects/values/time.ts';
 import { compareText } from './elements.ts';
 import { isEmpty, readFields, sameFields, union } from './fields.ts';
 import type { Fields } from './fields.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 /** One entry, its fields in the order in which Kubernetes shows them. */
 export interface Managed {

@@ -11,8 +11,8 @@ import { fieldElement } from './elements.ts';
 import { below, isEmpty, isIn, leaf, noFields, nodeOf, stepsOf } from './fields.ts';
 import type { Fields } from './fields.ts';
 import { fieldSchema, isNamed, itemElement, itemsByElement, kindOf, listIn, objectIn } from './shape.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 export function merge(live: Json | undefined, applied: Json | undefined, schema: Schema): Json {
   if (applied === undefined) return live ?? null;

@@ -8,10 +8,10 @@
 
 import { limits } from '../../limits.ts';
 import { withoutOwners } from '../write/metadata.ts';
-import { isPrintable } from '../../objects/names.ts';
+import { isPrintable } from '../../objects/values/names.ts';
 import { apiVersionOf } from '../output/output.ts';
 import { registryOf } from '../routing/registry.ts';
-import { sameJson } from '../resources/validate.ts';
+import { sameJson } from '../resources/shared/validate.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { WriteOptions } from '../write/write.ts';
 import { isReset, noManagers, readManagers, sameManagers, writeManagers } from './managers.ts';
@@ -19,11 +19,11 @@ import type { Managers } from './managers.ts';
 import { afterUpdate } from './ownership.ts';
 import type { Writer } from './ownership.ts';
 import { ownedPart } from './shape.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { memoize } from '../../memoize.ts';
-import { utf8Length } from '../../objects/text.ts';
+import { utf8Length } from '../../objects/values/text.ts';
 
 /** How a write comes to its owners: by what it changes, or as the apply has found them. */
 export type Owning =

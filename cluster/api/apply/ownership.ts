@@ -11,7 +11,7 @@
 
 import type { Schema } from '../model/resource.ts';
 import { at } from '../../objects/fields.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import { compare, fieldsOf } from './compare.ts';
 import type { Comparison } from './compare.ts';
 import { compareText, pathText } from './elements.ts';
@@ -20,7 +20,7 @@ import type { Fields } from './fields.ts';
 import { capped, identityOf, managedOf, withFields } from './managers.ts';
 import type { Managed, Managers } from './managers.ts';
 import { merge, remove, withNamedFields } from './merge.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import { pass } from '../../protocol/passes.ts';
 import type { Passes } from '../../protocol/passes.ts';
 

@@ -11,8 +11,8 @@ import type { Field } from '../kinds/table.ts';
 import type { ListSchema, ObjectSchema, Resource, Schema } from '../model/resource.ts';
 import { isScalar, keyElement, valueElement } from './elements.ts';
 import type { Scalar } from './elements.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 // ── the part that a write may own ────────────────────────────────────────────────────────────────────────
 

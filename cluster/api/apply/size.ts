@@ -1,6 +1,6 @@
 // Shows that an apply can't fit, before the work of merging it. Its managed fields often take twice as much as its values.
 
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import type { ListSchema, Schema } from '../model/resource.ts';
 import { fieldSchema, kindOf, listIn, objectIn } from './shape.ts';
 

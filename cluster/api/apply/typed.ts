@@ -8,8 +8,8 @@ import { limits } from '../../limits.ts';
 import type { ListSchema, Schema } from '../model/resource.ts';
 import { fieldElement, pathText } from './elements.ts';
 import { fieldSchema, itemElement, listIn } from './shape.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 interface Checking { readonly path: string[]; readonly errors: string[] }
 

@@ -8,8 +8,8 @@ import { unreachable } from '../../assert.ts';
 import { limits } from '../../limits.ts';
 import type { OutboundFailure } from '../../ports.ts';
 import type { Target } from './target.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 /** `Post "https://a.b.svc:443/path?timeout=10s": …` */
 export function failedCall({ authority }: Pick<Target, 'authority'>, method: string, path: string,

@@ -10,8 +10,8 @@ import { isProblem } from '../../protocol/status.ts';
 import type { Callout } from '../../protocol/call.ts';
 import { statusFailure } from './failure.ts';
 import type { Target } from './target.ts';
-import { isObject } from '../../objects/json.ts';
-import type { JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { JsonObject } from '../../objects/values/json.ts';
 
 /** The first version of reviews that both sides know. */
 export const reviewVersionOf = (offered: readonly string[]): string | null =>

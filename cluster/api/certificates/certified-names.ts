@@ -5,7 +5,7 @@ import { id_ce_subjectAltName, SubjectAlternativeName } from '@peculiar/asn1-x50
 import { domainLimits } from '../../limits/domains.ts';
 import { memoize } from '../../memoize.ts';
 import type { Secret } from '../../objects/types.ts';
-import { decodeBase64 } from '../resources/base64.ts';
+import { decodeBase64 } from '../resources/shared/base64.ts';
 import { commonNameOid, readCertificate } from './x509.ts';
 
 const begin = '-----BEGIN CERTIFICATE-----';

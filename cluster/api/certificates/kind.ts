@@ -4,20 +4,20 @@
 // printCertificateSigningRequest.
 
 import type { Asker, Resource } from '../model/resource.ts';
-import { humanDuration, rfc3339 } from '../../objects/time.ts';
+import { humanDuration, rfc3339 } from '../../objects/values/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { parseRequest } from './request.ts';
-import { decodeBase64, decodeBase64Text } from '../resources/base64.ts';
-import { ageColumn, nameColumn, text, textOf } from '../resources/columns.ts';
+import { decodeBase64, decodeBase64Text } from '../resources/shared/base64.ts';
+import { ageColumn, nameColumn, text, textOf } from '../resources/shared/columns.ts';
 import { at, fieldsOf, isMissing, listAt, numberAt, textAt, withAt } from '../../objects/fields.ts';
 import type { Fields } from '../../objects/fields.ts';
-import { served, statusOf, statusStrategy, withStatus } from '../resources/kind.ts';
-import { label, subdomain } from '../resources/rules.ts';
-import { each, judge, need, onUpdate, unique } from '../resources/rules.ts';
+import { served, statusOf, statusStrategy, withStatus } from '../resources/shared/kind.ts';
+import { label, subdomain } from '../resources/shared/rules.ts';
+import { each, judge, need, onUpdate, unique } from '../resources/shared/rules.ts';
 import {
   duplicate, forbidden, invalid, invalidEach, notSupported, required, sameJson, tooLong,
-} from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+} from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 
 export const certificateSigningRequest: Resource = served({
   group: 'certificates.k8s.io', kind: 'CertificateSigningRequest', shortNames: ['csr'],

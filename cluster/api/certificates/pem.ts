@@ -1,6 +1,6 @@
 // PEM: bytes as text between two lines that say what they are. Source: RFC 7468.
 
-import { decodeBase64, encodeBase64Bytes } from '../resources/base64.ts';
+import { decodeBase64, encodeBase64Bytes } from '../resources/shared/base64.ts';
 
 export interface Block { readonly type: string; readonly bytes: Uint8Array }
 

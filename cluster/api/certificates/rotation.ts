@@ -5,7 +5,7 @@
 import { present } from '../../assert.ts';
 import { limits } from '../../limits.ts';
 import { updateOp } from '../../objects/objects.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import { featureLevels } from '../../release.ts';
 import { levelOf } from '../../state/level.ts';
 import { get } from '../../state/query.ts';
@@ -15,7 +15,7 @@ import { peerSecrets } from '../access/authority.ts';
 import type { Authority } from '../access/authority.ts';
 import { rotateKeysOp, tokenKeysKey, tokenKeysResource } from '../access/keys.ts';
 import type { TokenKeys } from '../access/keys.ts';
-import { encodeBase64 } from '../resources/base64.ts';
+import { encodeBase64 } from '../resources/shared/base64.ts';
 import { newAuthority } from './selfsigned.ts';
 import { storedAuthority, trustIn } from './trust.ts';
 import type { StoredAuthority } from './trust.ts';

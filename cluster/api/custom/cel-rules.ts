@@ -26,10 +26,10 @@ import { optionalOf, types, typeNamed } from '../cel/types.ts';
 import type { CelType } from '../cel/types.ts';
 import { isFault, Optional } from '../cel/values.ts';
 import type { Value } from '../cel/values.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
-import { shortened } from '../resources/validate.ts';
-import { utf8Length } from '../../objects/text.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
+import { shortened } from '../resources/shared/validate.ts';
+import { utf8Length } from '../../objects/values/text.ts';
 
 // ── compiled ─────────────────────────────────────────────────────────────────────────────────────────────
 

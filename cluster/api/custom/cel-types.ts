@@ -6,7 +6,7 @@
 // What always holds: what the schema does not name can't be spoken of; a text that is not of its format stays
 // a text.
 
-import { decodeBase64 } from '../resources/base64.ts';
+import { decodeBase64 } from '../resources/shared/base64.ts';
 import type { JsonSchema } from './definition.ts';
 import { parseDuration, parseTimestamp } from '../cel/time.ts';
 import { listOf, mapOf, types } from '../cel/types.ts';

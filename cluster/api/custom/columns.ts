@@ -2,12 +2,12 @@
 // Source: apiextensions-apiserver pkg/registry/customresource/tableconvertor.
 
 import type { Column } from '../model/resource.ts';
-import { ageColumn, nameColumn } from '../resources/columns.ts';
-import { humanDuration, parseTime } from '../../objects/time.ts';
+import { ageColumn, nameColumn } from '../resources/shared/columns.ts';
+import { humanDuration, parseTime } from '../../objects/values/time.ts';
 import type { CustomVersion, PrinterColumn } from './definition.ts';
 import { parsePath, resultsOf } from './jsonpath.ts';
 import { goNumber } from './values.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 export function columnsOf({ additionalPrinterColumns: columns = [] }: CustomVersion): readonly Column[] {
   if (columns.length === 0) return [nameColumn, { ...ageColumn, type: 'date' }];

@@ -23,8 +23,8 @@ import type { Conversion, Resource } from '../model/resource.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 export type { Conversion } from '../model/resource.ts';
 

@@ -6,7 +6,7 @@
 // in the hands of the validation may be any JSON of the types that the tables of the kinds give its fields.
 
 import type { Condition, KubeObject } from '../../objects/types.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import type { ClientConfig } from '../model/resource.ts';
 
 /** JSONSchemaProps. */

@@ -4,14 +4,14 @@
 // schema/listtype/validation.go.
 
 import { canonicalText } from '../../canonical.ts';
-import { nameError } from '../../objects/names.ts';
-import { nameErrors, validateAnnotations, validateLabels } from '../resources/names.ts';
-import { duplicate, invalid, invalidEach, required } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { nameError } from '../../objects/values/names.ts';
+import { nameErrors, validateAnnotations, validateLabels } from '../resources/shared/names.ts';
+import { duplicate, invalid, invalidEach, required } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import type { ObjectMeta, StatusCause } from '../../objects/types.ts';
 import type { JsonSchema } from './definition.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 export function embeddedCauses(value: Json, schema: JsonSchema, path = ''): readonly StatusCause[] {
   const errors: Errors = [];

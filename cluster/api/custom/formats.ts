@@ -2,9 +2,9 @@
 // of OpenAPI wants it.
 // Source: apiextensions-apiserver pkg/apiserver/validation/formats.go, kube-openapi pkg/validation/strfmt.
 
-import { parseIpv4, parseIpv6 } from '../resources/names.ts';
-import { parseTime, rfc3339 } from '../../objects/time.ts';
-import { nameError } from '../../objects/names.ts';
+import { parseIpv4, parseIpv6 } from '../resources/shared/names.ts';
+import { parseTime, rfc3339 } from '../../objects/values/time.ts';
+import { nameError } from '../../objects/values/names.ts';
 import type { JsonSchema } from './definition.ts';
 import { matches } from './pattern.ts';
 

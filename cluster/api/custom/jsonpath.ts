@@ -6,8 +6,8 @@
 // found by: no ranges over several paths.
 
 import { limits } from '../../limits.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 export type JsonPath = readonly PathStep[];
 

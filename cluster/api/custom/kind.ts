@@ -9,18 +9,18 @@ import { withCondition } from '../../objects/conditions.ts';
 import { conform } from '../decoding/decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
 import type { Conformed, Resource } from '../model/resource.ts';
-import { nameColumn, text } from '../resources/columns.ts';
-import { allVerbs, withStatus } from '../resources/kind.ts';
+import { nameColumn, text } from '../resources/shared/columns.ts';
+import { allVerbs, withStatus } from '../resources/shared/kind.ts';
 import { badRequest, isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { cleanupFinalizer, definitionName, storageVersionOf } from './definition.ts';
 import type { CustomResourceDefinition, CustomVersion } from './definition.ts';
 import { mapFields } from './shape.ts';
 import { validateDefinition, validateDefinitionStatus } from './validate.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/values/json.ts';
 
 export const customResourceDefinition: Resource = {
   group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions',

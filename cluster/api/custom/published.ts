@@ -7,8 +7,8 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { CustomVersion, JsonSchema } from './definition.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 type Generation = 2 | 3;
 

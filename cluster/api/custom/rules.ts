@@ -8,8 +8,8 @@
 import { sameContent } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
 import { ruleCauses } from './cel-rules.ts';
-import { forbidden, invalid, notSupported, required } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { forbidden, invalid, notSupported, required } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import { metaFields } from './definition.ts';
 import type { JsonSchema, ValidationRule } from './definition.ts';
 import { embeddedCauses } from './embedded.ts';
@@ -17,7 +17,7 @@ import { coerced, pruned } from './shape.ts';
 import type { Embedding } from './shape.ts';
 import { keyed } from './structural.ts';
 import { valueCauses } from './values.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 /** Why no default may be given here; null where one may. */
 interface Inside {

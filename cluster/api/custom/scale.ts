@@ -2,12 +2,12 @@
 // Source: apiextensions-apiserver pkg/registry/customresource (etcd.go, validator.go).
 
 import type { Resource } from '../model/resource.ts';
-import { invalid } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { invalid } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import type { ScalePaths } from './definition.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 const namesOf = (path: string | undefined): readonly string[] =>
   (path ?? '').split('.').filter((name) => name !== '');

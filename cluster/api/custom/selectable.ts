@@ -1,12 +1,12 @@
 // Fields that objects of a custom kind may be selected by: simple paths to text, numbers and truth values.
 // Source: apiextensions-apiserver validation.go (ValidateCustomResourceSelectableFields); KEP-4358.
 
-import { duplicate, invalid, required, tooMany } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { duplicate, invalid, required, tooMany } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { CustomVersion, JsonSchema } from './definition.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 const selectableMax = 8;
 

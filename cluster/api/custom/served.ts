@@ -12,8 +12,8 @@ import { finish } from '../../protocol/computations.ts';
 import type { Sliced } from '../../protocol/computations.ts';
 import { conform } from '../decoding/decode.ts';
 import type { Conformed, Conversion, Resource, Storage } from '../model/resource.ts';
-import { statusOf, withStatus } from '../resources/kind.ts';
-import type { Errors } from '../resources/validate.ts';
+import { statusOf, withStatus } from '../resources/shared/kind.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import { badRequest, isProblem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
@@ -28,8 +28,8 @@ import { selectorsOf } from './selectable.ts';
 import { coerced, defaulted, objectMeta, pruned, withoutNulls } from './shape.ts';
 import type { Embedding } from './shape.ts';
 import { valueCauses } from './values.ts';
-import { inexactInteger, isObject } from '../../objects/json.ts';
-import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
+import { inexactInteger, isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/values/json.ts';
 
 const made = new WeakMap<KubeObject, readonly Resource[]>();
 

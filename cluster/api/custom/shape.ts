@@ -11,8 +11,8 @@ import { schemaOf } from '../kinds/schema.ts';
 import { isProblem } from '../../protocol/status.ts';
 import { metaFields } from './definition.ts';
 import type { JsonSchema } from './definition.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import { limits } from '../../limits.ts';
 import { memoize } from '../../memoize.ts';
 

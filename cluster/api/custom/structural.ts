@@ -5,8 +5,8 @@
 // "Specifying a structural schema". What always holds: the errors come sorted by their text.
 
 import { sameContent } from '../../canonical.ts';
-import { forbidden, invalid, required } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { forbidden, invalid, required } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import type { StatusCause } from '../../objects/types.ts';
 import type { JsonSchema } from './definition.ts';
 import { patternError } from './pattern.ts';

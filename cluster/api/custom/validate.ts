@@ -7,10 +7,10 @@
 // pkg/apihelpers (protected groups).
 
 import { sameContent } from '../../canonical.ts';
-import { nameError } from '../../objects/names.ts';
+import { nameError } from '../../objects/values/names.ts';
 import { validateClient, validateReviewVersions } from '../resources/admissionvalidate.ts';
-import { forbidden, invalid, oneOf, required } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { forbidden, invalid, oneOf, required } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import { isTrue } from './definition.ts';
 import type {

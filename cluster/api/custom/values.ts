@@ -13,8 +13,8 @@ import type { StatusCause } from '../../objects/types.ts';
 import type { JsonSchema } from './definition.ts';
 import { fitsFormat, formatOf } from './formats.ts';
 import { matches } from './pattern.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 /** The value before the update, where it can be told which one that was. */
 export type Former = { readonly value: Json } | null;

@@ -10,12 +10,12 @@ import { join, parseJson, tooDeep } from './json.ts';
 import { isProtobufRefusal, protobufType, readProtobuf } from './protobuf/read.ts';
 import { badRequest, isProblem, tooLarge, unsupportedMediaType } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import type { Json, ParsedBody } from '../../objects/json.ts';
-import { isYamlError, readYaml } from '../../objects/yaml.ts';
-import type { YamlPath } from '../../objects/yaml.ts';
+import type { Json, ParsedBody } from '../../objects/values/json.ts';
+import { isYamlError, readYaml } from '../../objects/values/yaml.ts';
+import type { YamlPath } from '../../objects/values/yaml.ts';
 
-export type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
-export { isObject } from '../../objects/json.ts';
+export type { Json, JsonObject, ParsedBody } from '../../objects/values/json.ts';
+export { isObject } from '../../objects/values/json.ts';
 
 const textTypes = 'application/json, application/yaml';
 const offered = `${textTypes}, ${protobufType}`;

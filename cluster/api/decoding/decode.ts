@@ -12,9 +12,9 @@ import { limits } from '../../limits.ts';
 import type { Conformed, ObjectSchema, Schema } from '../model/resource.ts';
 import { badRequest } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { canonicalTime } from '../../objects/time.ts';
-import { inexactInteger, isObject } from '../../objects/json.ts';
-import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
+import { canonicalTime } from '../../objects/values/time.ts';
+import { inexactInteger, isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/values/json.ts';
 
 export type { Conformed } from '../model/resource.ts';
 

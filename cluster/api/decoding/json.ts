@@ -4,7 +4,7 @@
 import { limits } from '../../limits.ts';
 import { badRequest } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/values/json.ts';
 
 export const tooDeep = (): Problem =>
   badRequest(`the request body is nested deeper than ${limits.bodyDepthMax} levels`);

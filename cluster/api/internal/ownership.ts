@@ -7,7 +7,7 @@
 import { splitKey } from '../../ids.ts';
 import type { Op } from '../../objects/commands.ts';
 import { resources } from '../../objects/objects.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { featureLevels } from '../../release.ts';
 import { levelOf } from '../../state/level.ts';

@@ -5,7 +5,7 @@ import { sameContent } from '../../canonical.ts';
 import { splitKey } from '../../ids.ts';
 import type { Op } from '../../objects/commands.ts';
 import { withAt } from '../../objects/fields.ts';
-import { autoscalers } from '../../objects/autoscaler.ts';
+import { autoscalers } from '../../objects/kinds/autoscaler.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { State } from '../../state/state.ts';

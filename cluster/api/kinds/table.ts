@@ -17,7 +17,7 @@
 
 import { assert } from '../../assert.ts';
 import { files } from './files.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 export type Scalar = 'string' | 'bool' | 'int32' | 'int64' | 'double' | 'bytes' | 'time' | 'micro-time'
   | 'quantity' | 'int-or-string' | 'any';

@@ -4,7 +4,7 @@
 import type { UserInfo } from '../../protocol/request.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
-import type { JsonObject, ParsedBody } from '../../objects/json.ts';
+import type { JsonObject, ParsedBody } from '../../objects/values/json.ts';
 import type { Sliced } from '../../protocol/computations.ts';
 
 /**

@@ -8,7 +8,7 @@
 import { compareText, lowerBound } from '../../state/order.ts';
 import { unreachable } from '../../assert.ts';
 import { limits } from '../../limits.ts';
-import { jsonOf, jsonOnce } from '../../objects/encoded.ts';
+import { jsonOf, jsonOnce } from '../../objects/values/encoded.ts';
 import { apiVersionOf, columnsText, headersOf, partialText, rowText, tableKind } from './output.ts';
 import type { ListMeta } from './output.ts';
 import type { ApiResponse, Slices } from '../../protocol/request.ts';

@@ -7,7 +7,7 @@
 
 import { limits } from '../../limits.ts';
 import { unreachable } from '../../assert.ts';
-import { jsonOf, jsonOnce } from '../../objects/encoded.ts';
+import { jsonOf, jsonOnce } from '../../objects/values/encoded.ts';
 import { protobufType } from '../decoding/protobuf/read.ts';
 import { flag } from '../model/query.ts';
 import type { Query } from '../model/query.ts';

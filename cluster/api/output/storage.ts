@@ -10,7 +10,7 @@
 import { apiVersionOf } from './output.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { heldBytes } from '../../objects/weight.ts';
+import { heldBytes } from '../../objects/values/weight.ts';
 import { WeakCache } from '../../weak-cache.ts';
 
 const views = new WeakCache<Resource, WeakMap<KubeObject, KubeObject>>();

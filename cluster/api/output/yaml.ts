@@ -1,7 +1,7 @@
 // Writes YAML that reads the same in YAML 1.2 and in Kubernetes' dialect.
 
 import { Document, visit } from 'yaml';
-import { plainValue } from '../../objects/yaml-scalars.ts';
+import { plainValue } from '../../objects/values/yaml-scalars.ts';
 
 export function yamlText(value: unknown, lineWidth = 80): string {
   const document = new Document(value, { aliasDuplicateObjects: false });

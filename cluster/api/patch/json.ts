@@ -6,8 +6,8 @@
 
 import { canonicalText } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 /** 400: the patch makes no sense; 413: it is too large; 422: it does not fit the value. */
 type Code = 400 | 413 | 422;

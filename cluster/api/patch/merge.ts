@@ -1,7 +1,7 @@
 // JSON Merge Patch (RFC 7386): null takes a field away, objects merge, everything else replaces.
 
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 
 export function mergePatch(target: Json | undefined, patch: Json): Json {
   if (!isObject(patch)) return patch;

@@ -10,8 +10,8 @@ import { canonicalText } from '../../canonical.ts';
 import type { Schema } from '../model/resource.ts';
 import { refuse } from './json.ts';
 import type { PatchRefusal } from './json.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 
 const orderPrefix = '$setElementOrder/', deletePrefix = '$deleteFromPrimitiveList/';
 

@@ -7,7 +7,7 @@
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
-import type { JsonObject } from '../../objects/json.ts';
+import type { JsonObject } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 
 export type Operation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';

@@ -27,7 +27,7 @@ import type { JsonFields, Value } from '../cel/values.ts';
 import type { KubeObject, Namespace } from '../../objects/types.ts';
 import { limits } from '../../limits.ts';
 import type { Admission } from './attributes.ts';
-import { utf8Length } from '../../objects/text.ts';
+import { utf8Length } from '../../objects/values/text.ts';
 import type { Wanted } from '../../protocol/call.ts';
 import { compute } from '../../protocol/computations.ts';
 import type { Sliced } from '../../protocol/computations.ts';

@@ -11,10 +11,10 @@ import type { CelType } from '../cel/types.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import { compileVariables, environmentOf } from './expressions.ts';
 import { mutationObject, patchResults } from './patchtypes.ts';
-import { isObject, ownValue } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject, ownValue } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import { eachAt } from '../../objects/fields.ts';
-import { invalid, shortened } from '../resources/validate.ts';
+import { invalid, shortened } from '../resources/shared/validate.ts';
 
 /** For both kinds of policies; what is no text is said by others. */
 export function expressionCauses(policy: KubeObject): readonly StatusCause[] {

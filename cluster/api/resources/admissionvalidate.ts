@@ -2,10 +2,10 @@
 // reached. Source: Kubernetes, pkg/apis/admissionregistration/validation, apiserver util/webhook.
 
 import { at, eachAt, fieldsOf, isMissing, listAt, numberAt, textAt, textsAt } from '../../objects/fields.ts';
-import { labelKeyErrors, nameErrors } from './names.ts';
-import { subdomain } from './rules.ts';
-import { duplicate, invalid, invalidEach, notSupported, required } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { labelKeyErrors, nameErrors } from './shared/names.ts';
+import { subdomain } from './shared/rules.ts';
+import { duplicate, invalid, invalidEach, notSupported, required } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 import { validateLabelSelector } from './workload.ts';
 
 const conditionsMax = 64;

@@ -4,14 +4,14 @@
 import { isAvailable, localCondition } from './apiservices.ts';
 import type { ApiService } from './apiservices.ts';
 import type { Resource } from '../model/resource.ts';
-import { ageColumn, nameColumn, text } from './columns.ts';
+import { ageColumn, nameColumn, text } from './shared/columns.ts';
 import { at, fieldsOf, filled, isMissing, numberAt, textAt } from '../../objects/fields.ts';
-import { sealedStatus, served, withStatus } from './kind.ts';
-import { nameErrors } from './names.ts';
-import { among, each, judge, named, subdomain } from './rules.ts';
-import type { Rule } from './rules.ts';
-import { invalid, invalidEach, required } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { sealedStatus, served, withStatus } from './shared/kind.ts';
+import { nameErrors } from './shared/names.ts';
+import { among, each, judge, named, subdomain } from './shared/rules.ts';
+import type { Rule } from './shared/rules.ts';
+import { invalid, invalidEach, required } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const within = (field: string, max: number): Rule => (errors, object) => {
   const value = numberAt(object, `spec.${field}`) ?? 0;

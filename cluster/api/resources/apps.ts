@@ -7,18 +7,18 @@ import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import { matchesSelector } from '../../objects/selector.ts';
 import {
   ageColumn, countOf, formatLabels, nameColumn, text, textOf, workloadColumns,
-} from './columns.ts';
+} from './shared/columns.ts';
 import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt } from '../../objects/fields.ts';
-import { served, statusful } from './kind.ts';
-import { canonicalList } from './podspec.ts';
-import { templateAt, withTemplate } from './podtemplate.ts';
-import type { Template } from './podtemplate.ts';
-import { validatePodTemplate } from './podvalidate.ts';
-import { validateAmountOrPercent, validateRolling } from './rolling.ts';
-import { among, atLeast, each, fixed, judge, label, onCreate, onUpdate, shaped } from './rules.ts';
-import type { Rule } from './rules.ts';
-import { forbidden, invalid, notSupported, required, sameJson } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { served, statusful } from './shared/kind.ts';
+import { canonicalList } from './pod/podspec.ts';
+import { templateAt, withTemplate } from './pod/podtemplate.ts';
+import type { Template } from './pod/podtemplate.ts';
+import { validatePodTemplate } from './pod/podvalidate.ts';
+import { validateAmountOrPercent, validateRolling } from './shared/rolling.ts';
+import { among, atLeast, each, fixed, judge, label, onCreate, onUpdate, shaped } from './shared/rules.ts';
+import type { Rule } from './shared/rules.ts';
+import { forbidden, invalid, notSupported, required, sameJson } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 import { validateClaim } from './volumes.ts';
 import { validateLabelSelector, workloadScale } from './workload.ts';
 

@@ -2,18 +2,18 @@
 // Source: Kubernetes, pkg/apis/autoscaling/validation, v2 defaults,
 // printHorizontalPodAutoscaler.
 
-import { defaultScaleDown, defaultScaleUp, sourceFields } from '../../objects/autoscaler.ts';
+import { defaultScaleDown, defaultScaleUp, sourceFields } from '../../objects/kinds/autoscaler.ts';
 import { canonicalQuantity, compareQuantities } from '../../objects/quantity.ts';
 import type { Column, Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { autoscalerToV1, autoscalerToV2 } from './autoscalingviews.ts';
-import { ageColumn, countOf, nameColumn, text, textOf } from './columns.ts';
+import { ageColumn, countOf, nameColumn, text, textOf } from './shared/columns.ts';
 import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt } from '../../objects/fields.ts';
-import { served, statusful } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
-import { among, atLeast, atMost, each, judge, label, named, need, pathSegment } from './rules.ts';
-import { forbidden, invalid, invalidEach, notSupported, required } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { served, statusful } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
+import { among, atLeast, atMost, each, judge, label, named, need, pathSegment } from './shared/rules.ts';
+import { forbidden, invalid, invalidEach, notSupported, required } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 // ── columns ──────────────────────────────────────────────────────────────────────────────────────────────
 

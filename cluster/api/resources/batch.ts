@@ -3,21 +3,21 @@
 
 import { matchesSelector } from '../../objects/selector.ts';
 import type { Resource } from '../model/resource.ts';
-import { humanDuration, parseTime } from '../../objects/time.ts';
+import { humanDuration, parseTime } from '../../objects/values/time.ts';
 import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import {
   ageColumn, nameColumn, selectorText, since, sizeOf, text, textOf, wide, workloadColumns,
-} from './columns.ts';
-import { cronZone, scheduleError } from './cron.ts';
+} from './shared/columns.ts';
+import { cronZone, scheduleError } from './shared/cron.ts';
 import { at, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt, withoutAt } from '../../objects/fields.ts';
-import { served, statusful } from './kind.ts';
-import { nameErrors } from './names.ts';
-import { containerColumns, templateAt, withTemplate } from './podtemplate.ts';
-import { validateTemplate } from './podvalidate.ts';
-import { among, atLeast, each, fixed, judge, mustBe, onCreate, onUpdate } from './rules.ts';
-import type { Rule } from './rules.ts';
-import { immutable, invalid, notSupported, required, sameJson } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { served, statusful } from './shared/kind.ts';
+import { nameErrors } from './shared/names.ts';
+import { containerColumns, templateAt, withTemplate } from './pod/podtemplate.ts';
+import { validateTemplate } from './pod/podvalidate.ts';
+import { among, atLeast, each, fixed, judge, mustBe, onCreate, onUpdate } from './shared/rules.ts';
+import type { Rule } from './shared/rules.ts';
+import { immutable, invalid, notSupported, required, sameJson } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 import { validateLabelSelector } from './workload.ts';
 
 // ── Job ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -3,11 +3,11 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, ObjectReference, StatusCause } from '../../objects/types.ts';
-import { nameColumn } from './columns.ts';
-import { kind } from './kind.ts';
-import { nameErrors } from './names.ts';
-import { invalidEach, notSupported, required } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { nameColumn } from './shared/columns.ts';
+import { kind } from './shared/kind.ts';
+import { nameErrors } from './shared/names.ts';
+import { invalidEach, notSupported, required } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 export const binding: Resource = kind({
   group: '', version: 'v1', resource: 'bindings', singular: 'binding', kind: 'Binding', verbs: ['create'],

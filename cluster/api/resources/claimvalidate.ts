@@ -2,11 +2,11 @@
 // Source: Kubernetes, pkg/apis/resource/validation (validateDeviceClaim).
 
 import { at, fieldsOf, isMissing, listAt, textAt, textsAt } from '../../objects/fields.ts';
-import { label, subdomain } from './rules.ts';
+import { label, subdomain } from './shared/rules.ts';
 import {
   duplicate, invalid, invalidEach, notSupported, required, tooLong, tooMany,
-} from './validate.ts';
-import type { Errors } from './validate.ts';
+} from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const requestsMax = 32, alternativesMax = 8;
 

@@ -4,14 +4,14 @@
 import { resourceName } from '../../ids.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { ageColumn, countOf, flagOf, nameColumn, textOf } from './columns.ts';
+import { ageColumn, countOf, flagOf, nameColumn, textOf } from './shared/columns.ts';
 import { fieldsOf, filled, listAt, numberAt, textAt } from '../../objects/fields.ts';
-import { served } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
-import { validateToleration } from './podvalidate.ts';
-import { among, each, fixed, frozen, judge, label, labels, validateAmount } from './rules.ts';
-import { duplicate, forbidden, invalidEach, sortedEntries } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { served } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
+import { validateToleration } from './pod/podvalidate.ts';
+import { among, each, fixed, frozen, judge, label, labels, validateAmount } from './shared/rules.ts';
+import { duplicate, forbidden, invalidEach, sortedEntries } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const userPriorityMax = 1_000_000_000, systemPrefix = 'system-';
 

@@ -4,13 +4,13 @@ import { limits } from '../../limits.ts';
 import type { Resource } from '../model/resource.ts';
 import type { ConfigMap, KubeObject, StatusCause } from '../../objects/types.ts';
 import { isTimingsConfigMap, timingError } from '../../state/timings.ts';
-import { decodeBase64 } from './base64.ts';
-import { ageColumn, count, nameColumn } from './columns.ts';
-import { validateFrozen, validateKeys } from './datamap.ts';
-import { kind } from './kind.ts';
-import { invalid, sortedEntries, tooLong } from './validate.ts';
-import type { Errors } from './validate.ts';
-import { utf8Length } from '../../objects/text.ts';
+import { decodeBase64 } from './shared/base64.ts';
+import { ageColumn, count, nameColumn } from './shared/columns.ts';
+import { validateFrozen, validateKeys } from './shared/datamap.ts';
+import { kind } from './shared/kind.ts';
+import { invalid, sortedEntries, tooLong } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
+import { utf8Length } from '../../objects/values/text.ts';
 
 export const configMap: Resource = kind({
   group: '', version: 'v1', resource: 'configmaps', singular: 'configmap', kind: 'ConfigMap',

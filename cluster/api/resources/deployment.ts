@@ -3,10 +3,10 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { Deployment, KubeObject, StatusCause } from '../../objects/types.ts';
-import { ageColumn, count, nameColumn, text, workloadColumns } from './columns.ts';
-import { kind, statusStrategy, withStatus } from './kind.ts';
-import { forbidden, invalid, nonNegative, nonNegativeMessage, oneOf } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { ageColumn, count, nameColumn, text, workloadColumns } from './shared/columns.ts';
+import { kind, statusStrategy, withStatus } from './shared/kind.ts';
+import { forbidden, invalid, nonNegative, nonNegativeMessage, oneOf } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 import { defaultWorkload, validateCounts, validateWorkload, workloadScale } from './workload.ts';
 
 type LooseSpec = NonNullable<Loose<Deployment>['spec']>;

@@ -4,16 +4,16 @@
 import { canonicalQuantity } from '../../objects/quantity.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { ageColumn, nameColumn, text, textOf } from './columns.ts';
+import { ageColumn, nameColumn, text, textOf } from './shared/columns.ts';
 import { validateDriver, validateOpaque, validateRequests, validateSelectors } from './claimvalidate.ts';
 import { at, fieldsOf, filled, isMissing, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
-import { sealedStatus, served, statusful } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
-import { each, fixed, judge, label, named, onUpdate, subdomain, unique } from './rules.ts';
+import { sealedStatus, served, statusful } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
+import { each, fixed, judge, label, named, onUpdate, subdomain, unique } from './shared/rules.ts';
 import {
   duplicate, invalid, invalidEach, immutableMessage, required, sameJson, tooLong, tooMany,
-} from './validate.ts';
-import type { Errors } from './validate.ts';
+} from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const group = 'resource.k8s.io';
 

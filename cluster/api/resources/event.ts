@@ -3,11 +3,11 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeEvent, KubeObject, StatusCause } from '../../objects/types.ts';
-import { count, nameColumn, since, text, wide } from './columns.ts';
-import { kind } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
-import { invalid, invalidEach, required } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { count, nameColumn, since, text, wide } from './shared/columns.ts';
+import { kind } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
+import { invalid, invalidEach, required } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 
 /** The newer way to tell of repetition, which clients of events.k8s.io use. */
 interface Series {

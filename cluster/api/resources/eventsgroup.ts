@@ -5,10 +5,10 @@ import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { event, validateEvent } from './event.ts';
 import { at, fieldsOf, isMissing, numberAt, textAt } from '../../objects/fields.ts';
-import { served } from './kind.ts';
-import { judge, onCreate, onUpdate } from './rules.ts';
-import { immutable, invalid, required, sameJson } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { served } from './shared/kind.ts';
+import { judge, onCreate, onUpdate } from './shared/rules.ts';
+import { immutable, invalid, required, sameJson } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 /** What core/v1 calls a field, and what events.k8s.io/v1 does. All others have one name. */
 const names: readonly (readonly [string, string])[] = [

@@ -3,14 +3,14 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { ageColumn, nameColumn, text, textOf } from './columns.ts';
+import { ageColumn, nameColumn, text, textOf } from './shared/columns.ts';
 import { at, fieldsOf, filled, isMissing, listAt, numberAt, numbersOf, textAt, textsAt } from '../../objects/fields.ts';
-import { sealedStatus, served, statusful } from './kind.ts';
-import { nameErrors } from './names.ts';
-import { atLeast, each, judge, named, subdomain } from './rules.ts';
-import type { Rule } from './rules.ts';
-import { duplicate, forbidden, invalid, invalidEach, notSupported, required } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { sealedStatus, served, statusful } from './shared/kind.ts';
+import { nameErrors } from './shared/names.ts';
+import { atLeast, each, judge, named, subdomain } from './shared/rules.ts';
+import type { Rule } from './shared/rules.ts';
+import { duplicate, forbidden, invalid, invalidEach, notSupported, required } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const group = 'flowcontrol.apiserver.k8s.io';
 

@@ -2,11 +2,11 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Lease, StatusCause } from '../../objects/types.ts';
-import { ageColumn, nameColumn, text } from './columns.ts';
-import { kind } from './kind.ts';
-import { refuse, refusedInLeaseSpec } from './unsupported.ts';
-import { invalid, nonNegative } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { ageColumn, nameColumn, text } from './shared/columns.ts';
+import { kind } from './shared/kind.ts';
+import { refuse, refusedInLeaseSpec } from './shared/unsupported.ts';
+import { invalid, nonNegative } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 export const lease: Resource = kind({
   group: 'coordination.k8s.io', version: 'v1', resource: 'leases', singular: 'lease', kind: 'Lease',

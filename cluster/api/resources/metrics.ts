@@ -5,8 +5,8 @@
 import { formatQuantity, parseQuantity } from '../../objects/quantity.ts';
 import type { Column, ObjectSchema, Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { nameColumn } from './columns.ts';
-import { kind } from './kind.ts';
+import { nameColumn } from './shared/columns.ts';
+import { kind } from './shared/kind.ts';
 
 /** Quantities, e.g. `156340n` and `11Mi`. */
 interface Amounts { readonly cpu: string; readonly memory: string }

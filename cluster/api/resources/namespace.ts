@@ -3,11 +3,11 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Namespace, StatusCause } from '../../objects/types.ts';
-import { ageColumn, nameColumn, text } from './columns.ts';
-import { allVerbs, kind, statusStrategy, withStatus } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
-import { invalidEach } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { ageColumn, nameColumn, text } from './shared/columns.ts';
+import { allVerbs, kind, statusStrategy, withStatus } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
+import { invalidEach } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const phaseOf = (one: KubeObject): string => (one as Namespace).status?.phase ?? '';
 const finalizersOf = (one: KubeObject): readonly string[] => (one as Namespace).spec?.finalizers ?? [];

@@ -4,17 +4,17 @@
 import { compareQuantities, quantityFormatMessage } from '../../objects/quantity.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Node, ResourceList, StatusCause, Taint } from '../../objects/types.ts';
-import { isWorkerNode } from '../../objects/workers.ts';
-import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
-import { kind, statusStrategy } from './kind.ts';
-import { labelKeyErrors, labelValueErrors } from './names.ts';
-import { canonicalList } from './podspec.ts';
-import { validatePodCidrs } from './pod-addresses.ts';
-import { taintEffects } from './podvalidate.ts';
+import { isWorkerNode } from '../../objects/records/workers.ts';
+import { ageColumn, nameColumn, orNone, text, wide } from './shared/columns.ts';
+import { kind, statusStrategy } from './shared/kind.ts';
+import { labelKeyErrors, labelValueErrors } from './shared/names.ts';
+import { canonicalList } from './pod/podspec.ts';
+import { validatePodCidrs } from './pod/pod-addresses.ts';
+import { taintEffects } from './pod/podvalidate.ts';
 import {
   duplicate, forbidden, invalid, invalidEach, nonNegativeMessage, oneOf, required, sameJson, sortedEntries,
-} from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+} from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 
 const loose = (object: KubeObject): Loose<Node> => object as Loose<Node>;
 const info = (object: KubeObject, field: string): string =>

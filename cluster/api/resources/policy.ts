@@ -2,12 +2,12 @@
 // Source: Kubernetes, pkg/apis/policy/validation and printPodDisruptionBudget.
 
 import type { Resource } from '../model/resource.ts';
-import { ageColumn, countOf, nameColumn, textOf } from './columns.ts';
+import { ageColumn, countOf, nameColumn, textOf } from './shared/columns.ts';
 import { fieldsOf } from '../../objects/fields.ts';
-import { served, statusful } from './kind.ts';
-import { validateAmountOrPercent } from './rolling.ts';
-import { among, atLeast, each, judge, selector } from './rules.ts';
-import { invalid } from './validate.ts';
+import { served, statusful } from './shared/kind.ts';
+import { validateAmountOrPercent } from './shared/rolling.ts';
+import { among, atLeast, each, judge, selector } from './shared/rules.ts';
+import { invalid } from './shared/validate.ts';
 
 const counts = ['disruptionsAllowed', 'currentHealthy', 'desiredHealthy', 'expectedPods'];
 

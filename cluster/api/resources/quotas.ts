@@ -5,17 +5,17 @@
 import { canonicalQuantity, compareQuantities, parseQuantity, quantityValue } from '../../objects/quantity.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { ageColumn, createdAtColumn, nameColumn, text } from './columns.ts';
+import { ageColumn, createdAtColumn, nameColumn, text } from './shared/columns.ts';
 import { at, fieldsOf, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
 import type { Fields } from '../../objects/fields.ts';
-import { served, statusful } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
-import { canonicalList } from './podspec.ts';
-import { each, judge, onUpdate, validateAmount } from './rules.ts';
+import { served, statusful } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
+import { canonicalList } from './pod/podspec.ts';
+import { each, judge, onUpdate, validateAmount } from './shared/rules.ts';
 import {
   duplicate, forbidden, immutableMessage, invalid, invalidEach, required, sameJson, sortedEntries,
-} from './validate.ts';
-import type { Errors } from './validate.ts';
+} from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 

@@ -7,11 +7,11 @@
 import { schemaOf } from '../kinds/schema.ts';
 import type { Column, Resource } from '../model/resource.ts';
 import type { KubeObject, PolicyRule, Role, RoleBinding, RoleRef, StatusCause, Subject } from '../../objects/types.ts';
-import { ageColumn, nameColumn, text, wide } from './columns.ts';
-import { kind } from './kind.ts';
-import { nameErrors } from './names.ts';
-import { invalid, invalidEach, notSupported, required, sameJson } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { ageColumn, nameColumn, text, wide } from './shared/columns.ts';
+import { kind } from './shared/kind.ts';
+import { nameErrors } from './shared/names.ts';
+import { invalid, invalidEach, notSupported, required, sameJson } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 import { validateLabelSelector } from './workload.ts';
 
 export const rbacGroup = 'rbac.authorization.k8s.io';

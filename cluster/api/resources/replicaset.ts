@@ -2,10 +2,10 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, ReplicaSet, StatusCause } from '../../objects/types.ts';
-import { ageColumn, count, nameColumn, workloadColumns } from './columns.ts';
-import { kind, statusStrategy, withStatus } from './kind.ts';
-import { invalid } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { ageColumn, count, nameColumn, workloadColumns } from './shared/columns.ts';
+import { kind, statusStrategy, withStatus } from './shared/kind.ts';
+import { invalid } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 import { defaultWorkload, validateCounts, validateWorkload, workloadScale } from './workload.ts';
 
 const loose = (one: KubeObject): Loose<ReplicaSet> => one as Loose<ReplicaSet>;

@@ -4,12 +4,12 @@
 import { limits } from '../../limits.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Secret, StatusCause } from '../../objects/types.ts';
-import { decodeBase64, decodeBase64Text, encodeBase64 } from './base64.ts';
-import { ageColumn, count, nameColumn, text } from './columns.ts';
-import { validateFrozen, validateKeys } from './datamap.ts';
-import { kind } from './kind.ts';
-import { immutable, invalid, required, sortedEntries, tooLong } from './validate.ts';
-import type { Errors } from './validate.ts';
+import { decodeBase64, decodeBase64Text, encodeBase64 } from './shared/base64.ts';
+import { ageColumn, count, nameColumn, text } from './shared/columns.ts';
+import { validateFrozen, validateKeys } from './shared/datamap.ts';
+import { kind } from './shared/kind.ts';
+import { immutable, invalid, required, sortedEntries, tooLong } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 type WithStringData = Secret & { readonly stringData?: Readonly<Record<string, string>> };
 

@@ -2,10 +2,10 @@
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
-import { ageColumn, count, nameColumn } from './columns.ts';
-import { kind } from './kind.ts';
-import { refuse, refusedInServiceAccount } from './unsupported.ts';
-import type { Errors } from './validate.ts';
+import { ageColumn, count, nameColumn } from './shared/columns.ts';
+import { kind } from './shared/kind.ts';
+import { refuse, refusedInServiceAccount } from './shared/unsupported.ts';
+import type { Errors } from './shared/validate.ts';
 
 export const serviceAccount: Resource = kind({
   group: '', version: 'v1', resource: 'serviceaccounts', singular: 'serviceaccount', kind: 'ServiceAccount',

@@ -4,19 +4,19 @@
 import type { Resource } from '../model/resource.ts';
 import { csiLimits } from '../../limits/csi.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { ageColumn, flagOf, nameColumn, sizeOf, text, textOf } from './columns.ts';
+import { ageColumn, flagOf, nameColumn, sizeOf, text, textOf } from './shared/columns.ts';
 import { at, fieldsOf, filled, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
-import { sealedStatus, served, statusful } from './kind.ts';
-import { labelKeyErrors } from './names.ts';
+import { sealedStatus, served, statusful } from './shared/kind.ts';
+import { labelKeyErrors } from './shared/names.ts';
 import { canonicalQuantity } from '../../objects/quantity.ts';
 import {
   among, amount, atLeast, each, fixed, frozen, judge, need, onUpdate, qualified, selector, shaped, subdomain,
   unique, named,
-} from './rules.ts';
+} from './shared/rules.ts';
 import {
   duplicate, forbidden, immutableMessage, invalid, invalidEach, required, sameJson, tooLong,
-} from './validate.ts';
-import type { Errors } from './validate.ts';
+} from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const parametersMax = 512, parametersBytesMax = 256 * 1024, volumeErrorCharsMax = 1024, nodeIdCharsMax = csiLimits.nodeIdLengthMax;
 

@@ -5,19 +5,19 @@
 import { withFinalizer } from '../../objects/finalizers.ts';
 import { compareQuantities } from '../../objects/quantity.ts';
 import type { Asker, Resource } from '../model/resource.ts';
-import { claimProtection, volumeProtection } from '../../objects/storage.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { claimProtection, volumeProtection } from '../../objects/kinds/storage.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { ageColumn, nameColumn, text, textOf, wide } from './columns.ts';
+import { ageColumn, nameColumn, text, textOf, wide } from './shared/columns.ts';
 import { at, fieldsOf, filled, isMissing, textAt, textsAt, withAt, withoutAt } from '../../objects/fields.ts';
-import { served, statusStrategy, statusful, withStatus } from './kind.ts';
-import { canonicalList } from './resource-list.ts';
+import { served, statusStrategy, statusful, withStatus } from './shared/kind.ts';
+import { canonicalList } from './shared/resource-list.ts';
 import {
   among, each, judge, onUpdate, selector, shaped, subdomain, validateAmount,
-} from './rules.ts';
-import type { Rule } from './rules.ts';
-import { forbidden, invalid, notSupported, required, sameJson, sortedEntries } from './validate.ts';
-import type { Errors } from './validate.ts';
+} from './shared/rules.ts';
+import type { Rule } from './shared/rules.ts';
+import { forbidden, invalid, notSupported, required, sameJson, sortedEntries } from './shared/validate.ts';
+import type { Errors } from './shared/validate.ts';
 
 const modeWords: readonly (readonly [string, string])[] = [
   ['ReadWriteOnce', 'RWO'], ['ReadOnlyMany', 'ROX'], ['ReadWriteMany', 'RWX'], ['ReadWriteOncePod', 'RWOP'],

@@ -4,12 +4,12 @@
 import { matchesSelector } from '../../objects/selector.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, LabelSelector, PodTemplateSpec } from '../../objects/types.ts';
-import { selectorText } from './columns.ts';
-import { validateLabelSelector } from './selectorvalidate.ts';
-import { validatePodTemplate } from './podvalidate.ts';
-import { defaultPodSpec } from './podspec.ts';
-import { immutable, invalid, nonNegative, required } from './validate.ts';
-import type { Errors, Loose } from './validate.ts';
+import { selectorText } from './shared/columns.ts';
+import { validateLabelSelector } from './shared/selectorvalidate.ts';
+import { validatePodTemplate } from './pod/podvalidate.ts';
+import { defaultPodSpec } from './pod/podspec.ts';
+import { immutable, invalid, nonNegative, required } from './shared/validate.ts';
+import type { Errors, Loose } from './shared/validate.ts';
 
 export interface WorkloadSpec {
   readonly replicas?: number | undefined;

@@ -20,8 +20,8 @@ import { managersOf, ownersAfter, valueOf, withOwners, writerOf } from '../apply
 import { applied, readConfiguration } from './apply.ts';
 import type { Configuration } from './apply.ts';
 import { ownedPart } from '../apply/shape.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { finish } from '../../protocol/computations.ts';
 

@@ -15,7 +15,7 @@ import { resources } from '../../objects/objects.ts';
 import { matchesSelector } from '../../objects/selector.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { Condition, KubeObject, LabelSelector } from '../../objects/types.ts';
 
 export interface BudgetStatus {

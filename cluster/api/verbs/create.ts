@@ -15,7 +15,7 @@ import { parseBody } from '../decoding/body.ts';
 import { clientMetadata, generatedName, metadataOf, validateMetadata } from '../write/metadata.ts';
 import { newborn } from '../../objects/objects.ts';
 import type { ApiResult } from '../../protocol/request.ts';
-import { idleWarnings } from '../resources/unsupported.ts';
+import { idleWarnings } from '../resources/shared/unsupported.ts';
 import { storedForm } from '../output/storage.ts';
 import {
   alreadyExists, badRequest, forbidden, fromRefusal, invalid, isProblem, problemResponse, withWarnings,
@@ -26,7 +26,7 @@ import {
   answered, decodeStrictly, fitted, namespaceProblem, objectResponse, warningsOf, withDefaults, writeOptions,
 } from '../write/write.ts';
 import type { WriteOptions } from '../write/write.ts';
-import type { JsonObject } from '../../objects/json.ts';
+import type { JsonObject } from '../../objects/values/json.ts';
 import type { ResourceRoute, Writing } from '../model/writing.ts';
 import { objectWarnings } from '../warnings/warnings.ts';
 import { fieldErrors } from '../write/field-errors.ts';

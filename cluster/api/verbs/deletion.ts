@@ -9,7 +9,7 @@ import type { ResourceName } from '../../ids.ts';
 import type { Op } from '../../state/types.ts';
 import { deleteOp, updateOp } from '../../objects/objects.ts';
 import { resourceByKind } from '../routing/builtin.ts';
-import { parseTime, rfc3339, timeMsMax } from '../../objects/time.ts';
+import { parseTime, rfc3339, timeMsMax } from '../../objects/values/time.ts';
 import type { KubeObject, Namespace } from '../../objects/types.ts';
 
 export const foregroundFinalizer = 'foregroundDeletion';

@@ -27,7 +27,7 @@ import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import { otherNamespace } from './update.ts';
 import { answered, decodeBelow } from '../write/write.ts';
-import { isObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 
 const schema = schemaOf('io.k8s.api.policy.v1.Eviction');

@@ -1,7 +1,7 @@
 // What clients are told about pushed images.
 
-import { blobsOf, bytesOf } from '../../objects/stored-images.ts';
-import type { StoredImage } from '../../objects/stored-images.ts';
+import { blobsOf, bytesOf } from '../../objects/records/stored-images.ts';
+import type { StoredImage } from '../../objects/records/stored-images.ts';
 import type { ImageList, ImageSummary, PushedImage } from '../../protocol/image-store.ts';
 import { copiesWanted, imagesIn, reachableNodes, storeNodes, tagsIn, usesByWorkloads } from '../../state/images.ts';
 import type { State } from '../../state/state.ts';

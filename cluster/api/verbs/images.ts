@@ -4,10 +4,10 @@
 import { objectKey } from '../../ids.ts';
 import { limits } from '../../limits.ts';
 import { imageStoreLimits } from '../../limits/image-store.ts';
-import { fullName, hexOfDigest, isSha256, parseImageName, shortName } from '../../objects/image-name.ts';
-import type { ImageName } from '../../objects/image-name.ts';
+import { fullName, hexOfDigest, isSha256, parseImageName, shortName } from '../../objects/records/image-name.ts';
+import type { ImageName } from '../../objects/records/image-name.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../objects/objects.ts';
-import { mapImages } from '../../objects/pod-images.ts';
+import { mapImages } from '../../objects/kinds/pod-images.ts';
 import type { Pod } from '../../objects/types.ts';
 import {
   digestOfBuilds,
@@ -16,9 +16,9 @@ import {
   storedImages,
   tagKey,
   tagObjectName,
-} from '../../objects/stored-images.ts';
-import type { ImageTag, StoredImage } from '../../objects/stored-images.ts';
-import { rfc3339 } from '../../objects/time.ts';
+} from '../../objects/records/stored-images.ts';
+import type { ImageTag, StoredImage } from '../../objects/records/stored-images.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import { credentialsHeader, imageApi, isImagesRoute } from '../../protocol/image-store.ts';
 import type { ImageTransfer } from '../../protocol/image-store.ts';
 import type { ApiContext, ApiRequest, ApiResponse, ApiResult } from '../../protocol/request.ts';

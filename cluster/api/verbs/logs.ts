@@ -10,7 +10,7 @@ import type { Query } from '../model/query.ts';
 import type { ApiResult } from '../../protocol/request.ts';
 import { badRequest, invalid, isProblem, notFound } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { parseTime } from '../../objects/time.ts';
+import { parseTime } from '../../objects/values/time.ts';
 import type { Pod, StatusCause } from '../../objects/types.ts';
 import type { Writing } from '../model/writing.ts';
 

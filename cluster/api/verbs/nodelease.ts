@@ -16,7 +16,7 @@ import { get, list } from '../../state/query.ts';
 import { placeOf } from '../output/listing.ts';
 import { keyOf, resources } from '../../objects/objects.ts';
 import type { ApiContext } from '../../protocol/request.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { KubeObject, Lease, Node } from '../../objects/types.ts';
 import type { ResourceRoute, Writing } from '../model/writing.ts';
 

@@ -3,7 +3,7 @@
 
 import { objectKey } from '../../ids.ts';
 import { resources, serviceNameLabel } from '../../objects/objects.ts';
-import { isEnded } from '../../objects/pod-state.ts';
+import { isEnded } from '../../objects/kinds/pod-state.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../objects/types.ts';
 import type { Address } from '../../protocol/call.ts';
 import { badRequest, problem } from '../../protocol/status.ts';

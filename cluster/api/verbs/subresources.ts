@@ -16,19 +16,19 @@ import { expectSame, resources } from '../../objects/objects.ts';
 import { objectText, respond } from '../output/output.ts';
 import type { ApiResponse, ApiResult } from '../../protocol/request.ts';
 import type { Resource } from '../model/resource.ts';
-import { ageColumn, count, nameColumn } from '../resources/columns.ts';
+import { ageColumn, count, nameColumn } from '../resources/shared/columns.ts';
 import { findResource } from '../routing/builtin.ts';
 import {
   badRequest, conflict, fromRefusal, invalid, isProblem, methodNotAllowed, notFound, problemResponse,
   staleObject, success,
 } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { rfc3339 } from '../../objects/time.ts';
+import { rfc3339 } from '../../objects/values/time.ts';
 import type { Condition, KubeObject, ObjectMeta, Pod } from '../../objects/types.ts';
 import { patched } from './update.ts';
 import { answered, currentObject, decodeAs, objectResponse, updateCommand, writeOptions } from '../write/write.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { fieldErrors } from '../write/field-errors.ts';
 

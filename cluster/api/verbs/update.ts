@@ -32,8 +32,8 @@ import {
   updateCommand, warningsOf, withDefaults, writeOptions,
 } from '../write/write.ts';
 import type { WriteOptions } from '../write/write.ts';
-import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json, JsonObject } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { objectWarnings } from '../warnings/warnings.ts';
 import { fieldErrors } from '../write/field-errors.ts';

@@ -18,7 +18,7 @@ import type { Column } from '../model/resource.ts';
 import type { NodeMetrics, PodMetrics } from '../resources/metrics.ts';
 import { isProblem, notFound, problemResponse } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { goDuration, rfc3339 } from '../../objects/time.ts';
+import { goDuration, rfc3339 } from '../../objects/values/time.ts';
 import type { KubeObject, Node, Pod } from '../../objects/types.ts';
 import type { Writing } from '../model/writing.ts';
 

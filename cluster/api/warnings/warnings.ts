@@ -2,7 +2,7 @@
 
 import { at, textAt } from '../../objects/fields.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { sameJson } from '../resources/validate.ts';
+import { sameJson } from '../resources/shared/validate.ts';
 import { fractionalBytes, podWarnings } from './pod.ts';
 
 /** Where each kind keeps a pod's metadata and spec. */

@@ -3,14 +3,14 @@
 // BeforeUpdate).
 
 import { limits } from '../../limits.ts';
-import { labelKeyError, nameError } from '../../objects/names.ts';
+import { labelKeyError, nameError } from '../../objects/values/names.ts';
 import type { Resource } from '../model/resource.ts';
-import { validateAnnotations, validateLabels } from '../resources/names.ts';
-import { forbidden, invalid, required, sameJson, tooLong } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { validateAnnotations, validateLabels } from '../resources/shared/names.ts';
+import { forbidden, invalid, required, sameJson, tooLong } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import type { KubeObject, ObjectMeta, StatusCause } from '../../objects/types.ts';
-import type { JsonObject } from '../../objects/json.ts';
-import { validateFencing } from '../resources/fencing.ts';
+import type { JsonObject } from '../../objects/values/json.ts';
+import { validateFencing } from '../resources/pod/fencing.ts';
 import { spelledLike } from './quantities.ts';
 
 /** Finalizers that need no domain before their name. */

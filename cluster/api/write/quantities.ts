@@ -1,8 +1,8 @@
 // Compares quantities by value. `1Gi` and `1073741824` are stored as written, but are the same to immutability
 // rules, generations and revisions.
 
-import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { Json } from '../../objects/values/json.ts';
 import { compareQuantities } from '../../objects/quantity.ts';
 import type { Schema } from '../model/resource.ts';
 

@@ -13,15 +13,15 @@ import { parseBody } from '../decoding/body.ts';
 import { conform } from '../decoding/decode.ts';
 import type { FieldValidation } from '../decoding/decode.ts';
 import { withoutOwners } from './metadata.ts';
-import { isPrintable } from '../../objects/names.ts';
+import { isPrintable } from '../../objects/values/names.ts';
 import { expectSame, resources } from '../../objects/objects.ts';
-import { jsonOnce } from '../../objects/encoded.ts';
+import { jsonOnce } from '../../objects/values/encoded.ts';
 import { apiVersionOf, objectText, respond } from '../output/output.ts';
 import type { Query } from '../model/query.ts';
 import type { ApiResponse, ApiResult } from '../../protocol/request.ts';
 import type { Resource, Schema } from '../model/resource.ts';
-import { invalid as invalidField, tooLong } from '../resources/validate.ts';
-import type { Errors } from '../resources/validate.ts';
+import { invalid as invalidField, tooLong } from '../resources/shared/validate.ts';
+import type { Errors } from '../resources/shared/validate.ts';
 import { storedForm, viewOf } from '../output/storage.ts';
 import {
   badRequest, conflict, forbidden, fromRefusal, invalid, isProblem, notFound, problemResponse, staleObject,
@@ -29,11 +29,11 @@ import {
 } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, Namespace, StatusCause } from '../../objects/types.ts';
-import { isObject } from '../../objects/json.ts';
-import type { JsonObject, ParsedBody } from '../../objects/json.ts';
+import { isObject } from '../../objects/values/json.ts';
+import type { JsonObject, ParsedBody } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { jsonBytesBound } from './size-bound.ts';
-import { utf8Length } from '../../objects/text.ts';
+import { utf8Length } from '../../objects/values/text.ts';
 import { pass, valuesIn } from '../../protocol/passes.ts';
 import type { Passes } from '../../protocol/passes.ts';
 import { valuesOf } from '../../state/charge.ts';

@@ -11,7 +11,7 @@ import type { Pod } from '../types.ts';
 import { addTo, amountsOf, raiseTo, whole } from './amounts.ts';
 import type { Amounts } from './amounts.ts';
 import type { Quantity } from '../quantity.ts';
-import { qosClass } from '../qos.ts';
+import { qosClass } from '../kinds/qos.ts';
 
 /** What scopes look at. */
 export interface PodTraits {

@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { drillsOf } from '../../../actors/member/status/drill-status.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
-import type { BackupRecord, BackupRun } from '../../../cluster/objects/backup-record.ts';
-import { drillOutcome } from '../../../cluster/objects/drill-record.ts';
-import type { DrillPart, DrillReport } from '../../../cluster/objects/drill-record.ts';
-import { claimText, emptySnapshotId } from '../../../cluster/objects/volume-task.ts';
-import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { backupRecordKey } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupRecord, BackupRun } from '../../../cluster/objects/records/backup-record.ts';
+import { drillOutcome } from '../../../cluster/objects/records/drill-record.ts';
+import type { DrillPart, DrillReport } from '../../../cluster/objects/records/drill-record.ts';
+import { claimText, emptySnapshotId } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository, Snapshot } from '../../../cluster/objects/records/volume-task.ts';
 import { drillPath } from '../../../cluster/protocol/drills.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';

@@ -6,8 +6,8 @@ import { mayStartBackup, timeAfter } from '../../../actors/member/status/backup-
 import { drillMetrics, mayStartDrill } from '../../../actors/member/status/drill-status.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import type { Family } from '../../../cluster/metrics.ts';
-import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
-import type { BackupRecord } from '../../../cluster/objects/backup-record.ts';
+import { backupRecordKey } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupRecord } from '../../../cluster/objects/records/backup-record.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { drillScratch } from '../../host/data-layout.ts';

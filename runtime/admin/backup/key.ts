@@ -6,7 +6,7 @@ import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { decodeText } from '../../../cluster/objects/text.ts';
+import { decodeText } from '../../../cluster/objects/values/text.ts';
 
 export async function createKeyFile(path: string): Promise<void> {
   await writeFile(path, `${randomBytes(32).toString('base64')}\n`, { flag: 'wx', mode: 0o600, flush: true }).catch(

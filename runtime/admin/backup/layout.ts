@@ -1,9 +1,9 @@
 // Works out how many inodes a restored volume needs when its backup doesn't say.
 
-import { isReplicatedVolume } from '../../../cluster/objects/replicated-class.ts';
-import { claimKey } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
-import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { isReplicatedVolume } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf } from '../../../cluster/state/volume-tasks.ts';

@@ -4,7 +4,7 @@ import { objectKey } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

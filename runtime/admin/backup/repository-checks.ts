@@ -1,7 +1,7 @@
 // Has nodes prove that they can write to a repository, and that it is the same one for all of them.
 
-import { isPathRepository, resticMissing } from '../../../cluster/objects/volume-task.ts';
-import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { isPathRepository, resticMissing } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
 import type { Client } from '../../client/requests.ts';
 import { runTask } from '../../client/volume-tasks.ts';
 import type { TaskWatch } from '../../client/volume-tasks.ts';

@@ -1,9 +1,9 @@
 // The restic repository for the contents of claims, from flags and restic's own environment variables.
 
 import { resolve } from 'node:path';
-import { decodeText } from '../../../cluster/objects/text.ts';
-import { isRepositoryVariable } from '../../../cluster/objects/volume-task.ts';
-import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { decodeText } from '../../../cluster/objects/values/text.ts';
+import { isRepositoryVariable } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
 import { readTextFile } from '../../host/text-file.ts';
 
 export interface RepositoryFlags {

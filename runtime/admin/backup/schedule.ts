@@ -1,7 +1,7 @@
 // The schedule that one peer has from its flags. It follows the names of its files, so a restart keeps it.
 
 import type { Family } from '../../../cluster/metrics.ts';
-import type { BackupOutcome } from '../../../cluster/objects/backup-record.ts';
+import type { BackupOutcome } from '../../../cluster/objects/records/backup-record.ts';
 import { backupDirectory } from './directory.ts';
 import { backupMetrics } from './metrics.ts';
 

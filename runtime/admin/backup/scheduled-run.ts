@@ -4,10 +4,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { drillsOf } from '../../../actors/member/status/drill-status.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { drillLimits } from '../../../cluster/limits/drills.ts';
-import { backupRecordKey, outcomeWord } from '../../../cluster/objects/backup-record.ts';
-import type { BackupOutcome, BackupRecord, BackupRun, BackupSchedule } from '../../../cluster/objects/backup-record.ts';
-import { isFinished } from '../../../cluster/objects/volume-task.ts';
-import type { Repository } from '../../../cluster/objects/volume-task.ts';
+import { backupRecordKey, outcomeWord } from '../../../cluster/objects/records/backup-record.ts';
+import type {
+  BackupOutcome,
+  BackupRecord,
+  BackupRun,
+  BackupSchedule,
+} from '../../../cluster/objects/records/backup-record.ts';
+import { isFinished } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { at } from '../../../cluster/objects/fields.ts';
-import { endOf } from '../../../cluster/objects/job.ts';
-import type { Job } from '../../../cluster/objects/job.ts';
+import { endOf } from '../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { readHistory } from '../deploy/history.ts';

@@ -1,6 +1,6 @@
 // Finds the configuration of an image: in the notes of a workload that runs it, in the user's Docker, or on a node.
 
-import { parseImageName } from '../../../cluster/objects/image-name.ts';
+import { parseImageName } from '../../../cluster/objects/records/image-name.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { inspectLocal } from './images.ts';

@@ -4,9 +4,9 @@
 // store deletes an image once no revision names it.
 
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
-import { imageConfigOf } from '../../../cluster/objects/image-config.ts';
-import type { ImageConfig } from '../../../cluster/objects/image-config.ts';
-import { fullName, parseImageName } from '../../../cluster/objects/image-name.ts';
+import { imageConfigOf } from '../../../cluster/objects/records/image-config.ts';
+import type { ImageConfig } from '../../../cluster/objects/records/image-config.ts';
+import { fullName, parseImageName } from '../../../cluster/objects/records/image-name.ts';
 import { imagesPath } from '../../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../../cluster/protocol/image-store.ts';
 import type { Node } from '../../../cluster/objects/types.ts';

@@ -2,10 +2,10 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { imageInspectedReason, inspectImageAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import { imageInspectedReason, inspectImageAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { at, fieldsOf } from '../../../cluster/objects/fields.ts';
-import type { InspectedImage } from '../../../cluster/objects/image-config.ts';
+import type { InspectedImage } from '../../../cluster/objects/records/image-config.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';

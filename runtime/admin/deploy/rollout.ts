@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
-import type { Job } from '../../../cluster/objects/job.ts';
+import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';

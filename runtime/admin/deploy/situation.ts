@@ -1,10 +1,10 @@
 // A plan beside what is running, and the questions that its steps and its risks both ask.
 
 import { at, textAt } from '../../../cluster/objects/fields.ts';
-import { endOf } from '../../../cluster/objects/job.ts';
-import type { Job } from '../../../cluster/objects/job.ts';
+import { endOf } from '../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
-import { replicatedClassName } from '../../../cluster/objects/replicated-class.ts';
+import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerPath } from './container-data.ts';
 import { findIn, kinds, serviceOf, workloadsIn } from './installed.ts';

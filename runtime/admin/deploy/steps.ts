@@ -1,8 +1,8 @@
 // Says what a plan does to a service, and which data the service will see.
 
-import { stoppedReplicasAnnotation } from '../../../cluster/objects/compose-annotations.ts';
+import { stoppedReplicasAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
-import { replicatedClassName } from '../../../cluster/objects/replicated-class.ts';
+import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { findIn } from './installed.ts';
 import { sourceAnnotation } from './translate/context.ts';

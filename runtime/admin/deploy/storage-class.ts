@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
-import { replicatedClassName } from '../../../cluster/objects/replicated-class.ts';
+import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { VolumeList } from '../../../cluster/state/volume-listing.ts';

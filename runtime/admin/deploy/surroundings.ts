@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { lansOf } from '../../../cluster/objects/node-lans.ts';
+import { lansOf } from '../../../cluster/objects/network/node-lans.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';

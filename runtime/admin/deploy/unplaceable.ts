@@ -1,8 +1,8 @@
 // Finds services whose placement no node can meet. Deploying one could stop its old pod and start none.
 
 import { at } from '../../../cluster/objects/fields.ts';
-import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
-import { localProvisioner, selectedNodeAnnotation } from '../../../cluster/objects/storage.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
+import { localProvisioner, selectedNodeAnnotation } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, PodSpec } from '../../../cluster/objects/types.ts';
 import { claimsNamedBy } from './translate/deployed.ts';
 import type { Plan } from './translate/translate.ts';

@@ -5,12 +5,12 @@ import {
   isFinished,
   isMarked,
   stoppedReplicasAnnotation,
-} from '../../../cluster/objects/compose-annotations.ts';
+} from '../../../cluster/objects/records/compose-annotations.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
-import { endOf } from '../../../cluster/objects/job.ts';
-import type { Job } from '../../../cluster/objects/job.ts';
+import { endOf } from '../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { serviceOf } from './installed.ts';
 import { mayRun, podsOf } from './stop.ts';

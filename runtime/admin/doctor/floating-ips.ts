@@ -1,8 +1,12 @@
 // Checks that this host can hold the cluster's floating addresses, and that a new cluster's virtual IP is free.
 
-import { addressesIn, formatRanges, parseFloatingIpSettings } from '../../../cluster/objects/floating-ip-settings.ts';
-import { networkConfigPath, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
-import type { NetworkConfig } from '../../../cluster/objects/network-config.ts';
+import {
+  addressesIn,
+  formatRanges,
+  parseFloatingIpSettings,
+} from '../../../cluster/objects/network/floating-ip-settings.ts';
+import { networkConfigPath, parseNetworkConfig } from '../../../cluster/objects/network/network-config.ts';
+import type { NetworkConfig } from '../../../cluster/objects/network/network-config.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { interfaceAddresses, lanDeviceOf } from '../../network/floating-ip/addresses.ts';
 import { probeAddress } from '../../network/floating-ip/arp.ts';

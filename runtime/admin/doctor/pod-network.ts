@@ -2,14 +2,14 @@
 
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import {
   defaultNetworkConfig,
   networkConfigPath,
   parseNetworkConfig,
   usesWireguard,
-} from '../../../cluster/objects/network-config.ts';
-import type { NetworkBackend } from '../../../cluster/objects/network-config.ts';
+} from '../../../cluster/objects/network/network-config.ts';
+import type { NetworkBackend } from '../../../cluster/objects/network/network-config.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import { deviceOf } from '../../host/interfaces.ts';

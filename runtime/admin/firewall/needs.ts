@@ -1,7 +1,7 @@
 // What a host's firewall must let in. `shoal install` opens this, and `shoal doctor` checks it.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { pathProbePort, wireguardPort } from '../../../cluster/objects/node-network.ts';
+import { pathProbePort, wireguardPort } from '../../../cluster/objects/network/node-network.ts';
 import { vxlanPort } from '../../network/podnetwork/names.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { engineProblem } from '../../storage/replicated/tools.ts';

@@ -4,7 +4,7 @@
 
 import { shellWord } from '../../../cluster/shell-word.ts';
 import { addLimits } from '../../../cluster/limits/add.ts';
-import { humanDuration } from '../../../cluster/objects/time.ts';
+import { humanDuration } from '../../../cluster/objects/values/time.ts';
 import { answers, chooseServers, parseMemberKubeconfig, sharesAuthority } from './api-servers.ts';
 import type { Member, MemberAccess } from './api-servers.ts';
 import { accessCluster } from './cluster-access.ts';

@@ -3,8 +3,8 @@
 
 import { addLimits } from '../../../cluster/limits/add.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
-import { wireguardPort } from '../../../cluster/objects/node-network.ts';
+import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
+import { wireguardPort } from '../../../cluster/objects/network/node-network.ts';
 import type { Connection } from './connection.ts';
 
 export interface PortHost {

@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path';
 import { shellWord } from '../../../cluster/shell-word.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import { hostOf } from '../../replication/libp2p/addresses.ts';
 import type { Connection } from './connection.ts';
 import type { ClusterStatus } from './health.ts';

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
-import { challengePath } from '../../../cluster/objects/acme.ts';
+import { challengePath } from '../../../cluster/objects/network/acme.ts';
 import type { AcmeReply, CheckCall } from '../../../cluster/ports/acme.ts';
 import { fetchUrl } from '../../host/http/fetch.ts';
 

@@ -4,7 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import acme from 'acme-client';
 import type { Client, Order } from 'acme-client';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
-import { brief } from '../../../cluster/objects/acme.ts';
+import { brief } from '../../../cluster/objects/network/acme.ts';
 import { textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import type { AcmeReply, OrderCall } from '../../../cluster/ports/acme.ts';
 import { AuthorityError, connection } from './transport.ts';

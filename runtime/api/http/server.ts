@@ -12,7 +12,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { requestId } from '../../../cluster/ids.ts';
 import type { RequestId } from '../../../cluster/ids.ts';
-import { challengePath } from '../../../cluster/objects/acme.ts';
+import { challengePath } from '../../../cluster/objects/network/acme.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
 import { failure } from '../../../cluster/protocol/status.ts';

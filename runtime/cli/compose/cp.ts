@@ -9,7 +9,7 @@ import { connect, localProgram, outputOf } from '../../admin/compose/programs.ts
 import type { Program } from '../../admin/compose/programs.ts';
 import { openProject, podProgram, runningPods } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
-import { WrongCall } from '../arguments.ts';
+import { WrongCall } from '../terminal/arguments.ts';
 
 export interface CpFlags extends ProjectFlags {
   readonly archive?: boolean;

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { at, fieldsOf, numberAt, withAt } from '../../../cluster/objects/fields.ts';
-import { claimNamesOf } from '../../../cluster/objects/storage.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { withClaimPlace } from '../../admin/compose/claim-place.ts';
 import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
@@ -23,9 +23,9 @@ import { kinds, podKind } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
-import { WrongCall } from '../arguments.ts';
-import { confirmed } from '../ask.ts';
-import { createProgress } from '../progress.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { confirmed } from '../terminal/ask.ts';
+import { createProgress } from '../terminal/progress.ts';
 import { interruption, locked } from './terminal.ts';
 
 export interface DataFlags extends ProjectFlags {

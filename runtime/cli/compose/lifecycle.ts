@@ -1,7 +1,7 @@
 // `shoal compose stop`, `start`, `restart` and `down`.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { claimNamesOf } from '../../../cluster/objects/storage.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
 import { startServices, stopServices, withDependencies } from '../../admin/compose/lifecycle.ts';
@@ -14,7 +14,7 @@ import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/de
 import { mayRun } from '../../admin/deploy/stop.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
-import { createProgress } from '../progress.ts';
+import { createProgress } from '../terminal/progress.ts';
 import { locked } from './terminal.ts';
 
 export interface StopFlags extends ProjectFlags {

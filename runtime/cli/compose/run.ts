@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isFinished } from '../../../cluster/objects/compose-annotations.ts';
+import { isFinished } from '../../../cluster/objects/records/compose-annotations.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { startServices, withDependencies } from '../../admin/compose/lifecycle.ts';
 import { removePod, untilStarted } from '../../admin/compose/one-off-pod.ts';
@@ -19,8 +19,8 @@ import { kinds } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
 import { sourceAnnotation } from '../../admin/deploy/translate/context.ts';
 import { remoteCommand } from '../../client/remote-command.ts';
-import { WrongCall } from '../arguments.ts';
-import { createProgress } from '../progress.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { createProgress } from '../terminal/progress.ts';
 import { variablesOf } from './exec.ts';
 import type { CommandFlags } from './exec.ts';
 import { interruption, locked, wantsTerminal, withStreams } from './terminal.ts';

@@ -6,7 +6,7 @@ import type { Step } from '../../admin/deploy/steps.ts';
 import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
 import { sourceAnnotation } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
-import { confirmed } from '../ask.ts';
+import { confirmed } from '../terminal/ask.ts';
 import { warn } from './report.ts';
 
 export function announceVolumes(newClaims: readonly Manifest[], choice: ClassChoice): void {

@@ -26,7 +26,7 @@ import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import type { Project } from '../../admin/deploy/translate/project.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
-import { createProgress } from '../progress.ts';
+import { createProgress } from '../terminal/progress.ts';
 import type { DeployFlags } from './deploy.ts';
 import { askConsent, printPlan } from './plan.ts';
 import { failureText } from './report.ts';

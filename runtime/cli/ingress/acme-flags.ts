@@ -4,10 +4,10 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
-import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
-import { orderLimitNames, parseOrderLimit } from '../../../cluster/objects/acme-limits.ts';
+import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
+import { orderLimitNames, parseOrderLimit } from '../../../cluster/objects/network/acme-limits.ts';
 import { readTextFile } from '../../host/text-file.ts';
-import { WrongCall } from '../arguments.ts';
+import { WrongCall } from '../terminal/arguments.ts';
 
 export interface AcmeFlags {
   readonly acme?: string | false;

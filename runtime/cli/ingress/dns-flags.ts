@@ -2,9 +2,9 @@
 
 import { domainToASCII } from 'node:url';
 import type { Command } from 'commander';
-import { dnsProviders, isDnsProvider } from '../../../cluster/objects/dns-providers.ts';
-import type { DnsProviderName } from '../../../cluster/objects/dns-providers.ts';
-import { WrongCall } from '../arguments.ts';
+import { dnsProviders, isDnsProvider } from '../../../cluster/objects/network/dns-providers.ts';
+import type { DnsProviderName } from '../../../cluster/objects/network/dns-providers.ts';
+import { WrongCall } from '../terminal/arguments.ts';
 
 export interface DnsFlags {
   readonly dns?: DnsProviderName | false;

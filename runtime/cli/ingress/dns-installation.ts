@@ -1,11 +1,11 @@
 // Installs, inspects and removes what keeps the DNS zone.
 
-import { brief } from '../../../cluster/objects/acme.ts';
+import { brief } from '../../../cluster/objects/network/acme.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
-import { isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { ConfigMap, Deployment, Pod, Secret } from '../../../cluster/objects/types.ts';
-import { dnsEndpoint, dnsWriterLabel, zoneNames } from '../../../cluster/objects/zone.ts';
-import type { ZoneSettings } from '../../../cluster/objects/zone.ts';
+import { dnsEndpoint, dnsWriterLabel, zoneNames } from '../../../cluster/objects/network/zone.ts';
+import type { ZoneSettings } from '../../../cluster/objects/network/zone.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { credentialFor } from './dns-flags.ts';
 import type { Credential, DnsRequest } from './dns-flags.ts';

@@ -1,15 +1,15 @@
 // The objects that run external-dns. Its only source is the DNSEndpoint that the leader writes.
 
-import { dnsProviders } from '../../../cluster/objects/dns-providers.ts';
-import { ingressNames, unprivileged } from '../../../cluster/objects/ingress.ts';
+import { dnsProviders } from '../../../cluster/objects/network/dns-providers.ts';
+import { ingressNames, unprivileged } from '../../../cluster/objects/network/ingress.ts';
 import {
   dnsEndpoint,
   dnsEndpointGroup,
   dnsWriterLabel,
   ownershipFlags,
   zoneNames,
-} from '../../../cluster/objects/zone.ts';
-import type { ZoneSettings } from '../../../cluster/objects/zone.ts';
+} from '../../../cluster/objects/network/zone.ts';
+import type { ZoneSettings } from '../../../cluster/objects/network/zone.ts';
 import { managedByLabel, quickPings } from './manifest.ts';
 import type { Manifest } from './manifest.ts';
 

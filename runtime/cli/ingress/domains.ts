@@ -1,6 +1,6 @@
 // The table of domains in `shoal status`.
 
-import type { DomainStatus } from '../../../cluster/objects/domain.ts';
+import type { DomainStatus } from '../../../cluster/objects/network/domain.ts';
 
 export const domainColumns = ['DOMAIN', 'NAMESPACE', 'STATE', 'SERVED BY'];
 

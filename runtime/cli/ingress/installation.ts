@@ -1,12 +1,12 @@
 // Installs, inspects and removes the Ingress controller. It never touches an object that someone else created.
 
 import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
-import { isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
+import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
-import type { DaemonSet } from '../../../cluster/objects/workloads.ts';
-import { writesDns } from '../../../cluster/objects/zone.ts';
+import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
+import { writesDns } from '../../../cluster/objects/network/zone.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import {

@@ -1,9 +1,9 @@
 // The objects that run Traefik as the cluster's Ingress controller: a pod on every node, behind a LoadBalancer
 // Service on ports 80 and 443.
 
-import type { AcmeSettings } from '../../../cluster/objects/acme.ts';
-import { refusalFlag } from '../../../cluster/objects/domain.ts';
-import { ingressNames, unprivileged } from '../../../cluster/objects/ingress.ts';
+import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
+import { refusalFlag } from '../../../cluster/objects/network/domain.ts';
+import { ingressNames, unprivileged } from '../../../cluster/objects/network/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
 export const traefikImage = 'docker.io/library/traefik:v3.7.9';

@@ -1,6 +1,6 @@
 // `shoal ingress release`: frees a domain that a namespace no longer uses.
 
-import { hostsOf } from '../../../cluster/objects/ingress.ts';
+import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import { claimsOf, domainsAnnotation } from '../../../cluster/state/domain-owners.ts';
 import type { Client } from '../../../sdk/client.ts';
 

@@ -5,7 +5,7 @@
 
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
 import { vethName } from '../../network/podnetwork/bridge.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 import type { Bridge } from '../../network/podnetwork/bridge.ts';

@@ -1,6 +1,6 @@
 // Translates a container's spec into CRI's terms.
 
-import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import type { ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
 import { verifyNonRoot } from '../shared/non-root.ts';
 import { allowedScore } from '../../host/oom-score.ts';

@@ -4,7 +4,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../cluster/limits.ts';
-import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
+import { milliOfQuota, milliOfShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
 import { podLabels, podOf } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
@@ -27,7 +27,7 @@ import type { PodLogs } from '../shared/pod-logs.ts';
 import { userNamespaceOf } from './user-namespaces.ts';
 import { graceSecondsOf } from '../shared/grace.ts';
 import { runTool } from '../../host/command.ts';
-import { signalNumbers } from '../../../cluster/objects/signals.ts';
+import { signalNumbers } from '../../../cluster/objects/values/signals.ts';
 
 const messageFile = 'termination-message';
 /** The name of a log that is in its container's directory, as in earlier releases. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { deviceLimits } from '../../../cluster/limits/devices.ts';
 import { at, fieldsOf, listAt, textAt, textsAt } from '../../../cluster/objects/fields.ts';
-import { decodeText } from '../../../cluster/objects/text.ts';
+import { decodeText } from '../../../cluster/objects/values/text.ts';
 import type { Allocation } from './messages.ts';
 
 type Edits = Pick<Allocation, 'env' | 'mounts' | 'devices'>;

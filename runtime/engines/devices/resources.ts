@@ -1,6 +1,6 @@
 // The resources that device plugins offer on this node, and the health of their devices.
 
-import { labelKeyErrors } from '../../../cluster/api/resources/names.ts';
+import { labelKeyErrors } from '../../../cluster/api/resources/shared/names.ts';
 import { deviceLimits } from '../../../cluster/limits/devices.ts';
 import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
 import type { Plugin } from './plugin.ts';

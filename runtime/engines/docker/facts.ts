@@ -4,7 +4,7 @@
 
 import type Dockerode from 'dockerode';
 import type { ContainerFact, PodIdentity, RuntimeFailure, SandboxFact } from '../../../cluster/ports.ts';
-import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
+import { milliOfQuota, milliOfShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import { messageOf, statusOf } from '../shared/errors.ts';
 import { label, podOf } from '../shared/labels.ts';
 

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { addAbortSignal, Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type Dockerode from 'dockerode';
-import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
 import { builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
 import { statusOf } from '../shared/errors.ts';

@@ -4,7 +4,7 @@ import type Dockerode from 'dockerode';
 import { existsSync } from 'node:fs';
 import { release } from 'node:os';
 import { Duplex, Transform } from 'node:stream';
-import { overlaps, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { overlaps, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { Backend } from '../../../cluster/ports/traffic.ts';
 import type { EngineReach } from '../../network/engine-reach.ts';
 import { readRoutes } from '../../network/podnetwork/host.ts';

@@ -1,6 +1,6 @@
 // The name by which a container's exact image can be pulled again, for `imageID` in its status.
 
-import { fullRepository } from '../../../cluster/objects/docker-config.ts';
+import { fullRepository } from '../../../cluster/objects/kinds/docker-config.ts';
 
 /** `repoDigests` has a `NAME@DIGEST` for each repository that the image came from. Null if it came from none. */
 export function imageRef(image: string, repoDigests: readonly string[]): string | null {

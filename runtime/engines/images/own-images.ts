@@ -1,6 +1,6 @@
 // Tells the images that Shoal brought into a runtime from those of the host's owner, and removes only the former.
 
-import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
 import type { ImageFact } from '../../../cluster/ports.ts';
 import { builtinImages } from './archive.ts';
 import type { PulledImages } from './pulled-images.ts';

@@ -5,11 +5,11 @@
 // keeps their tags, a tag that is pushed again takes effect at once, and NAME@DIGEST needs no help from the engine.
 
 import type { Readable } from 'node:stream';
-import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
-import { fullName, hexOfDigest, parseImageName } from '../../../cluster/objects/image-name.ts';
-import type { ImageName } from '../../../cluster/objects/image-name.ts';
-import { buildFor } from '../../../cluster/objects/stored-images.ts';
-import type { Build, StoredImage } from '../../../cluster/objects/stored-images.ts';
+import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
+import { fullName, hexOfDigest, parseImageName } from '../../../cluster/objects/records/image-name.ts';
+import type { ImageName } from '../../../cluster/objects/records/image-name.ts';
+import { buildFor } from '../../../cluster/objects/records/stored-images.ts';
+import type { Build, StoredImage } from '../../../cluster/objects/records/stored-images.ts';
 import { messageOf } from '../shared/errors.ts';
 import { hostCredentials } from '../shared/host-credentials.ts';
 import { builtinImages } from './archive.ts';

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
-import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
 import { replacingInBackground } from '../../host/replace-file.ts';
 
 export interface Offer {

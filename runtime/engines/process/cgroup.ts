@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { UsageCounters } from '../../../cluster/usage.ts';
 import { send } from '../../host/proc.ts';
 import { claimBase, currentHost } from './cgroup-base.ts';
-import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/values/cgroup-values.ts';
 
 export interface GroupLimits {
   readonly cpuRequestMilli: number;

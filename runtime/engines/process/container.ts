@@ -32,7 +32,7 @@ import { unlessDiskFull } from './full-disk.ts';
 import { processMark } from './process-mark.ts';
 import { removeLog } from '../shared/pod-logs.ts';
 import { after } from '../../host/clock.ts';
-import { signalNumbers } from '../../../cluster/objects/signals.ts';
+import { signalNumbers } from '../../../cluster/objects/values/signals.ts';
 
 export interface Machine {
   readonly records: Records;

@@ -3,10 +3,10 @@
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text } from '../../../cluster/api/resources/shared/base64.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { authsOf, credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
-import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import { authsOf, credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/kinds/docker-config.ts';
+import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
 import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
 import { runProgram } from '../../host/run-program.ts';
 import { messageOf, statusOf } from './errors.ts';

@@ -3,7 +3,7 @@
 
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import type { ContainerResources } from '../../../cluster/ports.ts';
 import { isLinuxRoot, runTool } from '../../host/command.ts';
 import { removeIfEmpty } from '../../host/ownership.ts';

@@ -3,7 +3,7 @@
 import packet from 'dns-packet';
 import type { Answer } from 'dns-packet';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
-import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
+import { clusterDomain } from '../../../cluster/objects/kinds/pod-dns.ts';
 import type { DnsAnswer, DnsQuestion, DnsRecord } from '../../../cluster/ports/dns.ts';
 import type { Forwarder } from './forwarder.ts';
 import { codeOf, codes, decodeMessage, decodeQuery, ednsRecord, encodeResponse, isTruncated } from './messages.ts';

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import packet from 'dns-packet';
 import { healthLimits } from '../../../cluster/limits/health.ts';
-import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
+import { clusterDomain } from '../../../cluster/objects/kinds/pod-dns.ts';
 
 export interface DnsSelfCheck {
   /** The server received a question. This tells its answers from those of another server on the same address. */

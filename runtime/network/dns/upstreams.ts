@@ -7,7 +7,7 @@
 import { isIP } from 'node:net';
 import { parseResolvConf } from '../../../actors/agents/dns/resolv-conf.ts';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import type { HostFiles } from '../../../cluster/ports/dns.ts';
 
 export interface ResolverFiles extends HostFiles {

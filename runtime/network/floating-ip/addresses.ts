@@ -2,8 +2,8 @@
 // chosen as a source address, and disappears by itself if the peer dies.
 
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
-import { isHostAddress } from '../../../cluster/objects/floating-ip.ts';
-import { parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { isHostAddress } from '../../../cluster/objects/network/floating-ip.ts';
+import { parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { floatingLabelSuffix, isVirtualDevice, labelledAddresses } from '../../host/interfaces.ts';
 import { launchNow } from '../../host/launcher.ts';
 

@@ -1,8 +1,8 @@
 // Carries out the calls of the floating IP port on this host's LANs.
 
 import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
-import type { FloatingIpSupport } from '../../../cluster/objects/floating-ip.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import type { FloatingIpSupport } from '../../../cluster/objects/network/floating-ip.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import type { FloatingIpReply, Handover, Holding } from '../../../cluster/ports/floating-ip.ts';
 import { run } from '../../host/command.ts';
 import { handoverTable } from '../../host/interfaces.ts';

@@ -1,7 +1,7 @@
 // Rules that carry pods' DNS queries through the time when their peer is down and its port 53 is closed.
 
-import { firstAddress } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import { dnsServerPort } from '../podnetwork/names.ts';
 import { chain } from './table.ts';
 import type { TableObject } from './table.ts';

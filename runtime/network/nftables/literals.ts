@@ -1,8 +1,8 @@
 // Checks and formats values for nft. Text from the cluster enters a rule only after these checks, or as a hash.
 
-import { formatSubnet, isIpv4 } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { disjoint } from '../../../cluster/objects/subnet-sets.ts';
+import { formatSubnet, isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import { disjoint } from '../../../cluster/objects/values/subnet-sets.ts';
 
 export function isPort(value: number): boolean {
   return Number.isInteger(value) && value > 0 && value <= 65_535;

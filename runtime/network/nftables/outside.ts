@@ -1,8 +1,8 @@
 // Rules for connections that arrive from outside this node: who may claim a pod's address, and who may reach pods
 // and cluster IPs. They run in a NAT chain, which sees only the first packet of a connection, and before any redirect.
 
-import { formatAddress } from '../../../cluster/objects/ipv4.ts';
-import type { NetworkAccess } from '../../../cluster/objects/network-access.ts';
+import { formatAddress } from '../../../cluster/objects/values/ipv4.ts';
+import type { NetworkAccess } from '../../../cluster/objects/network/network-access.ts';
 import { vxlanPort } from '../podnetwork/names.ts';
 import type { Sender } from '../podnetwork/senders.ts';
 import { rangeElements, rangeSet } from './literals.ts';

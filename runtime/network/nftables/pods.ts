@@ -1,6 +1,6 @@
 // The nftables rules for this node's pods: host ports and network policies.
 
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import type { NetworkPod } from '../../../cluster/ports/pod-network.ts';
 import { policyObjects } from './policies.ts';
 import { chain } from './table.ts';

@@ -2,7 +2,7 @@
 // the address in one set and the port in another. Equal sets and chains are shared by all pods.
 
 import { memoize } from '../../../cluster/memoize.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { AllowRule, NetworkPod, PortRange } from '../../../cluster/ports/pod-network.ts';
 import { shortHash } from '../podnetwork/names.ts';
 import { isPort, isProtocol, rangeElements } from './literals.ts';

@@ -1,9 +1,9 @@
 // A peer's whole nftables table: the hooks, and the order in which they consult Services, host ports and policies.
 
-import { firstAddress, formatAddress } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
-import type { NetworkAccess } from '../../../cluster/objects/network-access.ts';
+import { firstAddress, formatAddress } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkAccess } from '../../../cluster/objects/network/network-access.ts';
+import type { NetworkAccess } from '../../../cluster/objects/network/network-access.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import { bridgePrefix, dnsMark, dnsServerPort, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';

@@ -4,7 +4,7 @@
 import { sameContent } from '../../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { memoize } from '../../../cluster/memoize.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
 import { masqueradeMark, shortHash } from '../podnetwork/names.ts';
 import { rangeSet } from './literals.ts';

@@ -10,7 +10,7 @@ import { Socket } from 'node:dgram';
 import { closeSync, openSync } from 'node:fs';
 import { Server } from 'node:net';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { pathProbePort } from '../../../cluster/objects/node-network.ts';
+import { pathProbePort } from '../../../cluster/objects/network/node-network.ts';
 import { run, runTool } from '../../host/command.ts';
 import { hasDevice } from '../../host/interfaces.ts';
 import { toolEnvironment } from '../../host/launcher.ts';

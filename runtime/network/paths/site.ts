@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { pathProbePort } from '../../../cluster/objects/node-network.ts';
+import { pathProbePort } from '../../../cluster/objects/network/node-network.ts';
 import { readLinks } from '../podnetwork/host.ts';
 import type { Address } from './prober.ts';
 

@@ -3,7 +3,7 @@
 
 import { createSocket } from 'node:dgram';
 import type { Socket } from 'node:dgram';
-import { trialPort } from '../../../cluster/objects/node-network.ts';
+import { trialPort } from '../../../cluster/objects/network/node-network.ts';
 import type { PathsReply, PathTarget } from '../../../cluster/ports/paths.ts';
 import { createProber } from './prober.ts';
 import type { Prober } from './prober.ts';

@@ -1,8 +1,8 @@
 // The node's pod bridge, and the veth pairs that connect sandboxes to it.
 
 import { existsSync } from 'node:fs';
-import { firstAddress } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import { attempt, run, runBatch } from '../../host/command.ts';
 import { enableSysctl } from './forwarding.ts';
 import type { HostLink } from './host.ts';

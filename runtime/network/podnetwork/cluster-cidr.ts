@@ -1,7 +1,7 @@
 // Keeps the pod range apart from the networks that the host already uses.
 
-import { formatSubnet, overlaps } from '../../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, podRanges } from '../../../cluster/objects/network-config.ts';
+import { formatSubnet, overlaps } from '../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkConfig, podRanges } from '../../../cluster/objects/network/network-config.ts';
 import { hashText } from '../../../cluster/random.ts';
 import type { HostRoute } from './host.ts';
 

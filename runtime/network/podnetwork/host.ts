@@ -3,8 +3,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { endianness } from 'node:os';
-import { formatAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { formatAddress, subnetAround } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import { run } from '../../host/command.ts';
 import { floatingAmong, labelledAddresses } from '../../host/interfaces.ts';
 import { bridgePrefix, routeMetrics } from './names.ts';

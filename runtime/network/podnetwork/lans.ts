@@ -1,8 +1,8 @@
 // Finds the LANs on which this host can hand a packet straight to another.
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-import { contains, overlaps } from '../../../cluster/objects/ipv4.ts';
-import type { Lan } from '../../../cluster/objects/node-lans.ts';
+import { contains, overlaps } from '../../../cluster/objects/values/ipv4.ts';
+import type { Lan } from '../../../cluster/objects/network/node-lans.ts';
 import { isVirtualDevice } from '../../host/interfaces.ts';
 import type { HostLink, HostRoute } from './host.ts';
 

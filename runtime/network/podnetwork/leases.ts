@@ -6,9 +6,9 @@
 
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { contains, formatAddress, formatSubnet, isIpv4 } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { probeAddress } from '../../../cluster/objects/node-network.ts';
+import { contains, formatAddress, formatSubnet, isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import { probeAddress } from '../../../cluster/objects/network/node-network.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 
 export interface Lease {

@@ -1,8 +1,8 @@
 // Follows the ports that programs on this host listen on, so that no Service or host port takes one away.
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-import { isIpv4, isLoopback } from '../../../cluster/objects/ipv4.ts';
-import { portName } from '../../../cluster/objects/node-ports.ts';
+import { isIpv4, isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import { portName } from '../../../cluster/objects/network/node-ports.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import { run } from '../../host/command.ts';
 

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
-export { wireguardPort } from '../../../cluster/objects/node-network.ts';
+export { wireguardPort } from '../../../cluster/objects/network/node-network.ts';
 
 export interface KernelNames {
   readonly table: string;

@@ -1,7 +1,7 @@
 // Routes to the pods of other nodes: through the node itself on the same LAN, and through VXLAN elsewhere.
 // A node's end of the tunnel has the network address of its subnet, such as 10.244.3.0.
 
-import { formatAddress, formatSubnet } from '../../../cluster/objects/ipv4.ts';
+import { formatAddress, formatSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { run, runBatch } from '../../host/command.ts';
 import { readRoutes } from './host.ts';
 import type { HostLink, HostRoute } from './host.ts';

@@ -1,7 +1,7 @@
 // What a container runtime needs to put its sandboxes on the pod network.
 
-import { contains } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { contains } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import { connect, isConnected } from './bridge.ts';
 import type { Bridge } from './bridge.ts';
 import type { Lease, Leases } from './leases.ts';

@@ -1,8 +1,8 @@
 // Works out from which neighbour on the LAN the packets of each node's pods may arrive.
 
 import { readFileSync } from 'node:fs';
-import { overlaps } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { overlaps } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import { isForeignRoute } from './host.ts';
 import type { HostRoute } from './host.ts';

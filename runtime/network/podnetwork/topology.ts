@@ -2,11 +2,11 @@
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
-import { contains, formatSubnet, isLoopback } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { parseMtu, podRanges } from '../../../cluster/objects/network-config.ts';
-import { sharedLan } from '../../../cluster/objects/node-lans.ts';
-import type { Lan } from '../../../cluster/objects/node-lans.ts';
+import { contains, formatSubnet, isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import { parseMtu, podRanges } from '../../../cluster/objects/network/network-config.ts';
+import { sharedLan } from '../../../cluster/objects/network/node-lans.ts';
+import type { Lan } from '../../../cluster/objects/network/node-lans.ts';
 import type { NetworkNode, NetworkPlan, PodPath } from '../../../cluster/ports/pod-network.ts';
 import { overlappingNetwork } from './cluster-cidr.ts';
 import { isForeignRoute } from './host.ts';

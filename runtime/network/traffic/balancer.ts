@@ -1,8 +1,8 @@
 // Picks backends for the user-space proxy: in turn, or the client's previous one under session affinity.
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-import { contains } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { contains } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
 
 export interface BalancedRoute extends Route {

@@ -3,10 +3,10 @@
 // The host's own programs come first, then node ports, load balancers and external IPs. The API and the load balancer
 // refuse most conflicts. This also covers objects from earlier releases and programs that started to listen later.
 
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
-import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
-import { portName } from '../../../cluster/objects/node-ports.ts';
-import { internalAddressError } from '../../../cluster/objects/service-claims.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkAccess } from '../../../cluster/objects/network/network-access.ts';
+import { portName } from '../../../cluster/objects/network/node-ports.ts';
+import { internalAddressError } from '../../../cluster/objects/network/service-claims.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { networkSettingsName } from '../../../cluster/state/network-settings.ts';

@@ -4,7 +4,7 @@
 // with none if it started before the rule existed. A TCP client would keep sending its SYN to a dead node.
 // Established TCP connections are never touched.
 
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';

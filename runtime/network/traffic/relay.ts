@@ -1,7 +1,7 @@
 // Decides which ports the user-space proxy serves: those on loopback addresses, which the kernel doesn't forward
 // from, or all of them where the peer can't program the kernel.
 
-import { isLoopback, overlaps, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback, overlaps, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';

@@ -2,8 +2,8 @@
 // reaches nft nor holds up other Services.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { contains, firstAddress, isIpv4, isLoopback } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { contains, firstAddress, isIpv4, isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { HostPort, NetworkNode, NetworkPod } from '../../../cluster/ports/pod-network.ts';
 import type { Backend, ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { isEndpoint, isPort, isProtocol } from '../nftables/literals.ts';

@@ -3,7 +3,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
-import { wireguardPort } from '../../../cluster/objects/node-network.ts';
+import { wireguardPort } from '../../../cluster/objects/network/node-network.ts';
 import { attempt, hasProgram, runBatch } from '../../host/command.ts';
 import { launchNow } from '../../host/launcher.ts';
 import type { HostLink } from '../podnetwork/host.ts';

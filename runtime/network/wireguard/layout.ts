@@ -1,8 +1,8 @@
 // Turns the paths of a plan into WireGuard peers, routes and the address lists of the firewall rules.
 
-import { firstAddress, formatSubnet } from '../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { trialAddress } from '../../../cluster/objects/node-network.ts';
+import { firstAddress, formatSubnet } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import { trialAddress } from '../../../cluster/objects/network/node-network.ts';
 import type { KernelNames } from '../podnetwork/names.ts';
 import type { OverlayRoute } from '../podnetwork/overlay-routes.ts';
 import type { DetourRemote, Topology } from '../podnetwork/topology.ts';

@@ -1,8 +1,8 @@
 // Sets up the paths that need more than a plain route: the WireGuard device, its routes and its firewall rules.
 
 import { messageOf } from '../../../cluster/error-message.ts';
-import { firstAddress } from '../../../cluster/objects/ipv4.ts';
-import { trialAddress } from '../../../cluster/objects/node-network.ts';
+import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
+import { trialAddress } from '../../../cluster/objects/network/node-network.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import { runBatch } from '../../host/command.ts';
 import type { TableObject } from '../nftables/table.ts';

@@ -1,6 +1,6 @@
 // The nftables rules that go with the tunnel. They keep its traffic off every other interface, whatever the routes say.
 
-import { trialPort } from '../../../cluster/objects/node-network.ts';
+import { trialPort } from '../../../cluster/objects/network/node-network.ts';
 import { rangeElements } from '../nftables/literals.ts';
 import { chain, set } from '../nftables/table.ts';
 import type { TableObject } from '../nftables/table.ts';

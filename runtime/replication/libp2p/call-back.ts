@@ -5,7 +5,7 @@
 
 import { connect, isIPv4 } from 'node:net';
 import { limits } from '../../../cluster/limits.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import { deviceOf } from '../../host/interfaces.ts';
 import { formatAddress, hostOf } from './addresses.ts';
 import { exchange, read, write } from './json-exchange.ts';

@@ -5,7 +5,7 @@ import { peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { connectionLimits } from '../../../cluster/limits/connections.ts';
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import { noContacts } from '../../../cluster/ports/contacts.ts';
 import type { Contact, Contacts } from '../../../cluster/ports/contacts.ts';
 import { deviceOf, floatingAddresses } from '../../host/interfaces.ts';

@@ -1,9 +1,9 @@
 // The CSI drivers that have registered on this node.
 
-import { nameErrors } from '../../../cluster/api/resources/names.ts';
+import { nameErrors } from '../../../cluster/api/resources/shared/names.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { csiLimits } from '../../../cluster/limits/csi.ts';
-import { isBuiltInDriver } from '../../../cluster/objects/csi.ts';
+import { isBuiltInDriver } from '../../../cluster/objects/kinds/csi.ts';
 import type { CsiCapability, RegisteredDriver } from '../../../cluster/ports/csi.ts';
 import { watchPlugins } from '../../host/plugin-registry.ts';
 import type { PluginInfo } from '../../host/plugin-registry.ts';

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { uniqueVolumeName } from '../../../cluster/objects/csi.ts';
+import { uniqueVolumeName } from '../../../cluster/objects/kinds/csi.ts';
 import type { CsiMountId } from '../../../cluster/ports/csi.ts';
 import { replaceFileDurably } from '../../host/replace-file.ts';
 

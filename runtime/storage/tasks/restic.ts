@@ -9,8 +9,8 @@ import {
   isPathRepository,
   resticMissing,
   withoutCredentials,
-} from '../../../cluster/objects/volume-task.ts';
-import type { Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
+} from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository, Snapshot } from '../../../cluster/objects/records/volume-task.ts';
 import { MissingProgram } from '../../host/run-program.ts';
 import { runChecked, script } from './programs.ts';
 import type { ProgramOptions } from './programs.ts';

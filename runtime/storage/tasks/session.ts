@@ -2,9 +2,9 @@
 
 import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { mebibytes } from '../../../cluster/objects/volume-files.ts';
-import { emptySnapshotId } from '../../../cluster/objects/volume-task.ts';
-import type { Repository, Saved, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { emptySnapshotId } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository, Saved, Snapshot } from '../../../cluster/objects/records/volume-task.ts';
 import type {
   CaptureCall,
   RepositoryCall,

@@ -6,7 +6,7 @@
 import { mkdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { spaceFor } from '../../../cluster/objects/volume-files.ts';
+import { spaceFor } from '../../../cluster/objects/kinds/volume-files.ts';
 import type { SetUpCall } from '../../../cluster/ports/volumes.ts';
 import { exists, usedBytes } from './file-tree.ts';
 import { isMounted, mount } from './mounts.ts';

@@ -4,7 +4,7 @@ import { stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { unreachable } from '../../../cluster/assert.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { etcVolumeName } from '../../../cluster/objects/volume-files.ts';
+import { etcVolumeName } from '../../../cluster/objects/kinds/volume-files.ts';
 import { descendingPathErrors } from '../../../cluster/objects/volumes.ts';
 import type { MountPointCall, VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
 import { podsLayout } from '../../host/data-layout.ts';

@@ -1,7 +1,7 @@
 // A packing study: pods arrive in random order and never leave, and one that doesn't fit is dropped.
 
 import { gpuRequestOf } from '../../../actors/leader/scheduler/policies.ts';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { labLimits } from '../model/limits.ts';

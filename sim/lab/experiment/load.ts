@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import { assert } from '../../../cluster/assert.ts';
 import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
-import { decodeText } from '../../../cluster/objects/text.ts';
+import { decodeText } from '../../../cluster/objects/values/text.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { check, readChecked } from '../../scenario/file.ts';
 import type { Locate } from '../../scenario/file.ts';

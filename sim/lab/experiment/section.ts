@@ -1,6 +1,6 @@
 // What the loader of one named cluster, workload or set of failures gets from the experiment around it.
 
-import type { YamlPath } from '../../../cluster/objects/yaml.ts';
+import type { YamlPath } from '../../../cluster/objects/values/yaml.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { Locate } from '../../scenario/file.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';

@@ -3,7 +3,7 @@
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { at, listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { RehearsedApplication, Startup } from '../../../sdk/rehearsal.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';

@@ -2,7 +2,7 @@
 // by names and images, and an annotation has the last word.
 
 import { at } from '../../../cluster/objects/fields.ts';
-import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
 import type { Container, PodSpec } from '../../../cluster/objects/types.ts';
 import type { LocalData } from './types.ts';
 

@@ -2,7 +2,7 @@
 
 import { byCrowding, domainLabels } from '../../../cluster/log/domains.ts';
 import { votersFor } from '../../../cluster/log/voters.ts';
-import { isOutageKey } from '../../../cluster/objects/outages.ts';
+import { isOutageKey } from '../../../cluster/objects/records/outages.ts';
 import { peerId } from '../../../cluster/ids.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';

@@ -2,7 +2,7 @@
 // placement is lost for being unknown here.
 
 import { at, fieldsOf } from '../../../cluster/objects/fields.ts';
-import { replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
+import { replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { Container, KubeObject, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 
 /** Others may hold anything: `last-applied-configuration` has the whole manifest. */

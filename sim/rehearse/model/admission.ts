@@ -5,7 +5,7 @@ import { podSecurity } from '../../../cluster/api/admission/podsecurity/podsecur
 import { ranked } from '../../../cluster/api/admission/priority.ts';
 import { withRuntimeClass } from '../../../cluster/api/admission/runtime-class.ts';
 import type { Admission } from '../../../cluster/api/policy/attributes.ts';
-import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../cluster/api/resources/pod/pod.ts';
 import { builtIn } from '../../../cluster/api/routing/registry.ts';
 import { nameOfResource } from '../../../cluster/api/routing/route.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';

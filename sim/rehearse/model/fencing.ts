@@ -1,7 +1,7 @@
 // Which pods run under a lease on Shoal, and so stop by themselves and can be replaced without their node's word.
 
-import { leaseSecondsOf, volumeLeaseSeconds } from '../../../cluster/objects/fencing.ts';
-import { isReplicatedVolume } from '../../../cluster/objects/replicated-class.ts';
+import { leaseSecondsOf, volumeLeaseSeconds } from '../../../cluster/objects/records/fencing.ts';
+import { isReplicatedVolume } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { Member, Model } from './model.ts';
 import { canReach, volumesOf } from './volumes.ts';
 

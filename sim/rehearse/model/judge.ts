@@ -2,7 +2,7 @@
 
 import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
-import { tolerates } from '../../../cluster/objects/taints.ts';
+import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import type { Outcome } from '../../../sdk/rehearsal.ts';
 import { needsAnnotation } from '../copy/applications.ts';
 import { localDataAnnotation } from '../copy/local-data.ts';

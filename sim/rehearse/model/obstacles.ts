@@ -1,8 +1,8 @@
 // Explains why an application doesn't get its pods back, from the state in which a run ended.
 
-import { fenceAnnotation } from '../../../cluster/objects/fencing.ts';
-import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { fenceAnnotation } from '../../../cluster/objects/records/fencing.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Obstacle } from '../../../sdk/rehearsal.ts';
 import { shortPath } from '../copy/types.ts';

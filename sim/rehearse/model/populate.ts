@@ -4,9 +4,9 @@ import { newDaemonPod, slotsOf } from '../../../actors/leader/controllers/daemon
 import { firstOrdinal, newStatefulPod, podName } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
-import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import type { ClaimTemplate, DaemonSet, StatefulSet } from '../../../cluster/objects/workloads.ts';
+import type { ClaimTemplate, DaemonSet, StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
 import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { applicationId } from '../../scenario/runner/applications.ts';

@@ -6,7 +6,7 @@ import {
   minCopiesAnnotation,
   replicatedClassName,
   replicatedProvisioner,
-} from '../../../cluster/objects/replicated-class.ts';
+} from '../../../cluster/objects/kinds/replicated-class.ts';
 import {
   classKey,
   claimKey,
@@ -19,10 +19,10 @@ import {
   requestedSize,
   volumeFits,
   volumeKey,
-} from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+} from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
-import type { ClaimTemplate } from '../../../cluster/objects/workloads.ts';
+import type { ClaimTemplate } from '../../../cluster/objects/kinds/workloads.ts';
 import { zoneLabel } from '../../scenario/nodes.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
 import { unstored } from './placer.ts';

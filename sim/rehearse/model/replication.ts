@@ -2,9 +2,9 @@
 
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
-import { isReplicatedVolume, redundancyOf } from '../../../cluster/objects/replicated-class.ts';
-import { volumeSize } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
+import { isReplicatedVolume, redundancyOf } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { volumeSize } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Failure } from '../../../sdk/rehearsal.ts';
 import { zonesOf } from '../../scenario/nodes.ts';

@@ -6,7 +6,7 @@ import { firstOrdinal, isBelowPartition } from '../../../actors/leader/controlle
 import { newStatefulPod, ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { at, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { Deployment, Pod } from '../../../cluster/objects/types.ts';
-import type { DaemonSet, StatefulSet } from '../../../cluster/objects/workloads.ts';
+import type { DaemonSet, StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
 import type { App } from './model.ts';
 import { firstPod, replacementOf } from './new-pods.ts';

@@ -6,11 +6,11 @@ import { ordinalOf } from '../../../actors/leader/controllers/statefulset/identi
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
-import { failoverWaitMs } from '../../../cluster/objects/fencing.ts';
-import { compareRanks } from '../../../cluster/objects/pod-state.ts';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { failoverWaitMs } from '../../../cluster/objects/records/fencing.ts';
+import { compareRanks } from '../../../cluster/objects/kinds/pod-state.ts';
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { StatefulSet } from '../../../cluster/objects/workloads.ts';
+import type { StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
 import type { Failure } from '../../../sdk/rehearsal.ts';
 import { createHeap } from '../../world/ports/heap.ts';
 import type { Budget } from './budgets.ts';

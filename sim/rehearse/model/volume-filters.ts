@@ -5,7 +5,7 @@ import { content } from '../../../actors/leader/scheduler/plugin.ts';
 import type { Filter } from '../../../actors/leader/scheduler/plugin.ts';
 import type { ClusterView, NodeView } from '../../../actors/leader/scheduler/view.ts';
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
-import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { ofKind } from '../copy/types.ts';
 import type { Snapshot } from '../copy/types.ts';

@@ -3,10 +3,10 @@
 import type { StorageView } from '../../../actors/leader/scheduler/storage-view.ts';
 import type { ClusterView } from '../../../actors/leader/scheduler/view.ts';
 import { at } from '../../../cluster/objects/fields.ts';
-import { matchesNodeSelector } from '../../../cluster/objects/node-affinity.ts';
-import type { SelectableNode } from '../../../cluster/objects/node-affinity.ts';
-import { claimKey, claimNamesOf, volumeKey } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import { matchesNodeSelector } from '../../../cluster/objects/kinds/node-affinity.ts';
+import type { SelectableNode } from '../../../cluster/objects/kinds/node-affinity.ts';
+import { claimKey, claimNamesOf, volumeKey } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { ofKind } from '../copy/types.ts';
 

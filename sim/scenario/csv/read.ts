@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { CsvError, parse } from 'csv-parse/sync';
-import { decodeText } from '../../../cluster/objects/text.ts';
+import { decodeText } from '../../../cluster/objects/values/text.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
 import { parseDate, parseNumber } from './cells.ts';

@@ -5,7 +5,7 @@ import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type {
   Condition,
   KubeEvent,

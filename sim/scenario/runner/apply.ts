@@ -3,7 +3,7 @@
 import { registryOf } from '../../../cluster/api/routing/registry.ts';
 import { at } from '../../../cluster/objects/fields.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
-import type { YamlPath } from '../../../cluster/objects/yaml.ts';
+import type { YamlPath } from '../../../cluster/objects/values/yaml.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';

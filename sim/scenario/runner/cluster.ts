@@ -4,7 +4,7 @@
 import { EventEmitter } from 'node:events';
 import { assert, present } from '../../../cluster/assert.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
-import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import { createState } from '../../../cluster/state/state.ts';

@@ -1,7 +1,7 @@
 // Drains a node like `kubectl drain --ignore-daemonsets --delete-emptydir-data --force`.
 
 import { controllerOf } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
 import type { Cluster } from './cluster.ts';

@@ -1,6 +1,6 @@
 // Kills a pod, or crashes its containers.
 
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { hash32, hashText } from '../../../cluster/random.ts';
 import { ApiError } from '../../../sdk/client.ts';

@@ -1,7 +1,7 @@
 // Runs a scenario: starts the cluster and its applications, plays the timeline, and judges the result.
 
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';

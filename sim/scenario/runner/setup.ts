@@ -2,7 +2,7 @@
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { timingsConfigMap } from '../../../cluster/state/timings.ts';

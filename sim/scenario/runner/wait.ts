@@ -2,7 +2,7 @@
 
 import { resultsOf } from '../../../cluster/api/custom/jsonpath.ts';
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
-import type { Json } from '../../../cluster/objects/json.ts';
+import type { Json } from '../../../cluster/objects/values/json.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Wait, WaitGoal } from '../steps.ts';

@@ -128,7 +128,7 @@ export const outcomeMutants: readonly Mutant[] = [
     what: 'a certificate is renewed only when it has expired',
     edits: [
       {
-        file: 'cluster/objects/acme-secret.ts',
+        file: 'cluster/objects/network/acme-secret.ts',
         find: 'whenLeft(held, acmeLimits.renewalShare)',
         replace: 'held.notAfterMs',
       },

@@ -5,7 +5,7 @@
 // end.
 
 import { hashText } from '../../../cluster/random.ts';
-import { eventText } from '../../world/report.ts';
+import { eventText } from '../../world/reporting/report.ts';
 import { runPlan } from '../run.ts';
 import { createRollingHash } from '../../world/world.ts';
 import type { Job } from './worker.ts';

@@ -2,11 +2,11 @@
 // cancels some of that. Its class and its claims draw their options, their numbers of copies change, and it salvages
 // volumes from any copy.
 
-import { copiesAnnotation, replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
-import { claimKey } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
-import { isFinished, volumeTasks } from '../../../cluster/objects/volume-task.ts';
-import type { BackupTask, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import { copiesAnnotation, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { isFinished, volumeTasks } from '../../../cluster/objects/records/volume-task.ts';
+import type { BackupTask, Snapshot } from '../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';

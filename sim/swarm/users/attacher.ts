@@ -1,8 +1,8 @@
 // A CSI driver with its attacher, and a user whose pods pass its disks from node to node. The driver sometimes refuses,
 // hangs or is away.
 
-import { csiResources } from '../../../cluster/objects/csi.ts';
-import type { VolumeAttachment } from '../../../cluster/objects/csi.ts';
+import { csiResources } from '../../../cluster/objects/kinds/csi.ts';
+import type { VolumeAttachment } from '../../../cluster/objects/kinds/csi.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { Machine } from '../../world/machine.ts';
 import type { SimCsi } from '../../world/ports/csi.ts';

@@ -3,11 +3,11 @@
 
 import { expiredSnapshots } from '../../../cluster/backup/retention.ts';
 import type { BackupParts } from '../../../cluster/backup/retention.ts';
-import { backupRecordKey } from '../../../cluster/objects/backup-record.ts';
-import type { BackupOutcome, BackupRecord } from '../../../cluster/objects/backup-record.ts';
+import { backupRecordKey } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupOutcome, BackupRecord } from '../../../cluster/objects/records/backup-record.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
-import { volumeTasks } from '../../../cluster/objects/volume-task.ts';
-import type { BackupTask, Repository } from '../../../cluster/objects/volume-task.ts';
+import { volumeTasks } from '../../../cluster/objects/records/volume-task.ts';
+import type { BackupTask, Repository } from '../../../cluster/objects/records/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan } from '../../../cluster/protocol/backups.ts';
 import { get } from '../../../cluster/state/query.ts';

@@ -2,8 +2,8 @@
 // which he suspends, speeds up, loses patience with, or leaves to go by themselves when their time is up.
 // What always holds: what he leaves behind comes to its end within a few minutes, whatever has failed.
 
-import { endOf } from '../../../cluster/objects/job.ts';
-import type { Job } from '../../../cluster/objects/job.ts';
+import { endOf } from '../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import type { Call, Result, RunnerOptions, UserClient } from './client.ts';
 
 const jobs = '/apis/batch/v1/namespaces/default/jobs';

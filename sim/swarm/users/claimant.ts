@@ -1,6 +1,6 @@
 // A user of claims, storage classes and volumes of its own: it binds, shares, expands, releases and deletes them.
 
-import { localProvisioner, noProvisioner } from '../../../cluster/objects/storage.ts';
+import { localProvisioner, noProvisioner } from '../../../cluster/objects/kinds/storage.ts';
 import type { UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
 import { inProject, maybe, patch, post, remove } from './project.ts';

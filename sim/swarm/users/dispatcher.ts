@@ -1,7 +1,7 @@
 // A user of Jobs with failure and success policies, and of a CronJob with time zones, deadlines and suspension.
 // After the faults it waits for one more run of the CronJob, and then suspends it.
 
-import type { CronJob } from '../../../cluster/objects/job.ts';
+import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
 import type { Random } from '../../../cluster/random.ts';
 import type { UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';

@@ -1,8 +1,8 @@
 // A user of replicated volumes: a StatefulSet and a Deployment whose pods write all the time, and are restarted,
 // rolled out and given more space. It also has copies compared.
 
-import { replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
-import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import { replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { World } from '../../world/world.ts';

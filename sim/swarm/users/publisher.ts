@@ -1,7 +1,7 @@
 // An administrator who turns certificates on, and whose Ingresses ask for them, change their hosts, stop asking, and
 // bring their own. Meanwhile the authority has outages, and DNS loses a name or leads it elsewhere.
 
-import { tlsAcmeAnnotation } from '../../../cluster/objects/acme.ts';
+import { tlsAcmeAnnotation } from '../../../cluster/objects/network/acme.ts';
 import { ownCertificate } from '../../world/check/audits/certificates.ts';
 import type { World } from '../../world/world.ts';
 import type { UserClient, UserOptions } from './client.ts';

@@ -2,11 +2,11 @@
 // backups, mounts every claim anew, and compares what it finds with what was written.
 
 import { resources } from '../../../cluster/objects/objects.ts';
-import { minCopiesAnnotation } from '../../../cluster/objects/replicated-class.ts';
-import { localVolumeOf, storage } from '../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import { minCopiesAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { isFinished, taskLabel } from '../../../cluster/objects/volume-task.ts';
+import { isFinished, taskLabel } from '../../../cluster/objects/records/volume-task.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { leftoversOf } from '../../../cluster/state/leftovers.ts';
 import { levelOf } from '../../../cluster/state/level.ts';

@@ -1,6 +1,6 @@
 // Pods that look up Services at their own peer, whatever faults it is going through.
 
-import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
+import { clusterDomain } from '../../../cluster/objects/kinds/pod-dns.ts';
 import { wrongDnsAnswer } from '../../world/check/network/dns.ts';
 import type { Machine } from '../../world/machine.ts';
 import type { World } from '../../world/world.ts';

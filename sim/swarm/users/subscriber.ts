@@ -3,7 +3,11 @@
 
 import type { Message } from '../../../actors/member/notifier/message.ts';
 import type { PeerStatus } from '../../../actors/peer/status.ts';
-import { notificationRecordKey, notifySecret, notifySecretKey } from '../../../cluster/objects/notifications.ts';
+import {
+  notificationRecordKey,
+  notifySecret,
+  notifySecretKey,
+} from '../../../cluster/objects/records/notifications.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { timeCalm } from '../../world/calm.ts';
 import type { World } from '../../world/world.ts';

@@ -1,7 +1,7 @@
 // Visits each host of each Ingress once a second, and judges its certificate by the authority's own orders. A site may
 // be without a valid one only shortly after a change or a fault, or for a reason that `shoal status` reports.
 
-import { ingresses } from '../../../cluster/objects/ingress.ts';
+import { ingresses } from '../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Pod, Secret } from '../../../cluster/objects/types.ts';
 import { timeCalm } from '../../world/calm.ts';

@@ -3,14 +3,14 @@
 // named. What always holds: it only looks, and is asked now and then, not after every event.
 
 import { foregroundFinalizer, orphanFinalizer } from '../../../cluster/api/verbs/deletion.ts';
-import { endOf } from '../../../cluster/objects/job.ts';
-import type { CronJob, Job } from '../../../cluster/objects/job.ts';
+import { endOf } from '../../../cluster/objects/kinds/job.ts';
+import type { CronJob, Job } from '../../../cluster/objects/kinds/job.ts';
 import { controllerOf, keyOf, resources, serviceNameLabel } from '../../../cluster/objects/objects.ts';
 import type {
   Deployment, EndpointSlice, KubeObject, Node, Pod, ReplicaSet, Service,
 } from '../../../cluster/objects/types.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
-import { workloads as setKinds } from '../../../cluster/objects/workloads.ts';
+import { workloads as setKinds } from '../../../cluster/objects/kinds/workloads.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { votersFor } from '../../../cluster/log/voters.ts';
 import type { Route, SandboxFact } from '../../../cluster/ports.ts';
@@ -27,7 +27,7 @@ import { sharedAddress } from './network/pod-network.ts';
 import { misrouted } from './network/ports.ts';
 import { misreported } from './pods/reports.ts';
 import { unsettledSet } from './controllers/sets.ts';
-import { fenceLeaseKey } from '../../../cluster/objects/fencing.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
 
 export interface Unsettled { readonly oracle: OracleName; readonly what: string }
 

@@ -11,7 +11,7 @@ import {
   scoreNames,
   tieRules,
 } from '../../../actors/leader/scheduler/policies.ts';
-import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import { BadInput } from '../artefact.ts';
 import { startProgram } from './program.ts';
 

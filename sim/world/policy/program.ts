@@ -10,7 +10,7 @@ import type {
   PolicyResources,
   SchedulingPolicy,
   Verdict,
-} from '../../../cluster/objects/scheduling-policy.ts';
+} from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { RelayReply, RelaySetup } from './relay.ts';
 
 export interface PolicyProgram {

@@ -1,11 +1,11 @@
 // The pod network port of the simulator: a node's plan, and the addresses that it hands out.
 
-import { formatAddress, parseAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, networkConfigObject } from '../../../cluster/objects/network-config.ts';
-import type { Lan } from '../../../cluster/objects/node-lans.ts';
-import type { WireguardHost } from '../../../cluster/objects/node-wireguard.ts';
+import { formatAddress, parseAddress, subnetAround } from '../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkConfig, networkConfigObject } from '../../../cluster/objects/network/network-config.ts';
+import type { Lan } from '../../../cluster/objects/network/node-lans.ts';
+import type { WireguardHost } from '../../../cluster/objects/network/node-wireguard.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../../cluster/ports/pod-network.ts';
-import type { NewConfigMap } from '../../../cluster/objects/network-config.ts';
+import type { NewConfigMap } from '../../../cluster/objects/network/network-config.ts';
 
 export interface SimPodNetwork {
   readonly port: PodNetworkPort;

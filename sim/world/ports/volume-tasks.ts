@@ -2,7 +2,7 @@
 // their time, fail now and then while the faults last, and are shown to a witness.
 
 import { assert } from '../../../cluster/assert.ts';
-import type { ClaimReference, Repository, Snapshot } from '../../../cluster/objects/volume-task.ts';
+import type { ClaimReference, Repository, Snapshot } from '../../../cluster/objects/records/volume-task.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../../cluster/ports/volume-tasks.ts';
 import { hexOf } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';

@@ -5,7 +5,7 @@
 
 import { placePod, prepareChecks } from '../../../actors/leader/scheduler/placement.ts';
 import { defaultProfile } from '../../../actors/leader/scheduler/profile.ts';
-import { candidateOf } from '../../../cluster/objects/requests.ts';
+import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import { createGenerator } from './cases.ts';
 import { openMirror } from './mirror.ts';
 

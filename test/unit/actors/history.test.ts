@@ -7,7 +7,7 @@ import { createCompaction } from '../../../actors/member/replication/compaction.
 import { expireHistory } from '../../../actors/member/replication/history.ts';
 import { index, objectKey, peerId, revision, term } from '../../../cluster/ids.ts';
 import { memoryLimits } from '../../../cluster/limits/memory.ts';
-import { dropUnusedTexts, jsonOf, keptBytes } from '../../../cluster/objects/encoded.ts';
+import { dropUnusedTexts, jsonOf, keptBytes } from '../../../cluster/objects/values/encoded.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { alone } from '../../../cluster/ports.ts';
 import { applyEntry } from '../../../cluster/state/apply.ts';

@@ -10,7 +10,7 @@ import { plainJson } from '../../../cluster/api/output/output.ts';
 import { configMap } from '../../../cluster/api/resources/configmap.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { quorum, reachedByQuorum } from '../../../cluster/log/voters.ts';
-import { utf8Length } from '../../../cluster/objects/text.ts';
+import { utf8Length } from '../../../cluster/objects/values/text.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import { packOwn, unpack } from '../../../cluster/wire/codec.ts';
 

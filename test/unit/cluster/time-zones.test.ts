@@ -7,7 +7,7 @@ import {
   localTimestamp,
   localTimeUpTo,
 } from '../../../actors/leader/controllers/cronjob/local-times.ts';
-import { parseSchedule } from '../../../cluster/api/resources/cron.ts';
+import { parseSchedule } from '../../../cluster/api/resources/shared/cron.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import data from '../../../cluster/timezones/data.json' with { type: 'json' };
 import { timeZoneNamed } from '../../../cluster/timezones/zones.ts';

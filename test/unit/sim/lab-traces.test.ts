@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import { BadInput } from '../../../sim/world/artefact.ts';
 import { parseDate, parseNumber } from '../../../sim/scenario/csv/cells.ts';

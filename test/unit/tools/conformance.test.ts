@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { idleWarnings } from '../../../cluster/api/resources/unsupported.ts';
+import { idleWarnings } from '../../../cluster/api/resources/shared/unsupported.ts';
 import { resourceTable } from '../../../cluster/api/routing/builtin.ts';
 import { citations, citedIn } from '../../conformance/cited.ts';
 import { exceptions, racyTest } from '../../conformance/exceptions.ts';

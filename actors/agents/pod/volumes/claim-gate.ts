@@ -3,7 +3,7 @@
 // A pod has the claim from when it passes the gate until its volumes are torn down. The gate's memory doesn't survive
 // a restart, and a pod that is deleted by force leaves the state before it stops, so the runtime is asked as well.
 
-import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { PodIdentity } from '../../../../cluster/ports.ts';
 import {

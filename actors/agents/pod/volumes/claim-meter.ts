@@ -4,14 +4,20 @@
 import { setup } from 'xstate';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
-import { usedBytesAnnotation } from '../../../../cluster/objects/local-data.ts';
+import { usedBytesAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
 import { updateOp } from '../../../../cluster/objects/objects.ts';
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
-import { claimKey, localVolumeOf, storage, volumeKey, volumeSize } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
-import { mebibytes } from '../../../../cluster/objects/volume-files.ts';
-import { fullnessOf, hasDrifted, recordedUse, useAnnotation, useText } from '../../../../cluster/objects/volume-use.ts';
-import type { VolumeUse } from '../../../../cluster/objects/volume-use.ts';
+import { claimKey, localVolumeOf, storage, volumeKey, volumeSize } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
+import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
+import {
+  fullnessOf,
+  hasDrifted,
+  recordedUse,
+  useAnnotation,
+  useText,
+} from '../../../../cluster/objects/records/volume-use.ts';
+import type { VolumeUse } from '../../../../cluster/objects/records/volume-use.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { get, list } from '../../../../cluster/state/query.ts';

@@ -10,7 +10,7 @@ import { expand } from '../env.ts';
 import type { VolumeStatus } from './pod-volumes.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 import { etcPaths } from './wanted.ts';
-import { containersOf } from '../../../../cluster/objects/pod-containers.ts';
+import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 
 export interface MountPlan {
   readonly mounts: readonly ContainerMount[];

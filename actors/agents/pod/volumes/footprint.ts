@@ -1,11 +1,11 @@
 // What a pod's volumes and generated files take of the node's disk and memory. Claims and host paths outlive the pod,
 // so they are not part of it.
 
-import { etcVolumeName, spaceFor } from '../../../../cluster/objects/volume-files.ts';
+import { etcVolumeName, spaceFor } from '../../../../cluster/objects/kinds/volume-files.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { callVolumes } from './calls.ts';
 import type { Prepared } from './pod-volumes.ts';
-import { ownValue } from '../../../../cluster/objects/json.ts';
+import { ownValue } from '../../../../cluster/objects/values/json.ts';
 
 export interface Footprint {
   /** ConfigMap volumes, hosts and resolv.conf. They count against the pod's storage limit, as in Kubernetes. */

@@ -1,10 +1,10 @@
 // Keeps the annotations in which this node's local volumes record their data.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { dataAnnotation, usedBytesAnnotation } from '../../../../cluster/objects/local-data.ts';
+import { dataAnnotation, usedBytesAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
 import { updateOp } from '../../../../cluster/objects/objects.ts';
-import { localVolumeOf, storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
+import { localVolumeOf, storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
 import type { LocalSource, SetUpCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { PeerServices } from '../../../core/services.ts';

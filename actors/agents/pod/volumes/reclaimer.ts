@@ -8,9 +8,9 @@ import {
   localVolumeOf,
   storage,
   volumeKey,
-} from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+} from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { ObjectMeta } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { createRecorder } from '../../../core/recorder.ts';

@@ -4,8 +4,8 @@
 import { keyRingOf, tokenKeysKey } from '../../../../cluster/api/access/keys.ts';
 import { signPodToken } from '../../../../cluster/api/access/token-claims.ts';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
-import { accountKey, accountName, wantsToken } from '../../../../cluster/objects/service-account.ts';
-import type { ServiceAccount } from '../../../../cluster/objects/service-account.ts';
+import { accountKey, accountName, wantsToken } from '../../../../cluster/objects/kinds/service-account.ts';
+import type { ServiceAccount } from '../../../../cluster/objects/kinds/service-account.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { defaultTokenSeconds, isApiAccessVolume } from '../../../../cluster/objects/volumes.ts';
 import type { TokenProjection, Volume } from '../../../../cluster/objects/volumes.ts';

@@ -1,6 +1,6 @@
 // Decides what a pod needs on its node: the volumes that its containers mount, and its files in /etc.
 
-import type { PodDnsSpec } from '../../../../cluster/objects/pod-dns.ts';
+import type { PodDnsSpec } from '../../../../cluster/objects/kinds/pod-dns.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { isApiAccessVolume } from '../../../../cluster/objects/volumes.ts';
 import type { Volume } from '../../../../cluster/objects/volumes.ts';
@@ -9,7 +9,7 @@ import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import { podHostsFile, podResolvConf } from '../../dns/pod-files.ts';
 import { planVolume } from '../../../../cluster/api/resources/volume-types/list.ts';
 import type { Unavailable, VolumeContext } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
-import { containersOf } from '../../../../cluster/objects/pod-containers.ts';
+import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 
 export interface Wanted {
   /** A volume's name, or the path of a file in /etc. */

@@ -1,9 +1,9 @@
 // Keeps orders far below the limits of Let's Encrypt, whatever users create and delete.
 
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
-import type { AcmeOrder } from '../../../../cluster/objects/acme.ts';
-import { orderLimits } from '../../../../cluster/objects/acme-limits.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import type { AcmeOrder } from '../../../../cluster/objects/network/acme.ts';
+import { orderLimits } from '../../../../cluster/objects/network/acme-limits.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 
 interface Request extends Pick<AcmeOrder, 'directory' | 'names' | 'purpose'> {
   /** The settings' changes to the limits. */

@@ -4,10 +4,10 @@
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
-import { acmeOrders, asksForCertificates } from '../../../../cluster/objects/acme.ts';
-import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/acme.ts';
-import { dueAtMs, whenLeft } from '../../../../cluster/objects/acme-secret.ts';
-import { ingresses, ingressNames } from '../../../../cluster/objects/ingress.ts';
+import { acmeOrders, asksForCertificates } from '../../../../cluster/objects/network/acme.ts';
+import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/network/acme.ts';
+import { dueAtMs, whenLeft } from '../../../../cluster/objects/network/acme-secret.ts';
+import { ingresses, ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
 import {

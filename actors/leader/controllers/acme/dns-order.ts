@@ -4,13 +4,13 @@
 
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import { zoneLimits } from '../../../../cluster/limits/zone.ts';
-import { whenLeft } from '../../../../cluster/objects/acme-secret.ts';
-import type { AcmeOrder } from '../../../../cluster/objects/acme.ts';
-import { brief } from '../../../../cluster/objects/acme.ts';
-import { dnsProviders } from '../../../../cluster/objects/dns-providers.ts';
-import { ingressNames } from '../../../../cluster/objects/ingress.ts';
-import { isInZone } from '../../../../cluster/objects/zone.ts';
-import type { ZoneSettings } from '../../../../cluster/objects/zone.ts';
+import { whenLeft } from '../../../../cluster/objects/network/acme-secret.ts';
+import type { AcmeOrder } from '../../../../cluster/objects/network/acme.ts';
+import { brief } from '../../../../cluster/objects/network/acme.ts';
+import { dnsProviders } from '../../../../cluster/objects/network/dns-providers.ts';
+import { ingressNames } from '../../../../cluster/objects/network/ingress.ts';
+import { isInZone } from '../../../../cluster/objects/network/zone.ts';
+import type { ZoneSettings } from '../../../../cluster/objects/network/zone.ts';
 import type { AcmeReply, DnsAnswers } from '../../../../cluster/ports/acme.ts';
 import { domainsIn } from '../../../../cluster/state/domains.ts';
 import type { State } from '../../../../cluster/state/state.ts';

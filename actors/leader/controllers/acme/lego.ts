@@ -2,21 +2,21 @@
 // key, and reports the certificate's URL as its termination message.
 
 import { newKeyPair, sec1PemOf } from '../../../../cluster/api/certificates/key-pair.ts';
-import { encodeBase64 } from '../../../../cluster/api/resources/base64.ts';
+import { encodeBase64 } from '../../../../cluster/api/resources/shared/base64.ts';
 import { job as jobResource } from '../../../../cluster/api/resources/batch.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { zoneLimits } from '../../../../cluster/limits/zone.ts';
 import { memoize } from '../../../../cluster/memoize.ts';
-import { brief } from '../../../../cluster/objects/acme.ts';
-import type { AcmeAccount, AcmeOrder, AcmeSettings } from '../../../../cluster/objects/acme.ts';
+import { brief } from '../../../../cluster/objects/network/acme.ts';
+import type { AcmeAccount, AcmeOrder, AcmeSettings } from '../../../../cluster/objects/network/acme.ts';
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
-import { ingressNames, unprivileged } from '../../../../cluster/objects/ingress.ts';
-import { endOf } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
+import { ingressNames, unprivileged } from '../../../../cluster/objects/network/ingress.ts';
+import { endOf } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Pod, Secret } from '../../../../cluster/objects/types.ts';
-import { dnsWriterLabel, zoneNames } from '../../../../cluster/objects/zone.ts';
-import type { ZoneSettings } from '../../../../cluster/objects/zone.ts';
+import { dnsWriterLabel, zoneNames } from '../../../../cluster/objects/network/zone.ts';
+import type { ZoneSettings } from '../../../../cluster/objects/network/zone.ts';
 import { dependents, get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';

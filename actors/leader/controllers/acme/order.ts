@@ -5,9 +5,9 @@
 // The key and the URL are all that a new leader needs. It asks the authority how far the order has got.
 
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
-import type { AcmeAccount, AcmeOrder, AcmeSettings, OrderFailure } from '../../../../cluster/objects/acme.ts';
-import { dueAtMs, whenLeft } from '../../../../cluster/objects/acme-secret.ts';
-import type { ZoneSettings } from '../../../../cluster/objects/zone.ts';
+import type { AcmeAccount, AcmeOrder, AcmeSettings, OrderFailure } from '../../../../cluster/objects/network/acme.ts';
+import { dueAtMs, whenLeft } from '../../../../cluster/objects/network/acme-secret.ts';
+import type { ZoneSettings } from '../../../../cluster/objects/network/zone.ts';
 import type { AcmeCall, AcmeReply, CheckCall, OrderStep } from '../../../../cluster/ports/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';
 import { backoffMs } from '../../../core/backoff.ts';

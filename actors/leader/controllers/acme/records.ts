@@ -1,12 +1,12 @@
 // Turns decisions about a certificate into writes. Each is one command, so a new leader sees all of it or none.
 
 import { newKeyPair } from '../../../../cluster/api/certificates/key-pair.ts';
-import { encodeBase64 } from '../../../../cluster/api/resources/base64.ts';
-import { acmeAccounts, acmeCertificates, acmeOrders } from '../../../../cluster/objects/acme.ts';
-import type { AcmeOrder, CertificateRecord } from '../../../../cluster/objects/acme.ts';
-import { issuedMark } from '../../../../cluster/objects/acme-secret.ts';
+import { encodeBase64 } from '../../../../cluster/api/resources/shared/base64.ts';
+import { acmeAccounts, acmeCertificates, acmeOrders } from '../../../../cluster/objects/network/acme.ts';
+import type { AcmeOrder, CertificateRecord } from '../../../../cluster/objects/network/acme.ts';
+import { issuedMark } from '../../../../cluster/objects/network/acme-secret.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { Secret } from '../../../../cluster/objects/types.ts';
 import { recordName } from '../../../../cluster/state/acme.ts';
 import type { Standing, WantedCertificate } from '../../../../cluster/state/acme.ts';

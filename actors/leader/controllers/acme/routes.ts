@@ -1,7 +1,7 @@
 // Traefik's routes for hosts that ask for a certificate, in the format of its file provider. Challenges go to the
 // API of any member, and other plain requests are redirected once the host has a certificate.
 
-import { challengePath } from '../../../../cluster/objects/acme.ts';
+import { challengePath } from '../../../../cluster/objects/network/acme.ts';
 
 export interface RoutedHosts {
   readonly asking: readonly string[];

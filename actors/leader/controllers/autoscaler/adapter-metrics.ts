@@ -6,7 +6,7 @@ import { aggregatedIn, isAvailable } from '../../../../cluster/api/resources/api
 import { registryOf } from '../../../../cluster/api/routing/registry.ts';
 import { answerOf, isWanted } from '../../../../cluster/protocol/call.ts';
 import type { Answers, Wanted } from '../../../../cluster/protocol/call.ts';
-import type { MetricSource, MetricType } from '../../../../cluster/objects/autoscaler.ts';
+import type { MetricSource, MetricType } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { quantityMilli } from '../../../../cluster/objects/quantity.ts';
 import { formatSelector } from '../../../../cluster/objects/selector.ts';

@@ -1,8 +1,8 @@
 // Turns a recommended replica count into the one to set: stabilization windows, rate policies, minimum and maximum.
 
 import { autoscalerLimits } from '../../../../cluster/limits/autoscaler.ts';
-import { defaultScaleDown, defaultScaleUp } from '../../../../cluster/objects/autoscaler.ts';
-import type { Autoscaler, ScalingRules } from '../../../../cluster/objects/autoscaler.ts';
+import { defaultScaleDown, defaultScaleUp } from '../../../../cluster/objects/kinds/autoscaler.ts';
+import type { Autoscaler, ScalingRules } from '../../../../cluster/objects/kinds/autoscaler.ts';
 
 export interface Timed {
   readonly atMs: number;

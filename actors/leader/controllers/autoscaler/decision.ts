@@ -1,7 +1,7 @@
 // Combines an autoscaler's metrics into one replica count, with the conditions that explain it.
 
-import { sourceFields } from '../../../../cluster/objects/autoscaler.ts';
-import type { MetricSource, MetricType } from '../../../../cluster/objects/autoscaler.ts';
+import { sourceFields } from '../../../../cluster/objects/kinds/autoscaler.ts';
+import type { MetricSource, MetricType } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import type { Condition } from '../../../../cluster/objects/types.ts';
 import { limitMessages, limitReplicas, remember, stabilize } from './behavior.ts';
 import type { ScalingHistory } from './behavior.ts';

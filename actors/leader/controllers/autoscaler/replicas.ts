@@ -1,7 +1,7 @@
 // The replica count that one metric recommends. Values are in thousandths.
 
 import { autoscalerLimits } from '../../../../cluster/limits/autoscaler.ts';
-import type { Autoscaler, MetricValue } from '../../../../cluster/objects/autoscaler.ts';
+import type { Autoscaler, MetricValue } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import { isReady } from '../../../../cluster/objects/conditions.ts';
 import { canonicalQuantity, quantityMilli } from '../../../../cluster/objects/quantity.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';

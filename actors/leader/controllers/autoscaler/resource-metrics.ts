@@ -2,14 +2,14 @@
 
 import type { NodeUsage, UsageFound } from '../../../../cluster/usage.ts';
 import { autoscalerLimits } from '../../../../cluster/limits/autoscaler.ts';
-import type { MetricSource } from '../../../../cluster/objects/autoscaler.ts';
+import type { MetricSource } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
 import { quantityMilli } from '../../../../cluster/objects/quantity.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { recommendFromPods, sum } from './replicas.ts';
 import type { PodSample, Recommendation, Workload } from './replicas.ts';
-import { sidecarsOf } from '../../../../cluster/objects/pod-containers.ts';
+import { sidecarsOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 
 export function recommendFromResource(
   workload: Workload,

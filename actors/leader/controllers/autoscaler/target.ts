@@ -3,12 +3,12 @@
 import { registryOf } from '../../../../cluster/api/routing/registry.ts';
 import { nameOfResource } from '../../../../cluster/api/routing/route.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
-import { autoscalers } from '../../../../cluster/objects/autoscaler.ts';
-import type { Autoscaler } from '../../../../cluster/objects/autoscaler.ts';
+import { autoscalers } from '../../../../cluster/objects/kinds/autoscaler.ts';
+import type { Autoscaler } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { matchesRequirements, parseLabelSelector } from '../../../../cluster/objects/selector.ts';
 import type { Condition, Pod } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';

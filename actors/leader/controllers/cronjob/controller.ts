@@ -6,16 +6,16 @@
 
 import { admitOwn, controllerUser } from '../../../../cluster/api/admission/own.ts';
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
-import { endOf } from '../../../../cluster/objects/job.ts';
-import type { CronJob, Job, JobReference } from '../../../../cluster/objects/job.ts';
+import { endOf } from '../../../../cluster/objects/kinds/job.ts';
+import type { CronJob, Job, JobReference } from '../../../../cluster/objects/kinds/job.ts';
 import {
   controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
 import { job as jobResource } from '../../../../cluster/api/resources/batch.ts';
-import { cronZone, parseSchedule } from '../../../../cluster/api/resources/cron.ts';
+import { cronZone, parseSchedule } from '../../../../cluster/api/resources/shared/cron.ts';
 import { isProblem } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
-import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
+import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';

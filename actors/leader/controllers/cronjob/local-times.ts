@@ -1,8 +1,8 @@
 // When a schedule is due in a time zone: whenever the local clock shows a matching time. So, as in Kubernetes, a
 // time that daylight saving skips is not run, and a time that it repeats is run twice.
 
-import type { Schedule } from '../../../../cluster/api/resources/cron.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import type { Schedule } from '../../../../cluster/api/resources/shared/cron.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { TimeZone } from '../../../../cluster/timezones/rule.ts';
 import { timeAfter, timeUpTo } from './times.ts';
 

@@ -1,7 +1,7 @@
 // When a schedule is due, in UTC. Source: crontab(5), and "CronJob: Schedule syntax" in Kubernetes'
 // documentation. What always holds: where both a day of the month and one of the week are named, either does.
 
-import type { CronField, Schedule } from '../../../../cluster/api/resources/cron.ts';
+import type { CronField, Schedule } from '../../../../cluster/api/resources/shared/cron.ts';
 
 const minuteMs = 60_000, dayMs = 86_400_000;
 /** The 29th of February comes after eight years at the latest; what is later never comes. */

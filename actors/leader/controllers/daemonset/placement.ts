@@ -1,13 +1,13 @@
 // Where a DaemonSet's pods belong, and how each is tied to its node.
 
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
-import { matchesNodeAffinity } from '../../../../cluster/objects/node-affinity.ts';
+import { matchesNodeAffinity } from '../../../../cluster/objects/kinds/node-affinity.ts';
 import type { NodeAffinity } from '../../../../cluster/objects/placement-types.ts';
-import { compareRanks } from '../../../../cluster/objects/pod-state.ts';
-import { tolerates } from '../../../../cluster/objects/taints.ts';
+import { compareRanks } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { tolerates } from '../../../../cluster/objects/kinds/taints.ts';
 import type { Node, Pod, PodSpec, Taint, Toleration } from '../../../../cluster/objects/types.ts';
-import { revisionLabel } from '../../../../cluster/objects/workloads.ts';
-import type { DaemonSet } from '../../../../cluster/objects/workloads.ts';
+import { revisionLabel } from '../../../../cluster/objects/kinds/workloads.ts';
+import type { DaemonSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import type { ReconcileContext } from '../controller.ts';
 import { podFromTemplate } from '../pod-template.ts';
 import { featureMismatch, featuresOfNode, runtimeMismatch, runtimeOf } from '../../../agents/pod/runtime-fit.ts';

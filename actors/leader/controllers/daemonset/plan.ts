@@ -1,9 +1,9 @@
 // Decides on which nodes a DaemonSet creates pods, and which pods it deletes.
 
 import { isReady } from '../../../../cluster/objects/conditions.ts';
-import { isActive, isEnded } from '../../../../cluster/objects/pod-state.ts';
+import { isActive, isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import type { DaemonSet } from '../../../../cluster/objects/workloads.ts';
+import type { DaemonSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import { haltedRevisionAnnotation } from '../../../../cluster/state/restore.ts';
 import { recreationWaitMs } from '../replacement.ts';
 import { isAvailable, revisionOfPod } from '../workload-status.ts';

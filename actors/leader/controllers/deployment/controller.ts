@@ -12,7 +12,7 @@ import type { ObjectKey } from '../../../../cluster/ids.ts';
 import {
   controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Deployment, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
 import { isSingleReplica, isWaitingForClaim } from '../../../../cluster/state/exclusive-claims.ts';
@@ -38,7 +38,7 @@ import {
 } from './rolling.ts';
 import type { Scale } from './rolling.ts';
 import { finishedSteps } from './finished.ts';
-import { isFinished } from '../../../../cluster/objects/compose-annotations.ts';
+import { isFinished } from '../../../../cluster/objects/records/compose-annotations.ts';
 
 export const deploymentController: ControllerDefinition = {
   name: 'deployment',

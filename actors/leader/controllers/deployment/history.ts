@@ -4,7 +4,7 @@
 // quantity is spelled.
 
 import type { Deployment, ObjectMeta, PodTemplateSpec, ReplicaSet } from '../../../../cluster/objects/types.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import { hashText } from '../../../../cluster/random.ts';
 import { canonicalText, sameContent } from '../../../../cluster/canonical.ts';
 import { schemaOf } from '../../../../cluster/api/kinds/schema.ts';

@@ -4,7 +4,7 @@
 
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import type { Condition, Deployment, ReplicaSet } from '../../../../cluster/objects/types.ts';
-import { parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
+import { parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { boundsOf, replicasOf } from './rolling.ts';
 

@@ -8,7 +8,7 @@ import {
   createOp, deleteOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
 import { serviceNameLabel } from '../../../../cluster/objects/objects.ts';
-import { parseIpv4 } from '../../../../cluster/api/resources/names.ts';
+import { parseIpv4 } from '../../../../cluster/api/resources/shared/names.ts';
 import type {
   Endpoint, EndpointAddress, Endpoints, EndpointSlice, Service,
 } from '../../../../cluster/objects/types.ts';

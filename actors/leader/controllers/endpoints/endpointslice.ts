@@ -7,9 +7,9 @@
 // empty slice.
 
 import { isReady } from '../../../../cluster/objects/conditions.ts';
-import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
-import { zoneLabel } from '../../../../cluster/objects/node-network.ts';
-import { namedPort } from '../../../../cluster/objects/served-ports.ts';
+import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
+import { zoneLabel } from '../../../../cluster/objects/network/node-network.ts';
+import { namedPort } from '../../../../cluster/objects/kinds/served-ports.ts';
 import {
   createOp, deleteOp, keyOf, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../../cluster/objects/objects.ts';
@@ -27,7 +27,7 @@ import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { canonicalText, sameContent } from '../../../../cluster/canonical.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
-import { isEnded, isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isEnded, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 
 const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
 const managedBy = 'endpointslice-controller.k8s.io';

@@ -8,9 +8,9 @@ import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { domainLabels } from '../../../../cluster/log/domains.ts';
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { imageKey, imageTags, storedImages } from '../../../../cluster/objects/stored-images.ts';
-import type { StoredImage } from '../../../../cluster/objects/stored-images.ts';
-import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
+import { imageKey, imageTags, storedImages } from '../../../../cluster/objects/records/stored-images.ts';
+import type { StoredImage } from '../../../../cluster/objects/records/stored-images.ts';
+import { isAhead, parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { digestNeededBy } from '../../../../cluster/state/image-revisions.ts';
 import {

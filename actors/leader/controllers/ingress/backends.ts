@@ -2,7 +2,7 @@
 // annotates the backends that can't be served that way, and Traefik then picks their endpoints itself.
 
 import { splitKey } from '../../../../cluster/ids.ts';
-import { ingresses, routesOf } from '../../../../cluster/objects/ingress.ts';
+import { ingresses, routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
 import { ingressClassKey, servedIngresses } from '../../../../cluster/state/ingress.ts';

@@ -3,7 +3,7 @@
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
-import { ingresses } from '../../../../cluster/objects/ingress.ts';
+import { ingresses } from '../../../../cluster/objects/network/ingress.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { claimsOf, domainOwners, domainsAnnotation } from '../../../../cluster/state/domain-owners.ts';
 import { get, list } from '../../../../cluster/state/query.ts';

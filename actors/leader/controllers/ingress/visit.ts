@@ -1,12 +1,12 @@
 // What to ask of each proxy for a domain, and what the answers mean.
 
-import { decodeBase64Text } from '../../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text } from '../../../../cluster/api/resources/shared/base64.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
 import { memoize } from '../../../../cluster/memoize.ts';
-import { checkPathAnnotation, refusalFlag, refusedCharacter } from '../../../../cluster/objects/domain.ts';
-import type { NodeResult } from '../../../../cluster/objects/domain.ts';
-import { ingressNames, traefikOption } from '../../../../cluster/objects/ingress.ts';
+import { checkPathAnnotation, refusalFlag, refusedCharacter } from '../../../../cluster/objects/network/domain.ts';
+import type { NodeResult } from '../../../../cluster/objects/network/domain.ts';
+import { ingressNames, traefikOption } from '../../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod, Secret } from '../../../../cluster/objects/types.ts';
 import type { Visit, VisitRequest, VisitResult } from '../../../../cluster/ports/visits.ts';

@@ -10,8 +10,8 @@
 
 import { controllerUser } from '../../../../cluster/api/admission/own.ts';
 import { deletion, freed, withoutFinalizer } from '../../../../cluster/api/verbs/deletion.ts';
-import { endOf, trackingFinalizer } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
+import { endOf, trackingFinalizer } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';

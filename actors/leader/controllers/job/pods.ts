@@ -7,17 +7,17 @@
 // made. A pod that somebody deleted has not failed by itself: its successor waits for nothing.
 
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
-import { trackingFinalizer } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
-import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
+import { trackingFinalizer } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
+import { isAhead, parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Container, Pod, PodTemplateSpec } from '../../../../cluster/objects/types.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { backoffMs } from '../../../core/backoff.ts';
 import type { ReconcileContext } from '../controller.ts';
-import { isEnded, isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isEnded, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { podFromTemplate, prefixLengthMax } from '../pod-template.ts';
 import { rulingOn } from './policy.ts';
-import { int32Max } from '../../../../cluster/api/resources/validate.ts';
+import { int32Max } from '../../../../cluster/api/resources/shared/validate.ts';
 
 const indexKey = 'batch.kubernetes.io/job-completion-index';
 const failuresKey = 'batch.kubernetes.io/job-index-failure-count';

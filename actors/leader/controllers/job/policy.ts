@@ -2,7 +2,7 @@
 // Source: Kubernetes, "Jobs: Pod failure policy", "Success policy".
 // What always holds: of the rules, the first that matches counts; a pod that none matches is a failure.
 
-import type { ExitCodes, FailureRule, Job } from '../../../../cluster/objects/job.ts';
+import type { ExitCodes, FailureRule, Job } from '../../../../cluster/objects/kinds/job.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { countOf, parseIndexes, sharedCount } from './indexes.ts';
 import type { Indexes } from './indexes.ts';

@@ -3,17 +3,17 @@
 // What always holds: the last condition, Complete or Failed, comes once no pod is left that runs or counts.
 
 import { conditionOf, isReady, withCondition } from '../../../../cluster/objects/conditions.ts';
-import type { Job, JobStatus } from '../../../../cluster/objects/job.ts';
-import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
+import type { Job, JobStatus } from '../../../../cluster/objects/kinds/job.ts';
+import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { Condition, Pod } from '../../../../cluster/objects/types.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
 import type { Note } from '../controller.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { noteOf } from '../pod-creation.ts';
 import { textOf } from './indexes.ts';
 import { isEnding, isIndexed, isPerIndex, isTracked } from './pods.ts';
 import type { Ending, Tally } from './tally.ts';
-import { int32Max } from '../../../../cluster/api/resources/validate.ts';
+import { int32Max } from '../../../../cluster/api/resources/shared/validate.ts';
 
 export interface Counted {
   readonly ops: readonly Op[];

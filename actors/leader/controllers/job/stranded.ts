@@ -3,8 +3,8 @@
 // What always holds: as long as a Job goes on, only its own controller takes the finalizer from its pods.
 
 import { withoutFinalizer } from '../../../../cluster/api/verbs/deletion.ts';
-import { endOf, trackingFinalizer } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
+import { endOf, trackingFinalizer } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
@@ -15,7 +15,7 @@ import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
-import { isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { isTracked } from './pods.ts';
 
 /** A key is a namespace, so that many pods go with one command. */

@@ -4,10 +4,10 @@
 // What always holds: what the status says is counted already, and what still bears the tracking finalizer is
 // not; together they are all there ever was. What was once decided to be the end stays it.
 
-import type { Job } from '../../../../cluster/objects/job.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { isActive, isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isActive, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { countOf, hasIndex, parseIndexes, withIndexes } from './indexes.ts';
 import type { Indexes } from './indexes.ts';
 import {

@@ -4,10 +4,10 @@
 // was ahead has put it off: it counts anew.
 
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
-import { endOf } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
+import { endOf } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
+import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { get, list } from '../../../../cluster/state/query.ts';

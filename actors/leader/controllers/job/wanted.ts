@@ -3,9 +3,9 @@
 // What always holds: at most `parallelism` are active, and no more than there are completions to come; of an
 // index, one.
 
-import type { Job } from '../../../../cluster/objects/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { deletionOrder } from '../../../../cluster/objects/pod-state.ts';
+import { deletionOrder } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { firstFree, hasIndex, union, withIndexes } from './indexes.ts';
 import { indexOf, isEnding, isIndexed, isPerIndex, waitForIndexMs, waitMs, waitsForEnds } from './pods.ts';
 import type { Tally } from './tally.ts';

@@ -1,8 +1,8 @@
 // What a Service asks of its load balancer's address, also in the annotations of MetalLB, kube-vip and Cilium.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
-import { nameOfPort } from '../../../../cluster/objects/service-claims.ts';
+import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
+import { nameOfPort } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
 
 const addressAnnotations = [

@@ -3,9 +3,9 @@
 import { controllerManager } from '../../../../cluster/api/internal/write.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
-import { networkConfigKey, parseNetworkConfig } from '../../../../cluster/objects/network-config.ts';
+import { networkConfigKey, parseNetworkConfig } from '../../../../cluster/objects/network/network-config.ts';
 import { resources, serviceNameLabel } from '../../../../cluster/objects/objects.ts';
-import { loadBalancerCondition } from '../../../../cluster/objects/service-claims.ts';
+import { loadBalancerCondition } from '../../../../cluster/objects/network/service-claims.ts';
 import type { ConfigMap, Service } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';

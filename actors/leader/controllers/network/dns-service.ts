@@ -1,16 +1,16 @@
 // Keeps the Service kube-system/kube-dns, by which programs such as nginx name a resolver. Behind it stand the DNS
 // servers of a few nodes. A Service of that name with a selector is someone's own DNS server, and is left alone.
 
-import { service as serviceResource } from '../../../../cluster/api/resources/service.ts';
+import { service as serviceResource } from '../../../../cluster/api/resources/network/service.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { dnsLimits } from '../../../../cluster/limits/dns.ts';
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
-import { formatAddress } from '../../../../cluster/objects/ipv4.ts';
+import { formatAddress } from '../../../../cluster/objects/values/ipv4.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { reportOf } from '../../../../cluster/objects/path-report.ts';
+import { reportOf } from '../../../../cluster/objects/network/path-report.ts';
 import type { Endpoints, KubeObject, Node, Service } from '../../../../cluster/objects/types.ts';
-import { isWorkerNode } from '../../../../cluster/objects/workers.ts';
+import { isWorkerNode } from '../../../../cluster/objects/records/workers.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';

@@ -2,11 +2,11 @@
 // and the load balancer controller publishes it.
 
 import type { ObjectKey } from '../../../../cluster/ids.ts';
-import { inUseMessage } from '../../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../../cluster/objects/floating-ip.ts';
-import { addressesIn, formatRanges, inRanges } from '../../../../cluster/objects/floating-ip-settings.ts';
-import type { AddressRange } from '../../../../cluster/objects/floating-ip-settings.ts';
-import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
+import { inUseMessage } from '../../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../../cluster/objects/network/floating-ip.ts';
+import { addressesIn, formatRanges, inRanges } from '../../../../cluster/objects/network/floating-ip-settings.ts';
+import type { AddressRange } from '../../../../cluster/objects/network/floating-ip-settings.ts';
+import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Service } from '../../../../cluster/objects/types.ts';
 import {

@@ -3,9 +3,9 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { splitKey } from '../../../../cluster/ids.ts';
 import { floatingIpLimits } from '../../../../cluster/limits/floating-ip.ts';
-import { floatingIps } from '../../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../../cluster/objects/floating-ip.ts';
-import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
+import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../../cluster/objects/network/floating-ip.ts';
+import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
 import { floatingIpsOf, peerNodes, usesFloatingIps } from '../../../../cluster/state/floating-ips.ts';

@@ -6,15 +6,15 @@ import { sameContent } from '../../../../cluster/canonical.ts';
 import { splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
 import { isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
-import { floatingIps } from '../../../../cluster/objects/floating-ip.ts';
-import { isIngressService } from '../../../../cluster/objects/ingress.ts';
-import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
-import type { NetworkAccess } from '../../../../cluster/objects/network-access.ts';
-import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
-import { internalAddress, owningPeer } from '../../../../cluster/objects/node-network.ts';
-import { portName, portsOfNode, reservedPorts } from '../../../../cluster/objects/node-ports.ts';
+import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
+import { isIngressService } from '../../../../cluster/objects/network/ingress.ts';
+import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
+import type { NetworkAccess } from '../../../../cluster/objects/network/network-access.ts';
+import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
+import { internalAddress, owningPeer } from '../../../../cluster/objects/network/node-network.ts';
+import { portName, portsOfNode, reservedPorts } from '../../../../cluster/objects/network/node-ports.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isEnded } from '../../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import {
   excludeFromBalancersLabel,
   externalIpClaims,
@@ -23,8 +23,8 @@ import {
   loadBalancerCondition as conditionType,
   nameOfPort,
   nodePortClaims,
-} from '../../../../cluster/objects/service-claims.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+} from '../../../../cluster/objects/network/service-claims.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 import { floatingIpAt, floatingIpSettingsOf } from '../../../../cluster/state/floating-ips.ts';
@@ -49,7 +49,7 @@ import { planFloatingIps } from './floating-ip-plan.ts';
 import type { Allotment } from './floating-ip-plan.ts';
 import { portHolders } from './port-holders.ts';
 import type { PortHolders } from './port-holders.ts';
-import { localFallbackAnnotation } from '../../../../cluster/objects/service-annotations.ts';
+import { localFallbackAnnotation } from '../../../../cluster/objects/network/service-annotations.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
 

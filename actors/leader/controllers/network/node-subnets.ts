@@ -5,17 +5,22 @@
 
 import { splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
-import { formatSubnet, overlaps, subnetAround } from '../../../../cluster/objects/ipv4.ts';
-import type { Subnet } from '../../../../cluster/objects/ipv4.ts';
+import { formatSubnet, overlaps, subnetAround } from '../../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../../cluster/objects/values/ipv4.ts';
 import {
   defaultNetworkConfig,
   networkConfigKey,
   networkConfigObject,
   parseClusterCidrs,
   parseNetworkConfig,
-} from '../../../../cluster/objects/network-config.ts';
-import type { NetworkBackend } from '../../../../cluster/objects/network-config.ts';
-import { lacksSubnetTaint, owningPeer, podSubnet, runsProcesses } from '../../../../cluster/objects/node-network.ts';
+} from '../../../../cluster/objects/network/network-config.ts';
+import type { NetworkBackend } from '../../../../cluster/objects/network/network-config.ts';
+import {
+  lacksSubnetTaint,
+  owningPeer,
+  podSubnet,
+  runsProcesses,
+} from '../../../../cluster/objects/network/node-network.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';

@@ -3,9 +3,9 @@
 
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
-import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
-import { internalAddress } from '../../../../cluster/objects/node-network.ts';
-import { listeningPortsAnnotation, portsOfNode } from '../../../../cluster/objects/node-ports.ts';
+import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
+import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
+import { listeningPortsAnnotation, portsOfNode } from '../../../../cluster/objects/network/node-ports.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import {
   collide,
@@ -14,8 +14,8 @@ import {
   hostPortClaims,
   internalAddressError,
   nodePortClaims,
-} from '../../../../cluster/objects/service-claims.ts';
-import type { Claim } from '../../../../cluster/objects/service-claims.ts';
+} from '../../../../cluster/objects/network/service-claims.ts';
+import type { Claim } from '../../../../cluster/objects/network/service-claims.ts';
 import type { KubeObject, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { internalRanges, networkAccessOf, networkSettingsName } from '../../../../cluster/state/network-settings.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';

@@ -1,14 +1,14 @@
 // Records who has each port that a load balancer could ask for. The nodes' addresses count as one place.
 
-import { internalAddress } from '../../../../cluster/objects/node-network.ts';
+import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import {
   externalIpClaims,
   grantedClaims,
   hostPortClaims,
   nodePortClaims,
-} from '../../../../cluster/objects/service-claims.ts';
-import type { Claim } from '../../../../cluster/objects/service-claims.ts';
+} from '../../../../cluster/objects/network/service-claims.ts';
+import type { Claim } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';

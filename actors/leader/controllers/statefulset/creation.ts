@@ -1,6 +1,6 @@
 // Creates a StatefulSet's pods, each after its claims exist.
 
-import { pod as podResource } from '../../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../../cluster/api/resources/pod/pod.ts';
 import { validateMetadata } from '../../../../cluster/api/write/metadata.ts';
 import { alreadyExists, invalid } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
@@ -9,9 +9,9 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import type { StatefulSet } from '../../../../cluster/objects/workloads.ts';
+import type { StatefulSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { ReconcileContext, Step } from '../controller.ts';
@@ -23,7 +23,7 @@ import { claimsOfOrdinal } from './claims.ts';
 import { awaitsUpdate, isBelowPartition, isWanted, newStatefulPod, podName } from './identity.ts';
 import type { PodsByOrdinal } from './plan.ts';
 import type { Versions } from './versions.ts';
-import { markAlwaysFenced } from '../../../../cluster/objects/fencing.ts';
+import { markAlwaysFenced } from '../../../../cluster/objects/records/fencing.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 

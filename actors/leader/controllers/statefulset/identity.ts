@@ -2,8 +2,8 @@
 
 import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import type { Pod, PodSpec, PodTemplateSpec } from '../../../../cluster/objects/types.ts';
-import { revisionLabel } from '../../../../cluster/objects/workloads.ts';
-import type { ClaimTemplate, StatefulSet } from '../../../../cluster/objects/workloads.ts';
+import { revisionLabel } from '../../../../cluster/objects/kinds/workloads.ts';
+import type { ClaimTemplate, StatefulSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import type { ReconcileContext } from '../controller.ts';
 import { podFromTemplate } from '../pod-template.ts';
 

@@ -2,9 +2,9 @@
 // An ordinal is created only when its pod is gone from the state, which happens once its node has stopped it.
 
 import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
-import { isActive, isEnded } from '../../../../cluster/objects/pod-state.ts';
+import { isActive, isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import type { StatefulSet } from '../../../../cluster/objects/workloads.ts';
+import type { StatefulSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import { recreationWaitMs } from '../replacement.ts';
 import { isAvailable, revisionOfPod } from '../workload-status.ts';
 import { firstOrdinal, isBelowPartition, isWanted } from './identity.ts';

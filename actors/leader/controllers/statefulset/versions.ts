@@ -2,11 +2,11 @@
 
 import { conform } from '../../../../cluster/api/decoding/decode.ts';
 import { statefulSet } from '../../../../cluster/api/resources/apps.ts';
-import type { Json } from '../../../../cluster/objects/json.ts';
+import type { Json } from '../../../../cluster/objects/values/json.ts';
 import { isProblem } from '../../../../cluster/protocol/status.ts';
 import { at, withAt } from '../../../../cluster/objects/fields.ts';
 import type { PodTemplateSpec } from '../../../../cluster/objects/types.ts';
-import type { ControllerRevision, StatefulSet } from '../../../../cluster/objects/workloads.ts';
+import type { ControllerRevision, StatefulSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import type { History } from '../revisions.ts';
 import type { Version } from './identity.ts';
 

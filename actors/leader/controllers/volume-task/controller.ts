@@ -6,13 +6,13 @@ import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isEnded } from '../../../../cluster/objects/pod-state.ts';
-import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
-import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { volumeRecords } from '../../../../cluster/objects/records/replicated-volume.ts';
+import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { withSettings } from '../../../../cluster/objects/volume-settings.ts';
+import { withSettings } from '../../../../cluster/objects/records/volume-settings.ts';
 import {
   finished,
   isFinished,
@@ -20,8 +20,8 @@ import {
   isSwap,
   taskKey,
   volumeTasks,
-} from '../../../../cluster/objects/volume-task.ts';
-import type { RestoreTask, Task } from '../../../../cluster/objects/volume-task.ts';
+} from '../../../../cluster/objects/records/volume-task.ts';
+import type { RestoreTask, Task } from '../../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, isNodeReady, podsUsing } from '../../../../cluster/state/volume-tasks.ts';

@@ -1,12 +1,12 @@
 // The pod that keeps a task's volume mounted. It does nothing else: the node's own programs copy the data.
 
-import { pod as podResource } from '../../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../../cluster/api/resources/pod/pod.ts';
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { createOp, newborn, resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { taskLabel } from '../../../../cluster/objects/volume-task.ts';
-import type { VolumeTask } from '../../../../cluster/objects/volume-task.ts';
+import { taskLabel } from '../../../../cluster/objects/records/volume-task.ts';
+import type { VolumeTask } from '../../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { moveTargetOf } from '../../../../cluster/state/volume-tasks.ts';

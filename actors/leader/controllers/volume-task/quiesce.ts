@@ -2,8 +2,8 @@
 
 import { objectKey } from '../../../../cluster/ids.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { finished, isFinished, taskKey, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
-import type { BackupTask, QuiesceTask, Task } from '../../../../cluster/objects/volume-task.ts';
+import { finished, isFinished, taskKey, volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
+import type { BackupTask, QuiesceTask, Task } from '../../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';

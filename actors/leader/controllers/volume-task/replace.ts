@@ -6,8 +6,8 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { createOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { claimKey, localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { claimKey, localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import {
   finished,
@@ -16,8 +16,8 @@ import {
   taskKey,
   taskNameFor,
   volumeTasks,
-} from '../../../../cluster/objects/volume-task.ts';
-import type { ReplaceTask } from '../../../../cluster/objects/volume-task.ts';
+} from '../../../../cluster/objects/records/volume-task.ts';
+import type { ReplaceTask } from '../../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';

@@ -21,13 +21,13 @@ import {
   csiVolumeOf,
   parseUniqueVolumeName,
   uniqueVolumeName,
-} from '../../../../cluster/objects/csi.ts';
-import type { CsiVolume, VolumeAttachment } from '../../../../cluster/objects/csi.ts';
+} from '../../../../cluster/objects/kinds/csi.ts';
+import type { CsiVolume, VolumeAttachment } from '../../../../cluster/objects/kinds/csi.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isActive, isEnded } from '../../../../cluster/objects/pod-state.ts';
-import { claimNamesOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { isActive, isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { claimNamesOf, storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 import {

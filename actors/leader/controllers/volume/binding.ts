@@ -4,9 +4,9 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { updateOp } from '../../../../cluster/objects/objects.ts';
-import { isClaimBound, storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import { isClaimBound, storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 
 const boundByController = { 'pv.kubernetes.io/bound-by-controller': 'yes' };

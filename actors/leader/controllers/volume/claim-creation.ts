@@ -6,8 +6,8 @@ import type { UserInfo } from '../../../../cluster/protocol/request.ts';
 import { invalid, isProblem } from '../../../../cluster/protocol/status.ts';
 import { admitOwn } from '../../../../cluster/api/admission/own.ts';
 import { createOp, newborn } from '../../../../cluster/objects/objects.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
-import type { ClaimTemplate } from '../../../../cluster/objects/workloads.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { ClaimTemplate } from '../../../../cluster/objects/kinds/workloads.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { ReconcileContext, Step } from '../controller.ts';
 

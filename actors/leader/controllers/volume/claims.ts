@@ -7,11 +7,11 @@ import type { Change } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { hasFinalizer, isDeleting, withFinalizer } from '../../../../cluster/objects/finalizers.ts';
 import { controllerOf, keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
-import { isReplicatedVolume } from '../../../../cluster/objects/replicated-class.ts';
-import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
+import { isReplicatedVolume } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { volumeRecords } from '../../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
 import {
   claimKey,
   claimNamesOf,
@@ -24,8 +24,8 @@ import {
   volumeKey,
   volumeMismatch,
   volumeSize,
-} from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+} from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';

@@ -4,8 +4,8 @@
 import { defaultStorageClass } from '../../../../cluster/api/admission/defaultclass.ts';
 import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.ts';
 import { createOp, newborn } from '../../../../cluster/objects/objects.ts';
-import { replicatedClassName, replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
-import { classKey, localProvisioner, storage } from '../../../../cluster/objects/storage.ts';
+import { replicatedClassName, replicatedProvisioner } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { classKey, localProvisioner, storage } from '../../../../cluster/objects/kinds/storage.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';

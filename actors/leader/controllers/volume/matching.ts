@@ -5,10 +5,10 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
-import { matchesNodeSelector } from '../../../../cluster/objects/node-affinity.ts';
+import { matchesNodeSelector } from '../../../../cluster/objects/kinds/node-affinity.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
-import { storageNodes } from '../../../../cluster/objects/replicated-volume.ts';
+import { storageNodes } from '../../../../cluster/objects/records/replicated-volume.ts';
 import {
   classKey,
   classNameOf,
@@ -17,8 +17,12 @@ import {
   storage,
   volumeFits,
   volumeSize,
-} from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+} from '../../../../cluster/objects/kinds/storage.ts';
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from '../../../../cluster/objects/kinds/storage.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';

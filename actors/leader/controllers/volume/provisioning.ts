@@ -6,9 +6,9 @@ import { sameContent } from '../../../../cluster/canonical.ts';
 import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
-import { dataAnnotation, provisionedByAnnotation } from '../../../../cluster/objects/local-data.ts';
+import { dataAnnotation, provisionedByAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
-import { replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
+import { replicatedProvisioner } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   classKey,
   classNameOf,
@@ -20,8 +20,12 @@ import {
   storage,
   volumeKey,
   volumeProtection,
-} from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+} from '../../../../cluster/objects/kinds/storage.ts';
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from '../../../../cluster/objects/kinds/storage.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { unfinishedTask } from '../../../../cluster/state/volume-tasks.ts';

@@ -12,7 +12,7 @@ import {
   awaitsCopyDeletion,
   isReplicatedVolume,
   replicatedDataFinalizer,
-} from '../../../../cluster/objects/replicated-class.ts';
+} from '../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   awaitsDataDeletion,
   claimKey,
@@ -21,15 +21,15 @@ import {
   storage,
   volumeKey,
   volumeProtection,
-} from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+} from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { keysOfAll, warningOf, writeOne } from '../steps.ts';
 import { withPhase } from './binding.ts';
-import { provisionedByAnnotation } from '../../../../cluster/objects/local-data.ts';
+import { provisionedByAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
 
 export const persistentVolumeController: ControllerDefinition = {
   name: 'volumes',

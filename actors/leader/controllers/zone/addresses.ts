@@ -2,7 +2,7 @@
 // has passed for a while, so that a flapping node stays out.
 
 import { zoneLimits } from '../../../../cluster/limits/zone.ts';
-import type { NodeResult } from '../../../../cluster/objects/domain.ts';
+import type { NodeResult } from '../../../../cluster/objects/network/domain.ts';
 import type { Entrance } from '../../../../cluster/state/zone.ts';
 import { backoffMs } from '../../../core/backoff.ts';
 

@@ -1,7 +1,7 @@
 // What to ask the zone's name servers about a domain, and what their answers mean.
 
-import { ownershipName } from '../../../../cluster/objects/zone.ts';
-import type { Verdict, ZoneSettings } from '../../../../cluster/objects/zone.ts';
+import { ownershipName } from '../../../../cluster/objects/network/zone.ts';
+import type { Verdict, ZoneSettings } from '../../../../cluster/objects/network/zone.ts';
 import type { DnsAnswers, DnsQuestion } from '../../../../cluster/ports/acme.ts';
 
 export interface Reading {

@@ -2,9 +2,9 @@
 
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
-import { classKey, classNameOf, selectedNodeAnnotation } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
-import { fullnessOf, usedPercent } from '../../../../cluster/objects/volume-use.ts';
+import { classKey, classNameOf, selectedNodeAnnotation } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/kinds/storage.ts';
+import { fullnessOf, usedPercent } from '../../../../cluster/objects/records/volume-use.ts';
 import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';

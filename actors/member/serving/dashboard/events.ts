@@ -3,7 +3,7 @@
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { textAt } from '../../../../cluster/objects/fields.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { KubeEvent } from '../../../../cluster/objects/types.ts';
 import type { EventView } from '../../../../cluster/protocol/dashboard.ts';
 import { dependents, list } from '../../../../cluster/state/query.ts';

@@ -3,7 +3,7 @@
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { conditionOf, isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { pathCondition } from '../../../../cluster/objects/path-report.ts';
+import { pathCondition } from '../../../../cluster/objects/network/path-report.ts';
 import { cpuMilli, memoryBytes } from '../../../../cluster/objects/quantity.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import type { NodeView } from '../../../../cluster/protocol/dashboard.ts';

@@ -7,7 +7,7 @@ import { parseQuery } from '../../../../cluster/api/model/query.ts';
 import { imageList } from '../../../../cluster/api/verbs/image-summaries.ts';
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
-import { ingresses } from '../../../../cluster/objects/ingress.ts';
+import { ingresses } from '../../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { Overview, TimelineEntry, UsageView } from '../../../../cluster/protocol/dashboard.ts';

@@ -1,18 +1,18 @@
 // Summarizes what a user may list: workloads and pods, grouped into applications, and their Services and claims.
 
-import { podState } from '../../../../cluster/api/resources/podprint.ts';
+import { podState } from '../../../../cluster/api/resources/pod/podprint.ts';
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { isReady } from '../../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../../cluster/objects/fields.ts';
-import { allowsManyNodes, csiVolumeOf } from '../../../../cluster/objects/csi.ts';
-import { failsOver } from '../../../../cluster/objects/fencing.ts';
+import { allowsManyNodes, csiVolumeOf } from '../../../../cluster/objects/kinds/csi.ts';
+import { failsOver } from '../../../../cluster/objects/records/fencing.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
-import { isReplaceable } from '../../../../cluster/objects/outages.ts';
-import { isActive, isTerminating } from '../../../../cluster/objects/pod-state.ts';
-import { claimNamesOf, storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { isReplaceable } from '../../../../cluster/objects/records/outages.ts';
+import { isActive, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { claimNamesOf, storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod, Service } from '../../../../cluster/objects/types.ts';
 import type { ApplicationView, PodView, Workloads } from '../../../../cluster/protocol/dashboard.ts';
 import { boundVolumesOf, needsAttachment } from '../../../../cluster/state/csi.ts';
@@ -25,7 +25,7 @@ import type { Failures } from '../../../core/failures.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import { jobOutcome, podCause, workloadCause } from '../../status/causes.ts';
 import { claimView } from './claims.ts';
-import { ingresses } from '../../../../cluster/objects/ingress.ts';
+import { ingresses } from '../../../../cluster/objects/network/ingress.ts';
 import { ingressView, serviceView } from './services.ts';
 
 /** An empty namespace stands for all of them. */

@@ -5,8 +5,8 @@
 // What always holds: a label that can't be read is told of, and stands for the strictest level where it is
 // enforced and for none where it only warns or is written down.
 
-import { invalid } from '../../resources/validate.ts';
-import type { Errors } from '../../resources/validate.ts';
+import { invalid } from '../../resources/shared/validate.ts';
+import type { Errors } from '../../resources/shared/validate.ts';
 import type { KubeObject, StatusCause } from '../../../objects/types.ts';
 import { baselineChecks } from './baseline.ts';
 import type { Check, Finding, Subject } from './checks.ts';

@@ -3,8 +3,8 @@
 // Source of facts: k8s.io/apiserver pkg/cel/library/format.go and apimachinery's validation, kube-openapi's
 // strfmt for uuid, byte, date and datetime.
 
-import { decodeBase64 } from '../../resources/base64.ts';
-import { labelKeyError, labelValueError, nameError } from '../../../objects/names.ts';
+import { decodeBase64 } from '../../resources/shared/base64.ts';
+import { labelKeyError, labelValueError, nameError } from '../../../objects/values/names.ts';
 import { global, method, sizeOf } from '../functions.ts';
 import type { Cost, Overload } from '../functions.ts';
 import { parseTimestamp } from '../time.ts';

@@ -2,7 +2,7 @@
 
 import { unreachable } from '../../../assert.ts';
 import { fieldsOf, listAt, textAt } from '../../../objects/fields.ts';
-import { parseTime } from '../../../objects/time.ts';
+import { parseTime } from '../../../objects/values/time.ts';
 import { definitionOf } from '../../kinds/table.ts';
 import type { Definition, FieldType, Scalar } from '../../kinds/table.ts';
 import { definitionOfKind, magic } from './read.ts';

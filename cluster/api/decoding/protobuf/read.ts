@@ -11,12 +11,12 @@ import { parseJson } from '../json.ts';
 import { definitionName, definitionOf } from '../../kinds/table.ts';
 import type { Definition, Field, FieldType, Scalar } from '../../kinds/table.ts';
 import { isProblem } from '../../../protocol/status.ts';
-import { rfc3339 } from '../../../objects/time.ts';
+import { rfc3339 } from '../../../objects/values/time.ts';
 import {
   bytesOf, doubleOf, fieldsOf, isZero, Malformed, packed, part, textOf, varintOf, wholeNumber,
 } from './wire.ts';
 import type { WireField } from './wire.ts';
-import type { Json, JsonObject } from '../../../objects/json.ts';
+import type { Json, JsonObject } from '../../../objects/values/json.ts';
 
 export const protobufType = 'application/vnd.kubernetes.protobuf';
 

@@ -4,7 +4,7 @@
 // takes time linear in its length.
 // Source: the encoding of Protocol Buffers.
 
-import { inexactInteger } from '../../../objects/json.ts';
+import { inexactInteger } from '../../../objects/values/json.ts';
 
 /** Bytes that make no sense; an exception, so that every level need not pass it up by hand. */
 export class Malformed extends Error {}

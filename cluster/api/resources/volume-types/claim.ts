@@ -1,13 +1,13 @@
 // persistentVolumeClaim: the PersistentVolume that a claim is bound to.
 
 import { objectKey } from '../../../ids.ts';
-import { csiVolumeOf } from '../../../objects/csi.ts';
-import { isUnused } from '../../../objects/local-data.ts';
-import { matchesNodeSelector } from '../../../objects/node-affinity.ts';
+import { csiVolumeOf } from '../../../objects/kinds/csi.ts';
+import { isUnused } from '../../../objects/kinds/local-data.ts';
+import { matchesNodeSelector } from '../../../objects/kinds/node-affinity.ts';
 import { controllerOf, resources } from '../../../objects/objects.ts';
-import { isReplicatedVolume } from '../../../objects/replicated-class.ts';
-import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/storage.ts';
+import { isReplicatedVolume } from '../../../objects/kinds/replicated-class.ts';
+import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/kinds/storage.ts';
 import type { Node } from '../../../objects/types.ts';
 import { levelOf } from '../../../state/level.ts';
 import { get } from '../../../state/query.ts';
@@ -16,7 +16,7 @@ import { modeMismatch } from './mounts.ts';
 import { planNfs } from './nfs.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
-import { required } from '../validate.ts';
+import { required } from '../shared/validate.ts';
 import { isClosedForMove } from '../../../state/volume-tasks.ts';
 
 export const persistentVolumeClaim: VolumeType<VolumeSources['persistentVolumeClaim']> = {

@@ -5,7 +5,7 @@ import { resources } from '../../../objects/objects.ts';
 import type { ConfigMap } from '../../../objects/types.ts';
 import type { KeyProjection, VolumeSources } from '../../../objects/volumes.ts';
 import { get } from '../../../state/query.ts';
-import { required } from '../validate.ts';
+import { required } from '../shared/validate.ts';
 import { contentsOf, filesPlan, selectKeys, validateDefaultMode, validateKeyFiles, withDefaultMode } from './files.ts';
 import type { Files } from './files.ts';
 import type { VolumeContext, VolumeType } from './volume-type.ts';

@@ -1,18 +1,18 @@
 // Volumes of CSI drivers: inline ones, which live as long as their pod, and PersistentVolumes.
 
 import { base64urlnopad } from '@scure/base';
-import { csiDriverKey, inlineHandle } from '../../../objects/csi.ts';
-import type { CsiDriver, CsiVolume } from '../../../objects/csi.ts';
-import { accountName } from '../../../objects/service-account.ts';
-import type { PersistentVolume } from '../../../objects/storage.ts';
-import { rfc3339 } from '../../../objects/time.ts';
+import { csiDriverKey, inlineHandle } from '../../../objects/kinds/csi.ts';
+import type { CsiDriver, CsiVolume } from '../../../objects/kinds/csi.ts';
+import { accountName } from '../../../objects/kinds/service-account.ts';
+import type { PersistentVolume } from '../../../objects/kinds/storage.ts';
+import { rfc3339 } from '../../../objects/values/time.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
 import type { CsiSource } from '../../../ports/volumes.ts';
 import { featureLevels, finishUpgradeHint } from '../../../release.ts';
 import { levelOf } from '../../../state/level.ts';
 import { get } from '../../../state/query.ts';
-import { nameErrors } from '../names.ts';
-import { invalidEach, required } from '../validate.ts';
+import { nameErrors } from '../shared/names.ts';
+import { invalidEach, required } from '../shared/validate.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
 
 export const csi: VolumeType<VolumeSources['csi']> = {

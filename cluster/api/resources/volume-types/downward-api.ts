@@ -1,18 +1,18 @@
 // downwardAPI: the pod's metadata and its containers' resources as files.
 
 import { canonicalQuantity } from '../../../objects/quantity.ts';
-import { resourceValue } from '../../../objects/resource-value.ts';
+import { resourceValue } from '../../../objects/kinds/resource-value.ts';
 import type { ObjectMeta } from '../../../objects/types.ts';
 import type { DownwardFile, DownwardProjection, VolumeSources } from '../../../objects/volumes.ts';
-import { validateFieldRef } from '../containervalidate.ts';
-import { validateResourceFieldRef } from '../resource-field.ts';
-import { invalid, required } from '../validate.ts';
-import type { Errors, Loose } from '../validate.ts';
+import { validateFieldRef } from '../shared/containervalidate.ts';
+import { validateResourceFieldRef } from '../shared/resource-field.ts';
+import { invalid, required } from '../shared/validate.ts';
+import type { Errors, Loose } from '../shared/validate.ts';
 import { filesPlan, validateDefaultMode, validateFile, withDefaultMode } from './files.ts';
 import type { Files, ProjectedFile } from './files.ts';
 import type { Unavailable, VolumeContext, VolumeType } from './volume-type.ts';
-import { containersOf } from '../../../objects/pod-containers.ts';
-import { withPodLimits } from '../../../objects/pod-resources.ts';
+import { containersOf } from '../../../objects/kinds/pod-containers.ts';
+import { withPodLimits } from '../../../objects/kinds/pod-resources.ts';
 
 export const downwardAPI: VolumeType<VolumeSources['downwardAPI']> = {
   defaults: (source) => defaultDownward(withDefaultMode(source)),

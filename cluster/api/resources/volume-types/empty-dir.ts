@@ -9,7 +9,7 @@ import {
 } from '../../../objects/quantity.ts';
 import type { Pod } from '../../../objects/types.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
-import { forbidden, invalid } from '../validate.ts';
+import { forbidden, invalid } from '../shared/validate.ts';
 import { propagatesMounts } from './mounts.ts';
 import type { VolumeType } from './volume-type.ts';
 

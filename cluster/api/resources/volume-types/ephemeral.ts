@@ -1,11 +1,11 @@
 // ephemeral: a claim that is created from a template for one pod, and deleted with it.
 
-import { ephemeralClaimName } from '../../../objects/storage.ts';
-import type { PersistentVolumeClaim } from '../../../objects/storage.ts';
+import { ephemeralClaimName } from '../../../objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../objects/kinds/storage.ts';
 import type { ObjectMeta } from '../../../objects/types.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
-import { validateAnnotations, validateLabels } from '../names.ts';
-import { forbidden, required } from '../validate.ts';
+import { validateAnnotations, validateLabels } from '../shared/names.ts';
+import { forbidden, required } from '../shared/validate.ts';
 import { persistentVolumeClaim as claimKind } from '../volumes.ts';
 import { persistentVolumeClaim } from './claim.ts';
 import type { VolumeType } from './volume-type.ts';

@@ -3,8 +3,8 @@
 import { defaultFileMode, descendingPathErrors, pathSegments } from '../../../objects/volumes.ts';
 import type { KeyProjection } from '../../../objects/volumes.ts';
 import type { VolumeFile } from '../../../ports/volumes.ts';
-import { invalid, invalidEach, required } from '../validate.ts';
-import type { Errors, Loose } from '../validate.ts';
+import { invalid, invalidEach, required } from '../shared/validate.ts';
+import type { Errors, Loose } from '../shared/validate.ts';
 import type { Unavailable, VolumePlan } from './volume-type.ts';
 
 /** A file without a mode gets the volume's default. */

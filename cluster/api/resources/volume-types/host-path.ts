@@ -2,7 +2,7 @@
 
 import { pathSegments } from '../../../objects/volumes.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
-import { invalid, notSupported, required } from '../validate.ts';
+import { invalid, notSupported, required } from '../shared/validate.ts';
 import type { VolumePlan, VolumeType } from './volume-type.ts';
 
 const hostPathTypes = [

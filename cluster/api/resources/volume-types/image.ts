@@ -1,8 +1,8 @@
 // image: the files of a container image, read-only.
 
-import { defaultPullPolicy, isImageReference } from '../../../objects/image-reference.ts';
+import { defaultPullPolicy, isImageReference } from '../../../objects/values/image-reference.ts';
 import type { ImageSource } from '../../../ports/volumes.ts';
-import { oneOf, required } from '../validate.ts';
+import { oneOf, required } from '../shared/validate.ts';
 import type { VolumeType } from './volume-type.ts';
 
 export const image: VolumeType<Pick<ImageSource, 'reference' | 'pullPolicy'>> = {

@@ -1,8 +1,8 @@
 // The volume types, by their field in a pod's volume. The API refuses any other.
 
 import type { Volume } from '../../../objects/volumes.ts';
-import { forbidden, required } from '../validate.ts';
-import type { Errors, Loose } from '../validate.ts';
+import { forbidden, required } from '../shared/validate.ts';
+import type { Errors, Loose } from '../shared/validate.ts';
 import { persistentVolumeClaim } from './claim.ts';
 import { configMap } from './config-map.ts';
 import { csi } from './csi.ts';

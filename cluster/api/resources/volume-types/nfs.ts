@@ -1,6 +1,6 @@
 // nfs: an export that the node mounts for the pod. Only a PersistentVolume can give it mount options.
 
-import { invalid, required } from '../validate.ts';
+import { invalid, required } from '../shared/validate.ts';
 import type { VolumePlan, VolumeType } from './volume-type.ts';
 
 interface NfsSource {

@@ -1,11 +1,11 @@
 // A volume type is three pure functions: the API calls `defaults` and `validate`, and the kubelet calls `plan`.
 
-import type { Allocatable } from '../../../objects/resource-value.ts';
+import type { Allocatable } from '../../../objects/kinds/resource-value.ts';
 import type { Pod } from '../../../objects/types.ts';
 import type { TokenProjection, Volume } from '../../../objects/volumes.ts';
 import type { VolumeSource } from '../../../ports/volumes.ts';
 import type { State } from '../../../state/state.ts';
-import type { Errors, Loose } from '../validate.ts';
+import type { Errors, Loose } from '../shared/validate.ts';
 
 export interface VolumeType<Source> {
   defaults?(source: Loose<Source>): Loose<Source>;

@@ -1,6 +1,6 @@
 // Named volumes as claims, and which of them must be on one node.
 
-import { drillCommandAnnotation } from '../../../../cluster/objects/drill-record.ts';
+import { drillCommandAnnotation } from '../../../../cluster/objects/records/drill-record.ts';
 import { compareQuantities, quantityValue } from '../../../../cluster/objects/quantity.ts';
 import { managedByLabel, manager, objectName, pathAnnotation, sourceAnnotation, unlessEmpty } from './context.ts';
 import type { Findings, Manifest, Surroundings } from './context.ts';

@@ -6,7 +6,7 @@ import { secretOf } from './files.ts';
 import { secondsOf } from './project.ts';
 import type { Healthcheck, Resources } from './project.ts';
 import { securityContextOf } from './security.ts';
-import { signalNumbers } from '../../../../cluster/objects/signals.ts';
+import { signalNumbers } from '../../../../cluster/objects/values/signals.ts';
 
 /** A stopping pod keeps serving until every node and proxy has dropped it. */
 export const drainSeconds = 5;

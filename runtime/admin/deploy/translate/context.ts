@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { canonicalText } from '../../../../cluster/canonical.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
 import type { ComposeService, Project } from './project.ts';
-import type { ImageConfig } from '../../../../cluster/objects/image-config.ts';
+import type { ImageConfig } from '../../../../cluster/objects/records/image-config.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 
 export type Manifest = ObjectInput & { readonly metadata: { readonly name: string } } & Readonly<

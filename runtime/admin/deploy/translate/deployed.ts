@@ -1,7 +1,7 @@
 // Reads back what a deployment has put into a Deployment or a Job.
 
 import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
-import type { ImageConfig } from '../../../../cluster/objects/image-config.ts';
+import type { ImageConfig } from '../../../../cluster/objects/records/image-config.ts';
 
 /** What the next deployment needs to know. It is in the workload's own metadata, so that a change restarts no pod. */
 export interface Notes {

@@ -1,12 +1,12 @@
 // How a service is reached: by its names, on published ports and at its domains.
 
-import { tlsAcmeAnnotation } from '../../../../cluster/objects/acme.ts';
-import { nameError } from '../../../../cluster/objects/names.ts';
+import { tlsAcmeAnnotation } from '../../../../cluster/objects/network/acme.ts';
+import { nameError } from '../../../../cluster/objects/values/names.ts';
 import {
   allPortsAnnotation,
   dnsAliasAnnotation,
   localFallbackAnnotation,
-} from '../../../../cluster/objects/service-annotations.ts';
+} from '../../../../cluster/objects/network/service-annotations.ts';
 import {
   hashOf,
   managedByLabel,

@@ -1,7 +1,7 @@
 // The settings of a service's pod that are not its container's or its volumes'.
 
 import { isIP } from 'node:net';
-import { nameError } from '../../../../cluster/objects/names.ts';
+import { nameError } from '../../../../cluster/objects/values/names.ts';
 import { objectName, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { placementOf } from './placement.ts';

@@ -1,7 +1,7 @@
 // A service as a Deployment, or as a Job if it is meant to end.
 
 import { textAt } from '../../../../cluster/objects/fields.ts';
-import { replicatedClassName } from '../../../../cluster/objects/replicated-class.ts';
+import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
 import { hashOf, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
@@ -15,7 +15,7 @@ import type { Seed } from './seed.ts';
 import {
   dockerResolverAnnotation,
   finishOnSuccessAnnotation,
-} from '../../../../cluster/objects/compose-annotations.ts';
+} from '../../../../cluster/objects/records/compose-annotations.ts';
 import { notesAnnotation, notesOf } from './deployed.ts';
 import type { Notes } from './deployed.ts';
 import { backupHooksOf } from './backup-hooks.ts';

@@ -1,7 +1,7 @@
 // The page of one pod.
 
 import type { VNode } from 'preact';
-import { containersOf } from '../../../../cluster/objects/pod-containers.ts';
+import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 import type { ContainerStatus, Pod } from '../../../../cluster/objects/types.ts';
 import { dashboardPath, getJson, podPath } from '../data/api.ts';
 import { capitalize, duration } from '../data/format.ts';

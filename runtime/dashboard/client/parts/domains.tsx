@@ -1,7 +1,7 @@
 // What visitors of each domain get.
 
 import type { VNode } from 'preact';
-import type { DomainStatus } from '../../../../cluster/objects/domain.ts';
+import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
 import type { Tone } from '../data/view.ts';
 import { Card, Lines, StatusWithCause, Table } from './layout.tsx';
 

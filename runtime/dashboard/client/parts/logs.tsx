@@ -3,7 +3,7 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
-import { containersOf } from '../../../../cluster/objects/pod-containers.ts';
+import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { podPath, request } from '../data/api.ts';
 import { usePoll } from '../data/poll.ts';

@@ -2,8 +2,8 @@
 
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { numberAt, textAt, textsAt } from '../../../../cluster/objects/fields.ts';
-import { buildFor } from '../../../../cluster/objects/stored-images.ts';
-import type { Build } from '../../../../cluster/objects/stored-images.ts';
+import { buildFor } from '../../../../cluster/objects/records/stored-images.ts';
+import type { Build } from '../../../../cluster/objects/records/stored-images.ts';
 import { likelyLenders } from '../../../../cluster/state/images.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Offer } from '../registry-pulls.ts';

@@ -3,8 +3,8 @@
 import { buffer } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
-import { blobId, blobsOf } from '../../../../cluster/objects/stored-images.ts';
-import type { Build, ImageBlob, StoredImage } from '../../../../cluster/objects/stored-images.ts';
+import { blobId, blobsOf } from '../../../../cluster/objects/records/stored-images.ts';
+import type { Build, ImageBlob, StoredImage } from '../../../../cluster/objects/records/stored-images.ts';
 import { sourcesOf } from '../../../../cluster/state/images.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { messageOf } from '../../shared/errors.ts';

@@ -1,6 +1,6 @@
 // Follows each application, and reports the requirements that stay broken and the losses that no fault accounts for.
 
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';

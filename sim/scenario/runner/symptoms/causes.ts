@@ -4,7 +4,7 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { conditionOf, isReady, isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { controllerOf } from '../../../../cluster/objects/objects.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
 import type { Change } from '../../../../cluster/state/types.ts';

@@ -3,11 +3,11 @@
 
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Condition, KubeObject, LabelSelector, Node, Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
-import { matchesNodeAffinity } from '../../../../cluster/objects/node-affinity.ts';
+import { matchesNodeAffinity } from '../../../../cluster/objects/kinds/node-affinity.ts';
 import { countReplicas, isAvailable, missingReason } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';

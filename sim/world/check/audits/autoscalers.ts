@@ -1,7 +1,12 @@
 // HorizontalPodAutoscalers: bounds, metrics, tolerance, rate policies and stabilization (docs/guides/workloads.md).
 
-import { autoscalers } from '../../../../cluster/objects/autoscaler.ts';
-import type { Autoscaler, MetricSource, MetricValue, ScalingRules } from '../../../../cluster/objects/autoscaler.ts';
+import { autoscalers } from '../../../../cluster/objects/kinds/autoscaler.ts';
+import type {
+  Autoscaler,
+  MetricSource,
+  MetricValue,
+  ScalingRules,
+} from '../../../../cluster/objects/kinds/autoscaler.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Deployment, Pod } from '../../../../cluster/objects/types.ts';
 import { isActive } from '../facts/phases.ts';

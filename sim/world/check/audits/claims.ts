@@ -1,8 +1,12 @@
 // Claims and volumes: matching, protection, reclaiming, and that data is neither lost nor invented (docs/guides/storage.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from '../../../../cluster/objects/kinds/storage.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { isOver } from '../facts/phases.ts';
 import { firstFinding } from './audit.ts';

@@ -1,6 +1,6 @@
 // CronJobs: schedules, time zones, deadlines, suspension and history limits (docs/guides/workloads.md).
 
-import type { CronJob, Job } from '../../../../cluster/objects/job.ts';
+import type { CronJob, Job } from '../../../../cluster/objects/kinds/job.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { deletes, firstFinding, mismatch } from './audit.ts';
 import type { Audit } from './audit.ts';

@@ -2,8 +2,8 @@
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod, Taint } from '../../../../cluster/objects/types.ts';
-import { workloads } from '../../../../cluster/objects/workloads.ts';
-import type { DaemonSet } from '../../../../cluster/objects/workloads.ts';
+import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
+import type { DaemonSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import { isActive, isOver, isReady } from '../facts/phases.ts';
 import { bears } from '../scheduling/feasible.ts';
 import { firstFinding, mismatch } from './audit.ts';

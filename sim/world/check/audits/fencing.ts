@@ -1,8 +1,8 @@
 // Fenced failover, by the true time: a pod runs only under its lease, and is replaced only after it (docs/guides/fencing.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Lease, Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
 import { isOver, isReady } from '../facts/phases.ts';

@@ -1,6 +1,6 @@
 // Jobs: back-off limits, failure and success policies, indexes and deadlines (docs/guides/workloads.md).
 
-import type { FailureRule, Job } from '../../../../cluster/objects/job.ts';
+import type { FailureRule, Job } from '../../../../cluster/objects/kinds/job.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { isActive } from '../facts/phases.ts';

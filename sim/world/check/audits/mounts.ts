@@ -1,9 +1,9 @@
 // What a node mounts into containers, and that the files follow their sources (docs/guides/storage.md, docs/guides/dns.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { localProvisioner, storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
-import type { PodDnsSpec } from '../../../../cluster/objects/pod-dns.ts';
+import { localProvisioner, storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PodDnsSpec } from '../../../../cluster/objects/kinds/pod-dns.ts';
 import type { ConfigMap, Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { Projection, Volume } from '../../../../cluster/objects/volumes.ts';
 import type { ContainerSpec } from '../../../../cluster/ports.ts';

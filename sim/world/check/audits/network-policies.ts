@@ -1,7 +1,12 @@
 // Each node's pod network plan against the NetworkPolicies, host ports and nodes in its state (docs/guides/networking.md).
 
-import { networkPolicies } from '../../../../cluster/objects/network-policy.ts';
-import type { NetworkPolicy, PolicyPeer, PolicyPort, PolicyType } from '../../../../cluster/objects/network-policy.ts';
+import { networkPolicies } from '../../../../cluster/objects/kinds/network-policy.ts';
+import type {
+  NetworkPolicy,
+  PolicyPeer,
+  PolicyPort,
+  PolicyType,
+} from '../../../../cluster/objects/kinds/network-policy.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { AllowRule, NetworkPlan } from '../../../../cluster/ports/pod-network.ts';

@@ -1,18 +1,18 @@
 // StatefulSets: order, identity, rolling updates and the retention of claims (docs/guides/workloads.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
-import { workloads } from '../../../../cluster/objects/workloads.ts';
-import type { ControllerRevision, Revisioned, StatefulSet } from '../../../../cluster/objects/workloads.ts';
+import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
+import type { ControllerRevision, Revisioned, StatefulSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import { isActive, isOver, isReady, isWell } from '../facts/phases.ts';
 import { firstFinding, mismatch } from './audit.ts';
 import type { Audit, AuditContext, Commit } from './audit.ts';
 import { isAvailable, isDeleting, isLeaving, nameOf, ownerOf, podsOwnedBy, shareOf } from '../facts/objects.ts';
 import { judgePods } from './owned-pods.ts';
 import type { View } from '../facts/view.ts';
-import { volumeTasks } from '../../../../cluster/objects/volume-task.ts';
-import type { Task } from '../../../../cluster/objects/volume-task.ts';
+import { volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
+import type { Task } from '../../../../cluster/objects/records/volume-task.ts';
 
 const oracle = 'stateful-in-order';
 

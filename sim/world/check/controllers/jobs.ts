@@ -4,7 +4,7 @@
 // count. Judged from the committed history, by the phases of pods: finalizers and conditions are the
 // controller's own means, and prove nothing here.
 
-import type { Job } from '../../../../cluster/objects/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';

@@ -3,17 +3,17 @@
 // or another owner still holds, stays. Judged from the committed history, and from the Events in which a
 // controller says what it has done.
 
-import { csiResources } from '../../../../cluster/objects/csi.ts';
-import { floatingIps } from '../../../../cluster/objects/floating-ip.ts';
-import { endOf } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
+import { csiResources } from '../../../../cluster/objects/kinds/csi.ts';
+import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
+import { endOf } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
-import { storageNodes, volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
-import { isFinished, volumeTasks } from '../../../../cluster/objects/volume-task.ts';
-import type { Task } from '../../../../cluster/objects/volume-task.ts';
-import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
-import { storage } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
+import { storageNodes, volumeRecords } from '../../../../cluster/objects/records/replicated-volume.ts';
+import { isFinished, volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
+import type { Task } from '../../../../cluster/objects/records/volume-task.ts';
+import type { VolumeRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
 import type { KubeEvent, KubeObject, Node, Pod, Secret } from '../../../../cluster/objects/types.ts';
 import { resourceByKind } from '../../../../cluster/api/routing/builtin.ts';
 import { objectKey, resourceName, splitKey } from '../../../../cluster/ids.ts';
@@ -26,9 +26,9 @@ import type { Report } from '../oracle.ts';
 import { isOver } from '../facts/phases.ts';
 import { makesRoom } from '../scheduling/preemption.ts';
 import { versionsSince } from '../facts/seen.ts';
-import { fencedPodAnnotation, fenceLeaseKey } from '../../../../cluster/objects/fencing.ts';
-import { imageTags, storedImages } from '../../../../cluster/objects/stored-images.ts';
-import type { ImageTag, StoredImage } from '../../../../cluster/objects/stored-images.ts';
+import { fencedPodAnnotation, fenceLeaseKey } from '../../../../cluster/objects/records/fencing.ts';
+import { imageTags, storedImages } from '../../../../cluster/objects/records/stored-images.ts';
+import type { ImageTag, StoredImage } from '../../../../cluster/objects/records/stored-images.ts';
 
 export interface OwnershipOracle {
   /** What a command of the leader's actors did; `state` is that after it. */

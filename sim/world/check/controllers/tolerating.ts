@@ -1,8 +1,8 @@
 // The pods that may stay on a lost node for the default toleration, which is longer than a plan's bound.
 
 import { limits } from '../../../../cluster/limits.ts';
-import { isOutageKey, isReplaceable } from '../../../../cluster/objects/outages.ts';
-import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { isOutageKey, isReplaceable } from '../../../../cluster/objects/records/outages.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';

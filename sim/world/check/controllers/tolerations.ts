@@ -3,7 +3,7 @@
 // Source: Kubernetes, "Taints and Tolerations", "Taint based Evictions".
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { Change } from '../../../../cluster/state/types.ts';

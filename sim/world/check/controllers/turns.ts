@@ -3,8 +3,8 @@
 // on until it says that it is complete or has failed, whether or not it has pods just now.
 // Source: Kubernetes, "CronJob", "Concurrency policy".
 
-import { endOf } from '../../../../cluster/objects/job.ts';
-import type { CronJob, Job } from '../../../../cluster/objects/job.ts';
+import { endOf } from '../../../../cluster/objects/kinds/job.ts';
+import type { CronJob, Job } from '../../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';

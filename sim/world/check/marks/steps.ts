@@ -2,21 +2,21 @@
 // `ambush` aims at.
 
 import { splitKey } from '../../../../cluster/ids.ts';
-import { acmeOrders } from '../../../../cluster/objects/acme.ts';
-import type { AcmeOrder } from '../../../../cluster/objects/acme.ts';
-import { csiResources } from '../../../../cluster/objects/csi.ts';
-import type { VolumeAttachment } from '../../../../cluster/objects/csi.ts';
-import { floatingIps } from '../../../../cluster/objects/floating-ip.ts';
-import type { FloatingIp } from '../../../../cluster/objects/floating-ip.ts';
-import { wireguardOf } from '../../../../cluster/objects/node-wireguard.ts';
+import { acmeOrders } from '../../../../cluster/objects/network/acme.ts';
+import type { AcmeOrder } from '../../../../cluster/objects/network/acme.ts';
+import { csiResources } from '../../../../cluster/objects/kinds/csi.ts';
+import type { VolumeAttachment } from '../../../../cluster/objects/kinds/csi.ts';
+import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
+import type { FloatingIp } from '../../../../cluster/objects/network/floating-ip.ts';
+import { wireguardOf } from '../../../../cluster/objects/network/node-wireguard.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
-import { storedImages } from '../../../../cluster/objects/stored-images.ts';
-import type { StoredImage } from '../../../../cluster/objects/stored-images.ts';
+import { volumeRecords } from '../../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
+import { storedImages } from '../../../../cluster/objects/records/stored-images.ts';
+import type { StoredImage } from '../../../../cluster/objects/records/stored-images.ts';
 import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
-import { volumeTasks } from '../../../../cluster/objects/volume-task.ts';
-import type { Task } from '../../../../cluster/objects/volume-task.ts';
+import { volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
+import type { Task } from '../../../../cluster/objects/records/volume-task.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 
 export const stepMarks = {

@@ -5,7 +5,7 @@
 // What always holds: a value that is not worked out here (of the downward API) is not judged.
 
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { decodeBase64Text } from '../../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text } from '../../../../cluster/api/resources/shared/base64.ts';
 import type { ConfigMap, Container, EnvVar, Pod, Secret } from '../../../../cluster/objects/types.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';

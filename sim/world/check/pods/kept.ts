@@ -4,10 +4,10 @@
 // by the clocks of the leaders that wrote them down.
 // Source: Kubernetes, "Pod garbage collection", "Automatic Cleanup for Finished Jobs".
 
-import { endOf } from '../../../../cluster/objects/job.ts';
-import type { Job } from '../../../../cluster/objects/job.ts';
+import { endOf } from '../../../../cluster/objects/kinds/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { parseTime } from '../../../../cluster/objects/time.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ContainerFact, RuntimeCall } from '../../../../cluster/ports.ts';

@@ -3,7 +3,7 @@
 // hold wherever the other selected pods were assumed to be.
 
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
-import { matchesNodeAffinity } from '../../../../cluster/objects/node-affinity.ts';
+import { matchesNodeAffinity } from '../../../../cluster/objects/kinds/node-affinity.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { PodAffinityTerm } from '../../../../cluster/objects/placement-types.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';

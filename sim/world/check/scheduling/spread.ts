@@ -4,7 +4,7 @@
 // What always holds: a node counts as open only if it was so ever since the scheduler looked.
 
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
-import { claimNamesOf } from '../../../../cluster/objects/storage.ts';
+import { claimNamesOf } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { list, podsOnNode } from '../../../../cluster/state/query.ts';

@@ -12,8 +12,12 @@ import {
   selectedNodeAnnotation,
   storage,
   volumeKey,
-} from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+} from '../../../../cluster/objects/kinds/storage.ts';
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from '../../../../cluster/objects/kinds/storage.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';

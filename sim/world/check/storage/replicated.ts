@@ -3,10 +3,10 @@
 
 import { splitKey } from '../../../../cluster/ids.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
-import { recordKey, volumeRecords, voters, writeSet } from '../../../../cluster/objects/replicated-volume.ts';
-import type { Copy, VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
-import { claimKey, volumeKey } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume } from '../../../../cluster/objects/storage.ts';
+import { recordKey, volumeRecords, voters, writeSet } from '../../../../cluster/objects/records/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
+import { claimKey, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { DiskWitness } from '../../ports/replicated/file-system.ts';

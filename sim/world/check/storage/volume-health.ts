@@ -1,10 +1,10 @@
 // Checks that a replicated volume isn't called usable while a running pod's request waits.
 
-import { isRestarting } from '../../../../cluster/objects/outages.ts';
+import { isRestarting } from '../../../../cluster/objects/records/outages.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
+import { volumeRecords } from '../../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';

@@ -1,7 +1,7 @@
 // Checks that a node removes no volume that is in use.
 
-import { localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import { localVolumeOf, storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
 import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import { get, list } from '../../../../cluster/state/query.ts';

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { podHostname, podHostnameError, podHostsFile, podResolvConf } from '../../../../actors/agents/dns/pod-files.ts';
 import { parseResolvConf } from '../../../../actors/agents/dns/resolv-conf.ts';
-import { validatePodDns } from '../../../../cluster/api/resources/dnsvalidate.ts';
+import { validatePodDns } from '../../../../cluster/api/resources/pod/dnsvalidate.ts';
 
 const pod = (spec = {}, name = 'web') => ({ metadata: { name, namespace: 'shop' }, spec });
 const node = {

@@ -4,7 +4,7 @@ import { parse, parseAllDocuments, stringify } from 'yaml';
 import { createOp, keyOf, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { resourceByKind } from '../../../../cluster/api/routing/builtin.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ContainersPort, SandboxSpec } from '../../../../cluster/ports.ts';

@@ -4,7 +4,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createOp, keyOf, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';

@@ -4,11 +4,16 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { profilesOf } from '../../../../actors/agents/pod/profiles.ts';
 import { measureEmptyDirs } from '../../../../actors/agents/pod/volumes/measure.ts';
-import { appArmorPrefix } from '../../../../cluster/objects/apparmor.ts';
-import { cpuQuotaUs, cpuShares, milliOfQuota, milliOfShares } from '../../../../cluster/objects/cgroup-values.ts';
+import { appArmorPrefix } from '../../../../cluster/objects/kinds/apparmor.ts';
+import {
+  cpuQuotaUs,
+  cpuShares,
+  milliOfQuota,
+  milliOfShares,
+} from '../../../../cluster/objects/values/cgroup-values.ts';
 import { createRandom } from '../../../../cluster/random.ts';
-import { requestOf } from '../../../../cluster/objects/requests.ts';
-import { mergeKubeletFlags } from '../../../../runtime/cli/kubelet-flags.ts';
+import { requestOf } from '../../../../cluster/objects/kinds/requests.ts';
+import { mergeKubeletFlags } from '../../../../runtime/cli/start/kubelet-flags.ts';
 import { parseInterfaces } from '../../../../runtime/host/counters.ts';
 import { confinement } from '../../../../runtime/engines/docker/confinement.ts';
 import { usageDetails } from '../../../../runtime/engines/docker/usage-details.ts';

@@ -9,8 +9,8 @@ import { resourcesInPod } from '../../../../actors/agents/pod/resize.ts';
 import { sandboxSpec } from '../../../../actors/agents/pod/sandbox-spec.ts';
 import { nodeRuntimeFilter } from '../../../../actors/leader/scheduler/node-runtime.ts';
 import { fieldsUsed, sinceLevel3 } from '../../../../cluster/api/admission/newer-fields.ts';
-import { defaultPodOnly } from '../../../../cluster/api/resources/podspec.ts';
-import { qosClass } from '../../../../cluster/objects/qos.ts';
+import { defaultPodOnly } from '../../../../cluster/api/resources/pod/podspec.ts';
+import { qosClass } from '../../../../cluster/objects/kinds/qos.ts';
 import { featureList } from '../../../../runtime/engines/shared/engine-features.ts';
 import { createPodCgroup } from '../../../../runtime/engines/shared/pod-cgroup.ts';
 

@@ -3,8 +3,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createPuller } from '../../../../actors/agents/kubelet/puller.ts';
-import { decodeBase64Text } from '../../../../cluster/api/resources/base64.ts';
-import { credentialsFor } from '../../../../cluster/objects/docker-config.ts';
+import { decodeBase64Text } from '../../../../cluster/api/resources/shared/base64.ts';
+import { credentialsFor } from '../../../../cluster/objects/kinds/docker-config.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { createVolumesWorld } from './volumes-world.ts';

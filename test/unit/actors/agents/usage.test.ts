@@ -9,7 +9,7 @@ import { createUsages } from '../../../../actors/node-api/usage.ts';
 import type { UsageMessage } from '../../../../actors/node-api/usage.ts';
 import type { PodContext } from '../../../../actors/agents/pod/context.ts';
 import type { PeerServices, RuntimeResult } from '../../../../actors/core/services.ts';
-import { goDuration } from '../../../../cluster/objects/time.ts';
+import { goDuration } from '../../../../cluster/objects/values/time.ts';
 import { nodeName, peerId } from '../../../../cluster/ids.ts';
 import type { PeerId } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';

@@ -5,9 +5,9 @@ import * as assert from 'uvu/assert';
 import { claimProblems } from '../../../../actors/member/status/claim-problems.ts';
 import { parseToken } from '../../../../cluster/api/access/jwt.ts';
 import { foundingKeys, tokenKeysResource } from '../../../../cluster/api/access/keys.ts';
-import { isUnused } from '../../../../cluster/objects/local-data.ts';
+import { isUnused } from '../../../../cluster/objects/kinds/local-data.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { localDataFinalizer, localProvisioner, storage } from '../../../../cluster/objects/storage.ts';
+import { localDataFinalizer, localProvisioner, storage } from '../../../../cluster/objects/kinds/storage.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import { createVolumesWorld } from './volumes-world.ts';
 

@@ -1,12 +1,12 @@
 // Pods that end, as a kubelet tells of it, and the Jobs that they are of, in a word; for `leader-world`.
 
-import type { Job } from '../../../../cluster/objects/job.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
-import { isActive, isEnded } from '../../../../cluster/objects/pod-state.ts';
+import { isActive, isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { World } from './leader-world.ts';
 
 /** The first pod that goes on and is named so, or whose name begins so. */

@@ -12,7 +12,7 @@ import { keyOf, newborn, resources, updateOp } from '../../../../cluster/objects
 import { systemPriorityClasses } from '../../../../cluster/api/resources/classes.ts';
 import { resourceByKind, resourceTable } from '../../../../cluster/api/routing/builtin.ts';
 import type { Resource } from '../../../../cluster/api/model/resource.ts';
-import { rfc3339 } from '../../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { Deployment, KubeEvent, KubeObject, Node, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
 import type { Beat, Liveness } from '../../../../cluster/protocol/gossip.ts';
 import { index, nodeName, objectKey, peerId, resourceName, term as asTerm } from '../../../../cluster/ids.ts';
@@ -26,7 +26,7 @@ import { createState } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { encodeCommand } from '../../../../cluster/wire.ts';
-import { isEnded } from '../../../../cluster/objects/pod-state.ts';
+import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import type { PeerServices, SubmitOutcome } from '../../../../actors/core/services.ts';
 import { localServices } from '../../../../actors/leader/controllers/apiservices.ts';

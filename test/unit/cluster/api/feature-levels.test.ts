@@ -3,7 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { rotateCertificates } from '../../../../actors/member/serving/certificates.ts';
-import { releaseOfNode, isFromEarlyBuild, upgradeAnnotations } from '../../../../cluster/objects/node-release.ts';
+import {
+  releaseOfNode,
+  isFromEarlyBuild,
+  upgradeAnnotations,
+} from '../../../../cluster/objects/records/node-release.ts';
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
 import { firstRelease, levelsInNonce, thisRelease } from '../../../../cluster/release.ts';
 import { applyEntry } from '../../../../cluster/state/apply.ts';

@@ -10,7 +10,7 @@ import { imageProblems, lastImageCopyOn } from '../../../../actors/member/status
 import { handle } from '../../../../cluster/api/handle.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { keyOf, newborn, resources } from '../../../../cluster/objects/objects.ts';
-import { digestOfBuilds, imageKey } from '../../../../cluster/objects/stored-images.ts';
+import { digestOfBuilds, imageKey } from '../../../../cluster/objects/records/stored-images.ts';
 import { imageApi, imagesPath, repositoryPath } from '../../../../cluster/protocol/image-store.ts';
 import { aliasesIn, imagesIn, pushedImage } from '../../../../cluster/state/images.ts';
 import { place } from '../../../../cluster/state/indexes.ts';

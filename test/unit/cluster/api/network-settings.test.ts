@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { networkConfigPath } from '../../../../cluster/objects/network-config.ts';
+import { networkConfigPath } from '../../../../cluster/objects/network/network-config.ts';
 import { createOp, newborn, resources } from '../../../../cluster/objects/objects.ts';
 import { createApiWorld } from './api-world.ts';
 

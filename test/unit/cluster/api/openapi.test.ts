@@ -19,7 +19,7 @@ import { bytesOf, fieldsOf, textOf } from '../../../../cluster/api/decoding/prot
 import { builtIn, createRegistry } from '../../../../cluster/api/routing/registry.ts';
 import type { Registry } from '../../../../cluster/api/routing/registry.ts';
 import type { ApiContext, ApiResponse, Descriptions } from '../../../../cluster/protocol/request.ts';
-import { kind } from '../../../../cluster/api/resources/kind.ts';
+import { kind } from '../../../../cluster/api/resources/shared/kind.ts';
 import { isProblem } from '../../../../cluster/protocol/status.ts';
 import { installedDescriptions } from '../../../../runtime/api/descriptions.ts';
 import { transcripts } from '../../../transcript.ts';

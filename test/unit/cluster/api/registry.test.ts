@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { builtIn, createRegistry, registryOf } from '../../../../cluster/api/routing/registry.ts';
-import { kind } from '../../../../cluster/api/resources/kind.ts';
+import { kind } from '../../../../cluster/api/resources/shared/kind.ts';
 import { createState } from '../../../../cluster/state/state.ts';
 
 test('every built-in kind is found by its path and by its kind', () => {

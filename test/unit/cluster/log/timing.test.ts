@@ -7,7 +7,7 @@ import { createLog, step } from '../../../../cluster/log/log.ts';
 import { createTiming, noteGone, noteHeard, silenceTimeoutMs } from '../../../../cluster/log/timing.ts';
 import type { LogEvent, LogMessage } from '../../../../cluster/protocol/log.ts';
 import { createRandom } from '../../../../cluster/random.ts';
-import { electionTimeout } from '../../../../runtime/cli/election-flags.ts';
+import { electionTimeout } from '../../../../runtime/cli/start/election-flags.ts';
 import { member } from './log-cluster.ts';
 
 const [a, b, c] = [peerId('a'), peerId('b'), peerId('c')],

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseRedundancy } from '../../../../cluster/objects/replicated-class.ts';
+import { parseRedundancy } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { allVolumeHealth } from '../../../../cluster/state/replicated-volumes.ts';
 import { createState } from '../../../../cluster/state/state.ts';
 

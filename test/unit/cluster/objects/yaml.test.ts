@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { readAuditPolicy } from '../../../../cluster/api/access/auditpolicy.ts';
 import { parseApplied } from '../../../../cluster/api/decoding/body.ts';
 import { yamlText } from '../../../../cluster/api/output/yaml.ts';
-import { readYaml } from '../../../../cluster/objects/yaml.ts';
+import { readYaml } from '../../../../cluster/objects/values/yaml.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { readYamlFile } from '../../../../runtime/host/yaml-file.ts';
 

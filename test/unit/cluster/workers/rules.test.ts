@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newFenceLease } from '../../../../cluster/objects/fencing.ts';
+import { newFenceLease } from '../../../../cluster/objects/records/fencing.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { keyOf } from '../../../../cluster/objects/objects.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
-import { localDataFinalizer, localProvisioner } from '../../../../cluster/objects/storage.ts';
+import { localDataFinalizer, localProvisioner } from '../../../../cluster/objects/kinds/storage.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
 import { decodeWorkerMessage, encodeWorkerMessage } from '../../../../cluster/wire/workers.ts';
 import { createInterests } from '../../../../cluster/workers/interests.ts';

@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { checkPathMtu, podRangeOf } from '../../../../runtime/admin/doctor/pod-network.ts';
 import { chooseAddress } from '../../../../runtime/admin/node-address.ts';
 import { checkReachable, judgeCallBack } from '../../../../runtime/admin/reachable.ts';
-import { nodeAddress } from '../../../../runtime/cli/arguments.ts';
+import { nodeAddress } from '../../../../runtime/cli/terminal/arguments.ts';
 import { defaultSettings } from '../../../../runtime/peer/settings.ts';
 
 const member = '192.0.2.1:7443',

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { createRegistration } from '../../../../actors/agents/kubelet/registration.ts';
 import { stateOf } from '../../../../cluster/state/state.ts';
 import { restoredState } from '../../../../runtime/admin/backup/restored-state.ts';
-import { describeBackup } from '../../../../runtime/cli/backup.ts';
+import { describeBackup } from '../../../../runtime/cli/backup/backup.ts';
 import {
   barePod,
   claimSpec,

@@ -13,7 +13,7 @@ import { createAuthority, issueServing } from '../../../../runtime/api/http/cert
 import { createClients } from '../../../../runtime/api/http/server.ts';
 import { createAuthenticator } from '../../../../runtime/api/oidc/authenticator.ts';
 import { issuerNames, userOf } from '../../../../runtime/api/oidc/claims.ts';
-import { oidcSettings } from '../../../../runtime/cli/oidc-flags.ts';
+import { oidcSettings } from '../../../../runtime/cli/start/oidc-flags.ts';
 import { reviewToken } from '../../../../cluster/api/access/tokenreview.ts';
 import { createState } from '../../../../cluster/state/state.ts';
 import { freePort } from '../../../ports.ts';

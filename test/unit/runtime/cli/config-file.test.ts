@@ -4,10 +4,10 @@ import { Command, Option } from 'commander';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../cluster/random.ts';
-import { apiHosts, nodeLabels, port, tlsSans, WrongCall } from '../../../../runtime/cli/arguments.ts';
-import { applyConfig, parseConfig } from '../../../../runtime/cli/config-file.ts';
-import { evictionHard, systemReserved } from '../../../../runtime/cli/resource-flags.ts';
-import { withArguments } from '../../../../runtime/cli/service-config.ts';
+import { apiHosts, nodeLabels, port, tlsSans, WrongCall } from '../../../../runtime/cli/terminal/arguments.ts';
+import { applyConfig, parseConfig } from '../../../../runtime/cli/host/config-file.ts';
+import { evictionHard, systemReserved } from '../../../../runtime/cli/start/resource-flags.ts';
+import { withArguments } from '../../../../runtime/cli/host/service-config.ts';
 
 /** One flag of each shape. */
 const flags = () =>

@@ -10,7 +10,7 @@ import { buffer } from 'node:stream/consumers';
 import { pack } from 'tar-stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { push } from '../../../../runtime/cli/image-push.ts';
+import { push } from '../../../../runtime/cli/image/image-push.ts';
 
 /** Resolves with the tags that have moved, and the error. */
 async function pushAll(images: readonly { tag?: string; os?: string }[]): Promise<{ tags: string[]; error?: string }> {

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newAuthority } from '../../../../cluster/api/certificates/selfsigned.ts';
 import { createAuthority, issueClient } from '../../../../runtime/api/http/certificates.ts';
-import { findCredentials } from '../../../../runtime/cli/credentials.ts';
+import { findCredentials } from '../../../../runtime/cli/certs/credentials.ts';
 import { endpointOf } from '../../../../runtime/client/kubeconfig.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');

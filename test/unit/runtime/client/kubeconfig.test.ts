@@ -13,7 +13,7 @@ import * as assert from 'uvu/assert';
 import { newAuthority } from '../../../../cluster/api/certificates/selfsigned.ts';
 import { createAuthority, issueClient, issueServing } from '../../../../runtime/api/http/certificates.ts';
 import { writeKubeconfig } from '../../../../runtime/api/http/kubeconfig.ts';
-import { findCredentials, openCredentials } from '../../../../runtime/cli/credentials.ts';
+import { findCredentials, openCredentials } from '../../../../runtime/cli/certs/credentials.ts';
 import { connect } from '../../../../runtime/client/connect.ts';
 import { endpointOf } from '../../../../runtime/client/kubeconfig.ts';
 import { proxyForUrl } from '../../../../runtime/host/http/proxy-settings.ts';

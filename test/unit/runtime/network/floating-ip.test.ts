@@ -8,7 +8,7 @@ import {
   floatingIpSettingsError,
   formatRanges,
   parseRanges,
-} from '../../../../cluster/objects/floating-ip-settings.ts';
+} from '../../../../cluster/objects/network/floating-ip-settings.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { addressCommands, lanDeviceOf } from '../../../../runtime/network/floating-ip/addresses.ts';
 

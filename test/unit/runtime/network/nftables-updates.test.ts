@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseSubnet } from '../../../../cluster/objects/ipv4.ts';
-import { defaultNetworkAccess } from '../../../../cluster/objects/network-access.ts';
+import { parseSubnet } from '../../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkAccess } from '../../../../cluster/objects/network/network-access.ts';
 import { ruleset } from '../../../../runtime/network/nftables/ruleset.ts';
 import { difference } from '../../../../runtime/network/nftables/table.ts';
 import { usableRoutes } from '../../../../runtime/network/traffic/usable.ts';

@@ -6,8 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { contains, formatAddress, formatSubnet, parseAddress, parseSubnet } from '../../../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, parseClusterCidr } from '../../../../cluster/objects/network-config.ts';
+import {
+  contains,
+  formatAddress,
+  formatSubnet,
+  parseAddress,
+  parseSubnet,
+} from '../../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkConfig, parseClusterCidr } from '../../../../cluster/objects/network/network-config.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { rangeElements } from '../../../../runtime/network/nftables/literals.ts';
 import { chooseClusterCidr } from '../../../../runtime/network/podnetwork/cluster-cidr.ts';

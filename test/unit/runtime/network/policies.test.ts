@@ -3,9 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createPolicyCompiler } from '../../../../actors/agents/podnetwork/policy.ts';
-import { contains, formatAddress, subnetAround } from '../../../../cluster/objects/ipv4.ts';
-import { networkPolicies } from '../../../../cluster/objects/network-policy.ts';
-import { disjoint, isInAny, without } from '../../../../cluster/objects/subnet-sets.ts';
+import { contains, formatAddress, subnetAround } from '../../../../cluster/objects/values/ipv4.ts';
+import { networkPolicies } from '../../../../cluster/objects/kinds/network-policy.ts';
+import { disjoint, isInAny, without } from '../../../../cluster/objects/values/subnet-sets.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { Objects } from '../../../../cluster/state/objects.ts';
 import { policyObjects } from '../../../../runtime/network/nftables/policies.ts';

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseSubnet } from '../../../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, parseNetworkConfig } from '../../../../cluster/objects/network-config.ts';
-import { lansOf, withLans } from '../../../../cluster/objects/node-lans.ts';
+import { parseSubnet } from '../../../../cluster/objects/values/ipv4.ts';
+import { defaultNetworkConfig, parseNetworkConfig } from '../../../../cluster/objects/network/network-config.ts';
+import { lansOf, withLans } from '../../../../cluster/objects/network/node-lans.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { topologyOf } from '../../../../runtime/network/podnetwork/topology.ts';
 

@@ -3,8 +3,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { routingOf } from '../../../../actors/agents/podnetwork/routing.ts';
-import { contains, parseSubnet } from '../../../../cluster/objects/ipv4.ts';
-import { withWireguard, wireguardOf } from '../../../../cluster/objects/node-wireguard.ts';
+import { contains, parseSubnet } from '../../../../cluster/objects/values/ipv4.ts';
+import { withWireguard, wireguardOf } from '../../../../cluster/objects/network/node-wireguard.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { podPathsOf } from '../../../../cluster/state/pod-paths.ts';
 import { kernelNames } from '../../../../runtime/network/podnetwork/names.ts';

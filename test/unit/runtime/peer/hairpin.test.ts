@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { settingProblems } from '../../../../actors/member/status/setting-problems.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
-import { workerLabel } from '../../../../cluster/objects/workers.ts';
+import { workerLabel } from '../../../../cluster/objects/records/workers.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { shortcutsFrom } from '../../../../cluster/state/shortcuts.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';

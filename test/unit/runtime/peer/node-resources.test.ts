@@ -14,8 +14,8 @@ import { pressureConditions } from '../../../../actors/agents/pressure/condition
 import { overStorageLimits } from '../../../../actors/agents/pressure/victims.ts';
 import { nodeAsSeen } from '../../../../actors/leader/node/lifecycle.ts';
 import { createRandom } from '../../../../cluster/random.ts';
-import { WrongCall } from '../../../../runtime/cli/arguments.ts';
-import { evictionHard, systemReserved } from '../../../../runtime/cli/resource-flags.ts';
+import { WrongCall } from '../../../../runtime/cli/terminal/arguments.ts';
+import { evictionHard, systemReserved } from '../../../../runtime/cli/start/resource-flags.ts';
 import { nodeCapacity } from '../../../../runtime/peer/node-resources.ts';
 import { findEngine, otherSockets } from '../../../../runtime/engines/docker/discovery.ts';
 import { builtinImages, processImages } from '../../../../runtime/engines/images/archive.ts';

@@ -1,12 +1,12 @@
 // The node's half of an expansion: once the driver's resizer has grown a volume, its file system has to grow too.
 
 import { conditionOf, withCondition } from '../../../../../cluster/objects/conditions.ts';
-import { allowsManyNodes } from '../../../../../cluster/objects/csi.ts';
+import { allowsManyNodes } from '../../../../../cluster/objects/kinds/csi.ts';
 import { updateOp } from '../../../../../cluster/objects/objects.ts';
 import { compareQuantities, quantityValue } from '../../../../../cluster/objects/quantity.ts';
-import { claimKey, storage, volumeKey, volumeSize } from '../../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../../../cluster/objects/time.ts';
+import { claimKey, storage, volumeKey, volumeSize } from '../../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import type { CsiReply, RegisteredDriver } from '../../../../../cluster/ports/csi.ts';
 import type { CsiSource } from '../../../../../cluster/ports/volumes.ts';

@@ -1,8 +1,8 @@
 // All CSI volumes on this node: those that its pods want, and those that an earlier run of the peer left mounted.
 
 import { volumeLimits } from '../../../../../cluster/limits/volumes.ts';
-import { uniqueVolumeName } from '../../../../../cluster/objects/csi.ts';
-import type { CsiVolume } from '../../../../../cluster/objects/csi.ts';
+import { uniqueVolumeName } from '../../../../../cluster/objects/kinds/csi.ts';
+import type { CsiVolume } from '../../../../../cluster/objects/kinds/csi.ts';
 import type { CsiMount } from '../../../../../cluster/ports/csi.ts';
 import type { Concerns } from '../../../../../cluster/state/concerns.ts';
 import { needsAttachment } from '../../../../../cluster/state/csi.ts';

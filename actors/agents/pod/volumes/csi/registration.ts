@@ -1,11 +1,11 @@
 // Tells the cluster which CSI drivers run on this node: in its CSINode, and in the labels and an annotation of its Node.
 
-import { labelKeyErrors, labelValueErrors } from '../../../../../cluster/api/resources/names.ts';
+import { labelKeyErrors, labelValueErrors } from '../../../../../cluster/api/resources/shared/names.ts';
 import { sameContent } from '../../../../../cluster/canonical.ts';
 import { csiLimits } from '../../../../../cluster/limits/csi.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
-import { csiNodeIdAnnotation, csiNodeKey, csiResources } from '../../../../../cluster/objects/csi.ts';
-import type { CsiNode, CsiNodeDriver } from '../../../../../cluster/objects/csi.ts';
+import { csiNodeIdAnnotation, csiNodeKey, csiResources } from '../../../../../cluster/objects/kinds/csi.ts';
+import type { CsiNode, CsiNodeDriver } from '../../../../../cluster/objects/kinds/csi.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../../cluster/objects/types.ts';
 import type { RegisteredDriver } from '../../../../../cluster/ports/csi.ts';

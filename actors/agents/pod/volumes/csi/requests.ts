@@ -1,13 +1,13 @@
 // Decides what to ask a driver for, or why a volume has to wait.
 
-import { decodeBase64Text } from '../../../../../cluster/api/resources/base64.ts';
+import { decodeBase64Text } from '../../../../../cluster/api/resources/shared/base64.ts';
 import type { Unavailable } from '../../../../../cluster/api/resources/volume-types/volume-type.ts';
 import { objectKey } from '../../../../../cluster/ids.ts';
-import { attachmentKey } from '../../../../../cluster/objects/csi.ts';
-import type { CsiVolume, VolumeAttachment } from '../../../../../cluster/objects/csi.ts';
+import { attachmentKey } from '../../../../../cluster/objects/kinds/csi.ts';
+import type { CsiVolume, VolumeAttachment } from '../../../../../cluster/objects/kinds/csi.ts';
 import { isDeleting } from '../../../../../cluster/objects/finalizers.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
-import type { SecretReference } from '../../../../../cluster/objects/storage.ts';
+import type { SecretReference } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { Secret } from '../../../../../cluster/objects/types.ts';
 import type {
   CsiAccess,

@@ -7,8 +7,8 @@
 
 import { sameContent } from '../../../../../cluster/canonical.ts';
 import { csiLimits } from '../../../../../cluster/limits/csi.ts';
-import { uniqueVolumeName } from '../../../../../cluster/objects/csi.ts';
-import type { CsiVolume } from '../../../../../cluster/objects/csi.ts';
+import { uniqueVolumeName } from '../../../../../cluster/objects/kinds/csi.ts';
+import type { CsiVolume } from '../../../../../cluster/objects/kinds/csi.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import type { CsiMount, CsiMountId, CsiReply, RegisteredDriver } from '../../../../../cluster/ports/csi.ts';
 import type { CsiSource } from '../../../../../cluster/ports/volumes.ts';

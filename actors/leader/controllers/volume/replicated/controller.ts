@@ -11,7 +11,7 @@ import { replicatedLimits } from '../../../../../cluster/limits/replicated-volum
 import { epochOf } from '../../../../../cluster/log/recover.ts';
 import type { Change, Op } from '../../../../../cluster/objects/commands.ts';
 import { disrupted } from '../../../../../cluster/objects/conditions.ts';
-import { leasedVolumesOf } from '../../../../../cluster/objects/fencing.ts';
+import { leasedVolumesOf } from '../../../../../cluster/objects/records/fencing.ts';
 import { deleteOp, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import {
   awaitsCopyDeletion,
@@ -19,14 +19,14 @@ import {
   isReplicatedVolume,
   redundancyOf,
   replicatedDataFinalizer,
-} from '../../../../../cluster/objects/replicated-class.ts';
+} from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   recordKey,
   storageNodeKey,
   storageNodes,
   volumeRecords,
-} from '../../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+} from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import {
   claimKey,
   claimNamesOf,
@@ -34,10 +34,10 @@ import {
   selectedNodeAnnotation,
   storage,
   volumeKey,
-} from '../../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+} from '../../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
-import { silentPortsText } from '../../../../../cluster/objects/volume-reach.ts';
+import { silentPortsText } from '../../../../../cluster/objects/records/volume-reach.ts';
 import { featureLevels } from '../../../../../cluster/release.ts';
 import { isLeased } from '../../../../../cluster/state/fencing.ts';
 import { levelOf } from '../../../../../cluster/state/level.ts';

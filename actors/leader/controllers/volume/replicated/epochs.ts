@@ -4,8 +4,14 @@
 // primary ends the old writer's acknowledgements, and a copy that equals the fenced primary has them all.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { hasMark, inSyncSet, isChecked, isOpen, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { Copy, Session, VolumeRecord, Vote } from '../../../../../cluster/objects/replicated-volume.ts';
+import {
+  hasMark,
+  inSyncSet,
+  isChecked,
+  isOpen,
+  writeSet,
+} from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { Copy, Session, VolumeRecord, Vote } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
 import { hasSoundLearner, isUsable, rankedBy, withCopies } from './facts.ts';

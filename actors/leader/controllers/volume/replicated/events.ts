@@ -1,11 +1,11 @@
 // The events that tell a claim's owner what happens to its replicated volume.
 
-import { redundancyOf, minCopiesAnnotation } from '../../../../../cluster/objects/replicated-class.ts';
-import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { PersistentVolume } from '../../../../../cluster/objects/storage.ts';
+import { redundancyOf, minCopiesAnnotation } from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { PersistentVolume } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject } from '../../../../../cluster/objects/types.ts';
-import { silentPortsText } from '../../../../../cluster/objects/volume-reach.ts';
+import { silentPortsText } from '../../../../../cluster/objects/records/volume-reach.ts';
 import { suspicions, unconfirmedText } from '../../../../../cluster/state/replicated-volumes.ts';
 import type { Note } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';

@@ -1,7 +1,7 @@
 // What the leader's decisions about one replicated volume rest on, besides its record.
 
-import type { Redundancy } from '../../../../../cluster/objects/replicated-class.ts';
-import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Redundancy } from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 
 export interface VolumeFacts {
   readonly redundancy: Redundancy;

@@ -2,8 +2,14 @@
 // until little enough is left for a new epoch to copy.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, isChecked, isOpen, passMark, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import {
+  copyOn,
+  isChecked,
+  isOpen,
+  passMark,
+  writeSet,
+} from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { sharedCheckpoint } from './epochs.ts';
 import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';

@@ -3,23 +3,23 @@
 import { objectKey } from '../../../../../cluster/ids.ts';
 import type { PeerId } from '../../../../../cluster/ids.ts';
 import { conditionOf, isReadyNode } from '../../../../../cluster/objects/conditions.ts';
-import { matchesNodeAffinity, matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
-import { owningPeer, zoneLabel } from '../../../../../cluster/objects/node-network.ts';
+import { matchesNodeAffinity, matchesNodeSelector } from '../../../../../cluster/objects/kinds/node-affinity.ts';
+import { owningPeer, zoneLabel } from '../../../../../cluster/objects/network/node-network.ts';
 import { controllerOf, resources } from '../../../../../cluster/objects/objects.ts';
-import { restartAnnotation } from '../../../../../cluster/objects/outages.ts';
-import { reportOf } from '../../../../../cluster/objects/path-report.ts';
+import { restartAnnotation } from '../../../../../cluster/objects/records/outages.ts';
+import { reportOf } from '../../../../../cluster/objects/network/path-report.ts';
 import type { NodeSelector } from '../../../../../cluster/objects/placement-types.ts';
-import { isEnded, isTerminating } from '../../../../../cluster/objects/pod-state.ts';
-import { isHandingOver } from '../../../../../cluster/objects/replicated-class.ts';
+import { isEnded, isTerminating } from '../../../../../cluster/objects/kinds/pod-state.ts';
+import { isHandingOver } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   copyOn,
   isComparing,
   storageNodeKey,
   volumeRecords,
-} from '../../../../../cluster/objects/replicated-volume.ts';
-import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
-import { claimKey, claimNamesOf } from '../../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+} from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import { claimKey, claimNamesOf } from '../../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { Node, Pod } from '../../../../../cluster/objects/types.ts';
 import { predecessorsOf } from '../../../../../cluster/state/exclusive-claims.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';

@@ -2,8 +2,14 @@
 // that is in sync is at hand.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, inSyncSet, isOpen, newCopy, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import {
+  copyOn,
+  inSyncSet,
+  isOpen,
+  newCopy,
+  writeSet,
+} from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { isUsable, rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
 

@@ -3,7 +3,7 @@
 import { sameContent } from '../../../../../cluster/canonical.ts';
 import { withCondition } from '../../../../../cluster/objects/conditions.ts';
 import { withAt, withoutAt } from '../../../../../cluster/objects/fields.ts';
-import { provisionedByAnnotation } from '../../../../../cluster/objects/local-data.ts';
+import { provisionedByAnnotation } from '../../../../../cluster/objects/kinds/local-data.ts';
 import { createOp, newborn, updateOp } from '../../../../../cluster/objects/objects.ts';
 import {
   copiesAnnotation,
@@ -12,13 +12,17 @@ import {
   parseRedundancy,
   replicatedDataFinalizer,
   replicatedProvisioner,
-} from '../../../../../cluster/objects/replicated-class.ts';
-import type { Redundancy } from '../../../../../cluster/objects/replicated-class.ts';
-import { newRecord, storageNodes, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
-import type { StorageNode } from '../../../../../cluster/objects/replicated-volume.ts';
-import { requestedSize, storage, topologyOf, volumeProtection } from '../../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../../cluster/objects/storage.ts';
-import { rfc3339 } from '../../../../../cluster/objects/time.ts';
+} from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import type { Redundancy } from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import { newRecord, storageNodes, volumeRecords } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { StorageNode } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import { requestedSize, storage, topologyOf, volumeProtection } from '../../../../../cluster/objects/kinds/storage.ts';
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from '../../../../../cluster/objects/kinds/storage.ts';
+import { rfc3339 } from '../../../../../cluster/objects/values/time.ts';
 import { featureLevels, finishUpgradeHint } from '../../../../../cluster/release.ts';
 import { levelOf } from '../../../../../cluster/state/level.ts';
 import { list } from '../../../../../cluster/state/query.ts';

@@ -1,7 +1,7 @@
 // A volume whose PersistentVolume is deleted under the Retain policy keeps its files, but no daemons or ports. Its
 // record remembers the copies, so that it goes on as after a power cut if the PersistentVolume is created again.
 
-import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { featureLevels } from '../../../../../cluster/release.ts';
 import { levelOf } from '../../../../../cluster/state/level.ts';
 import type { State } from '../../../../../cluster/state/state.ts';

@@ -7,7 +7,7 @@ import { batchOf } from '../../../../../actors/agents/paths/targets.ts';
 import { afterProbe, afterTest, needsTest, nodesToSkip } from '../../../../../actors/agents/paths/verdict.ts';
 import { abridged } from '../../../../../actors/member/status/abridged.ts';
 import { pathProblems } from '../../../../../actors/member/status/path-problems.ts';
-import { conditionFor, reportOf } from '../../../../../cluster/objects/path-report.ts';
+import { conditionFor, reportOf } from '../../../../../cluster/objects/network/path-report.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 
 const faults = ['Unreachable', 'NotForwarded', 'Unanswered', 'LargePacketsLost', 'ProbesDropped'];

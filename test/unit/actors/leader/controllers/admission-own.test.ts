@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { admitOwn, controllerUser } from '../../../../../cluster/api/admission/own.ts';
 import { newborn } from '../../../../../cluster/objects/objects.ts';
-import { pod as podResource } from '../../../../../cluster/api/resources/pod.ts';
+import { pod as podResource } from '../../../../../cluster/api/resources/pod/pod.ts';
 import { isProblem } from '../../../../../cluster/protocol/status.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import { createApiWorld, startWallMs } from '../../../cluster/api/api-world.ts';

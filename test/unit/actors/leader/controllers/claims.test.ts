@@ -9,7 +9,7 @@ import {
   localVolumeOf,
   selectedNodeAnnotation,
   storage,
-} from '../../../../../cluster/objects/storage.ts';
+} from '../../../../../cluster/objects/kinds/storage.ts';
 import { barePod, claimSpec, createCluster } from './workload-world.ts';
 
 const claim = (name, spec) => ({

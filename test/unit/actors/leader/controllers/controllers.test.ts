@@ -12,7 +12,7 @@ import type { KubeEvent, KubeObject, Pod, ReplicaSet } from '../../../../../clus
 import { everything, get, list } from '../../../../../cluster/state/query.ts';
 import { objectKey, resourceName, revision } from '../../../../../cluster/ids.ts';
 import { add, createQueue, done, hasReady, nextDueMs, take } from '../../../../../actors/leader/controllers/queue.ts';
-import { deletionOrder } from '../../../../../cluster/objects/pod-state.ts';
+import { deletionOrder } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { createRecorder } from '../../../../../actors/core/recorder.ts';
 import { transcripts } from '../../../../transcript.ts';
 import { commands } from '../leader-commands.ts';

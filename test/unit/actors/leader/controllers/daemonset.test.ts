@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isReady } from '../../../../../cluster/objects/conditions.ts';
-import { isActive } from '../../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { addNode, endPod } from '../leader-world.ts';
 import { createCluster, withImage, workload } from './workload-world.ts';
 

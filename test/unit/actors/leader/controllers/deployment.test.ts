@@ -7,7 +7,7 @@ import { resources } from '../../../../../cluster/objects/objects.ts';
 import type { Deployment, Pod, ReplicaSet } from '../../../../../cluster/objects/types.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { list } from '../../../../../cluster/state/query.ts';
-import { isActive } from '../../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { boundsOf } from '../../../../../actors/leader/controllers/deployment/rolling.ts';
 import { transcripts } from '../../../../transcript.ts';
 import { commands } from '../leader-commands.ts';

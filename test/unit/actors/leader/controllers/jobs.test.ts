@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Job } from '../../../../../cluster/objects/job.ts';
+import type { Job } from '../../../../../cluster/objects/kinds/job.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
-import { parseSchedule, zoneMs } from '../../../../../cluster/api/resources/cron.ts';
+import { parseSchedule, zoneMs } from '../../../../../cluster/api/resources/shared/cron.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { list } from '../../../../../cluster/state/query.ts';
@@ -14,7 +14,7 @@ import {
 } from '../../../../../actors/leader/controllers/job/indexes.ts';
 import { timeAfter, timeUpTo } from '../../../../../actors/leader/controllers/cronjob/times.ts';
 import { jobBackoffMs } from '../../../../../actors/leader/controllers/job/pods.ts';
-import { isActive } from '../../../../../cluster/objects/pod-state.ts';
+import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { addNode, create, createWorld, kubelet, patch } from '../leader-world.ts';
 import type { World } from '../leader-world.ts';
 import { exitPod } from '../leader-pods.ts';

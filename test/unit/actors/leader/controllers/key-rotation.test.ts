@@ -15,8 +15,8 @@ import { applyEntry } from '../../../../../cluster/state/apply.ts';
 import { encodeMembers } from '../../../../../cluster/wire.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { authorityObject, tokenKeysObject } from '../../../../../runtime/peer/authority.ts';
-import { tlsSans } from '../../../../../runtime/cli/arguments.ts';
-import { expiryWarnings } from '../../../../../runtime/cli/certs.ts';
+import { tlsSans } from '../../../../../runtime/cli/terminal/arguments.ts';
+import { expiryWarnings } from '../../../../../runtime/cli/certs/certs.ts';
 import { createApiWorld, startWallMs } from '../../../cluster/api/api-world.ts';
 
 const day = 86_400_000;

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isActive } from '../../../../../cluster/objects/pod-state.ts';
-import { restartAnnotation } from '../../../../../cluster/objects/outages.ts';
+import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
+import { restartAnnotation } from '../../../../../cluster/objects/records/outages.ts';
 import { timingsConfigMap } from '../../../../../cluster/state/timings.ts';
 import { barePod, createCluster, podSpec, workload } from '../controllers/workload-world.ts';
 

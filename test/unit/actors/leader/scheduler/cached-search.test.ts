@@ -7,7 +7,7 @@ import { placePod, prepareChecks } from '../../../../../actors/leader/scheduler/
 import { profileOf } from '../../../../../actors/leader/scheduler/profile.ts';
 import { assumePod, createView, updateView } from '../../../../../actors/leader/scheduler/view.ts';
 import { keyOf, resources } from '../../../../../cluster/objects/objects.ts';
-import { candidateOf } from '../../../../../cluster/objects/requests.ts';
+import { candidateOf } from '../../../../../cluster/objects/kinds/requests.ts';
 import { hashText } from '../../../../../cluster/random.ts';
 import { createGenerator } from '../../../../differential/scheduler/cases.ts';
 

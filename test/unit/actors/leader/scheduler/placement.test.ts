@@ -6,7 +6,7 @@ import { placePod, prepareChecks } from '../../../../../actors/leader/scheduler/
 import { defaultProfile, profileOf } from '../../../../../actors/leader/scheduler/profile.ts';
 import { countPod, createView, trialOf, updateView, weightOf } from '../../../../../actors/leader/scheduler/view.ts';
 import { keyOf, resources } from '../../../../../cluster/objects/objects.ts';
-import { candidateOf, requestOf } from '../../../../../cluster/objects/requests.ts';
+import { candidateOf, requestOf } from '../../../../../cluster/objects/kinds/requests.ts';
 import { matchesSelector } from '../../../../../cluster/objects/selector.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { endPod, kubelet, patch, remove } from '../leader-world.ts';

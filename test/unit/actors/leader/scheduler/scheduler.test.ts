@@ -11,7 +11,7 @@ import type { State } from '../../../../../cluster/state/state.ts';
 import { thereAlready } from '../../../../../actors/leader/scheduler/notice.ts';
 import { placePod } from '../../../../../actors/leader/scheduler/placement.ts';
 import { preempt } from '../../../../../actors/leader/scheduler/preemption.ts';
-import { candidateOf, requestOf } from '../../../../../cluster/objects/requests.ts';
+import { candidateOf, requestOf } from '../../../../../cluster/objects/kinds/requests.ts';
 import { assumePod, createView, forgetPod, updateView, viewText } from '../../../../../actors/leader/scheduler/view.ts';
 import type { ClusterView } from '../../../../../actors/leader/scheduler/view.ts';
 import {

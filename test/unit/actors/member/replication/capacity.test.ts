@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { memoryProblems } from '../../../../../actors/member/status/memory-problems.ts';
-import { growthOf, sizeOf } from '../../../../../cluster/objects/size.ts';
+import { growthOf, sizeOf } from '../../../../../cluster/objects/values/size.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { budgetInNonce, levelsInNonce, nonceWithLevels, thisRelease } from '../../../../../cluster/release.ts';
 import {

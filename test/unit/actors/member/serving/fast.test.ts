@@ -8,7 +8,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { parseBody } from '../../../../../cluster/api/decoding/body.ts';
-import { forget, jsonOf, jsonOnce, keptBytes } from '../../../../../cluster/objects/encoded.ts';
+import { forget, jsonOf, jsonOnce, keptBytes } from '../../../../../cluster/objects/values/encoded.ts';
 import { handle } from '../../../../../cluster/api/handle.ts';
 import { createOp } from '../../../../../cluster/objects/objects.ts';
 import type { ApiContext, ApiRequest, ApiResult } from '../../../../../cluster/protocol/request.ts';

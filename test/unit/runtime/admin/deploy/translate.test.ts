@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { expand } from '../../../../../actors/agents/pod/env.ts';
-import { nameError } from '../../../../../cluster/objects/names.ts';
+import { nameError } from '../../../../../cluster/objects/values/names.ts';
 import { objectName } from '../../../../../runtime/admin/deploy/translate/context.ts';
 import { secondsOf, unescaped } from '../../../../../runtime/admin/deploy/translate/project.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';

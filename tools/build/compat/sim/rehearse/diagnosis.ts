@@ -1,12 +1,12 @@
 // Explains what a failure did to an application on simulated peers. Trials now run on sim/rehearse/model/.
 
 import { conditionOf } from '../../../../../cluster/objects/conditions.ts';
-import { matchesNodeAffinity, matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
-import type { SelectableNode } from '../../../../../cluster/objects/node-affinity.ts';
-import { isActive } from '../../../../../cluster/objects/pod-state.ts';
-import { requestOf } from '../../../../../cluster/objects/requests.ts';
-import { claimKey, claimNamesOf, volumeKey } from '../../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+import { matchesNodeAffinity, matchesNodeSelector } from '../../../../../cluster/objects/kinds/node-affinity.ts';
+import type { SelectableNode } from '../../../../../cluster/objects/kinds/node-affinity.ts';
+import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
+import { requestOf } from '../../../../../cluster/objects/kinds/requests.ts';
+import { claimKey, claimNamesOf, volumeKey } from '../../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { missingReason, podsOf } from '../../../../../sim/scenario/runner/applications.ts';
@@ -16,7 +16,7 @@ import { budgetsOf } from '../../../../../sim/scenario/runner/measure.ts';
 import type { ApplicationResult } from '../../../../../sim/scenario/runner/result.ts';
 import { memoryText } from '../../../../../sim/rehearse/model/obstacles.ts';
 import type { Failure, Obstacle, Outcome } from '../../../../../sim/rehearse/report.ts';
-import { fenceAnnotation, fenceLeaseKey } from '../../../../../cluster/objects/fencing.ts';
+import { fenceAnnotation, fenceLeaseKey } from '../../../../../cluster/objects/records/fencing.ts';
 
 interface Case {
   readonly cluster: Cluster;

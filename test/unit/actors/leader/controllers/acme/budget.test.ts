@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { budgetObstacle, obsoleteAtMs } from '../../../../../../actors/leader/controllers/acme/budget.ts';
-import { rfc3339 } from '../../../../../../cluster/objects/time.ts';
+import { rfc3339 } from '../../../../../../cluster/objects/values/time.ts';
 import { createRandom } from '../../../../../../cluster/random.ts';
 
 const hourMs = 3_600_000,

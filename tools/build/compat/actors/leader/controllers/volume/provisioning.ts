@@ -1,3 +1,3 @@
 // Names that have left this module.
 
-export { provisionedByAnnotation } from '../../../../../../../cluster/objects/local-data.ts';
+export { provisionedByAnnotation } from '../../../../../../../cluster/objects/kinds/local-data.ts';

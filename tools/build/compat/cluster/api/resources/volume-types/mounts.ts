@@ -1,6 +1,6 @@
 // Names that have left this module.
 
-import { containersOf } from '../../../../../../../cluster/objects/pod-containers.ts';
+import { containersOf } from '../../../../../../../cluster/objects/kinds/pod-containers.ts';
 import type { Pod } from '../../../../../../../cluster/objects/types.ts';
 import { mountTarget } from '../../../../../../../cluster/objects/volumes.ts';
 

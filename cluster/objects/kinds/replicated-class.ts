@@ -1,0 +1,59 @@
+// The StorageClass `replicated`, its parameters, and the PersistentVolumes that it provisions.
+
+import { replicatedLimits } from '../../limits/replicated-volumes.ts';
+import { quantityValue } from '../quantity.ts';
+import { awaitsDataDeletion } from './storage.ts';
+import type { PersistentVolume } from './storage.ts';
+import type { Node } from '../types.ts';
+
+export const replicatedProvisioner = 'replicated.shoal.dev';
+export const replicatedClassName = 'replicated';
+/** Keeps a PersistentVolume until the nodes that are up have deleted its copies. */
+export const replicatedDataFinalizer = 'shoal.dev/replicated-data';
+/** On a PersistentVolume, these start as the class's parameters. An administrator may change them. */
+export const copiesAnnotation = 'shoal.dev/copies';
+export const minCopiesAnnotation = 'shoal.dev/min-copies';
+
+export interface Redundancy {
+  readonly copies: number;
+  /** Writes wait while fewer copies take them. */
+  readonly minCopies: number;
+}
+
+/** Reads a class's parameters. Returns a message if they are invalid. */
+export function parseRedundancy(parameters: Readonly<Record<string, string | undefined>> = {}): Redundancy | string {
+  const { copies: copiesText, minCopies: minText, ...others } = parameters;
+  const [unknown] = Object.keys(others).sort();
+  if (unknown !== undefined) return `unknown parameter "${unknown}"; the parameters are copies and minCopies`;
+  const copies = countOf(copiesText, replicatedLimits.copiesDefault);
+  if (!(copies >= 1 && copies <= replicatedLimits.copiesMax)) {
+    return `copies must be a whole number from 1 to ${replicatedLimits.copiesMax}, not "${copiesText}"`;
+  }
+  const minCopies = countOf(minText, Math.min(copies, replicatedLimits.minCopiesDefault));
+  if (!(minCopies >= 1 && minCopies <= copies))
+    return `minCopies must be a whole number from 1 to ${copies}, not "${minText}"`;
+  return { copies, minCopies };
+}
+
+const countOf = (text: string | undefined, fallback: number): number =>
+  text === undefined ? fallback : /^\d+$/.test(text) ? Number(text) : NaN;
+
+export const redundancyOf = ({ metadata: { annotations = {} } }: PersistentVolume): Redundancy | string =>
+  parseRedundancy({ copies: annotations[copiesAnnotation], minCopies: annotations[minCopiesAnnotation] });
+
+/** Its name is also that of its record, and is safe to use as a file name. */
+export const isReplicatedVolume = ({ metadata, spec: { csi } }: PersistentVolume): boolean =>
+  csi?.driver === replicatedProvisioner && csi.volumeHandle === metadata.name;
+
+/** A cordoned node gets no new copies, and hands over those for which another node has room. */
+export const isHandingOver = (node: Node): boolean => node.spec?.unschedulable === true;
+
+/** The only state in which its copies may be deleted. */
+export const awaitsCopyDeletion = (volume: PersistentVolume): boolean =>
+  isReplicatedVolume(volume) && awaitsDataDeletion(volume, replicatedDataFinalizer);
+
+/** The bytes that each copy takes for a claim of this size. */
+export function copySize(quantity: string): number {
+  const { sizeBytesMin, sizeStepBytes } = replicatedLimits;
+  return Math.max(sizeBytesMin, Math.ceil((quantityValue(quantity) ?? 0) / sizeStepBytes) * sizeStepBytes);
+}

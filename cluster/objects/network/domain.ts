@@ -1,0 +1,47 @@
+// What the leader has found by visiting a domain, and what users are told of it.
+
+import { resourceName } from '../../ids.ts';
+import type { KubeObject } from '../types.ts';
+
+/** On an Ingress: a path that each check may GET from the application. It must answer with a status below 400. */
+export const checkPathAnnotation = 'shoal.dev/check-path';
+
+/** In a request's path, Traefik refuses this with 400 if it has a route, and with 404 if not. No backend sees it. */
+export const refusedCharacter = '%00';
+export const refusalFlag = (entryPoint: string): string =>
+  `--entrypoints.${entryPoint}.http.encodedcharacters.allowencodednullcharacter=false`;
+
+/** No path of the API leads to these. */
+export const domainRecords = resourceName('_shoal/domains');
+
+/** Named after its host, and written only when the result changes. */
+export interface DomainRecord extends KubeObject {
+  /** The version of the domain that was tried. */
+  readonly version: number;
+  /** Sorted by node. */
+  readonly results: readonly NodeResult[];
+}
+
+export interface NodeResult {
+  readonly node: string;
+  /** Absent if the visit succeeded. `application` is an error from the check path. */
+  readonly fault?: 'connection' | 'certificate' | 'route' | 'application';
+  readonly detail?: string;
+}
+
+/** Followed by a namespace, for whoever may list its Ingresses. */
+export const domainsPath = '/shoal/v1/domains';
+
+export interface DomainStatus {
+  readonly host: string;
+  /** Those whose Ingresses serve it. */
+  readonly namespaces: readonly string[];
+  /** `Waiting` is for a certificate, and `Checking` for the first result since a change. */
+  readonly state: 'Serving' | 'Checking' | 'Waiting' | 'Failing' | 'NotChecked';
+  /** Whether it is meant to have a certificate. */
+  readonly isSecure: boolean;
+  /** The nodes through which the last visit succeeded. */
+  readonly nodes: readonly string[];
+  /** Unless it is `Serving` or `Checking`: the cause and the fix. */
+  readonly message: string;
+}

@@ -1,0 +1,100 @@
+// The names of what `shoal ingress enable` installs, and how its Traefik reads an Ingress.
+
+import { resourceName } from '../../ids.ts';
+import { memoize } from '../../memoize.ts';
+import { tlsEntriesOf } from './acme.ts';
+import { at, listAt, textAt, textsAt } from '../fields.ts';
+import type { KubeObject } from '../types.ts';
+
+export const ingresses = resourceName('networking.k8s.io/ingresses');
+
+export const ingressNames = {
+  namespace: 'shoal-ingress',
+  /** Traefik's Service and DaemonSet. */
+  proxy: 'traefik',
+  /** The ConfigMap with the settings of `--acme`. */
+  settings: 'acme',
+  /** The ConfigMap in which the leader keeps Traefik's routes for challenges and redirects. */
+  routes: 'acme-routes',
+  /** The Ingress that names the copies of all certificates. */
+  certificates: 'certificates',
+} as const;
+
+/** The security context of the containers in that namespace. */
+export const unprivileged = {
+  runAsUser: 65532,
+  runAsGroup: 65532,
+  runAsNonRoot: true,
+  readOnlyRootFilesystem: true,
+  allowPrivilegeEscalation: false,
+  capabilities: { drop: ['ALL'] },
+  seccompProfile: { type: 'RuntimeDefault' },
+};
+
+/** Marks that Ingress and the copies. On a copy, it names the original. */
+export const copyAnnotation = 'shoal.dev/copy-of';
+
+export const isIngressService = ({ metadata }: KubeObject): boolean =>
+  metadata.namespace === ingressNames.namespace && metadata.name === ingressNames.proxy;
+
+export interface IngressRoute {
+  /** Empty for a rule without a host, and for the default backend. */
+  readonly host: string;
+  readonly path: string;
+  readonly pathType: string;
+  /** Empty if the backend is a resource. */
+  readonly service: string;
+  /** The number or the name of the Service's port. */
+  readonly port: number | string;
+}
+
+export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] => {
+  const route = (host: string, entry: unknown, backend: unknown): IngressRoute => ({
+    host,
+    path: textAt(entry, 'path'),
+    pathType: textAt(entry, 'pathType'),
+    service: textAt(backend, 'service.name'),
+    port: textAt(backend, 'service.port.name') || Number(at(backend, 'service.port.number') ?? 0),
+  });
+  const rules = listAt(ingress, 'spec.rules');
+  // Traefik ignores the default backend of an Ingress that has rules.
+  if (rules.length === 0) return [route('', {}, at(ingress, 'spec.defaultBackend'))];
+  return rules.flatMap((rule) =>
+    listAt(rule, 'http.paths').map((each) => route(textAt(rule, 'host'), each, at(each, 'backend'))),
+  );
+});
+
+/** Those of its rules and of `spec.tls`. */
+export const hostsOf = memoize((ingress: KubeObject): readonly string[] => {
+  const hosts = [
+    ...listAt(ingress, 'spec.rules').map((rule) => textAt(rule, 'host')),
+    ...listAt(ingress, 'spec.tls').flatMap((entry) => textsAt(entry, 'hosts')),
+  ];
+  return [...new Set(hosts)].filter((host) => host !== '');
+});
+
+/** A wildcard stands for exactly one label. */
+export const wildcardOver = (host: string): string => host.replace(/^[^.]*/, '*');
+
+/** The values of an annotation such as `router.priority`. Traefik ignores the case, so there may be several. */
+export const traefikOption = ({ metadata }: KubeObject, name: string): readonly string[] =>
+  Object.entries(metadata.annotations ?? {}).flatMap(([key, value]) =>
+    key.toLowerCase().startsWith(`traefik.ingress.kubernetes.io/${name}`) ? value : [],
+  );
+
+/**
+ * The names under which Traefik keeps the parts of an Ingress. They are not unique: Service `b-c` of namespace `a`
+ * would replace Service `c` of namespace `a-b`, and get its requests.
+ */
+export const proxyNamesOf = memoize((ingress: KubeObject): readonly string[] => {
+  const { namespace = '', name } = ingress.metadata;
+  const joined = (text: string): string => text.match(/[\p{L}\p{N}]+/gu)?.join('-') ?? '';
+  return [
+    ...routesOf(ingress).flatMap(({ host, path, service, port }) => [
+      `backend ${joined(`${namespace}-${service}-${port}`)}`,
+      // Within one Ingress, Traefik tells equal names apart by appending a hash.
+      `route ${joined(`${namespace}-${name}-${host}${path}`).replace(/-[0-9a-f]{20}$/, '')}`,
+    ]),
+    ...tlsEntriesOf(ingress).map(({ secretName }) => `Secret ${namespace}-${secretName}`),
+  ];
+});

@@ -1,0 +1,91 @@
+// Where notifications go, and the record of those that were sent.
+
+import { objectKey, resourceName } from '../../ids.ts';
+import { notificationLimits } from '../../limits/notifications.ts';
+import { memoize } from '../../memoize.ts';
+import { hashText } from '../../random.ts';
+import { textAt } from '../fields.ts';
+import { resources } from '../objects.ts';
+import type { KubeObject } from '../types.ts';
+
+export const notifySecret = { namespace: 'kube-system', name: 'shoal-notify' } as const;
+export const notifySecretKey = objectKey(resources.secrets, notifySecret.namespace, notifySecret.name);
+/** POST `{ receiver, url, name }`: the peer calls that URL once, and answers whether it worked. */
+export const notifyTestPath = '/shoal/v1/notify/test';
+
+export const receivers = ['webhook', 'heartbeat'] as const;
+export type Receiver = (typeof receivers)[number];
+
+/** The Secret's keys. An empty one is not set. The URLs must never appear in a status, a log or an error. */
+export interface NotifySettings extends Readonly<Record<Receiver | 'name', string>> {
+  /** Changes with the webhook, so that a new one hears of the problems that the old one knew. */
+  readonly webhookGeneration: number;
+}
+
+export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => {
+  const read = (key: string): string =>
+    new TextDecoder().decode(Uint8Array.from(atob(textAt(secret, `data.${key}`)), (c) => c.charCodeAt(0))).trim();
+  const webhook = read('webhook');
+  const name = read('name').slice(0, notificationLimits.nameCharsMax);
+  return { webhook, heartbeat: read('heartbeat'), name, webhookGeneration: hashText(secret.metadata.uid + webhook) };
+});
+
+/** Null unless it is an HTTP or HTTPS URL. */
+export function receiverUrl(text: string): URL | null {
+  return /^https?:\/\/\S+$/i.test(text) ? URL.parse(text) : null;
+}
+
+/** The header for a URL with a user and a password. */
+export function basicAuthorization({ username, password }: URL): Record<string, string> {
+  if (username === '' && password === '') return {};
+  const bytes = `${username}:${password}`.replace(/%([\da-f]{2})/gi, (_, hex: string) =>
+    String.fromCharCode(parseInt(hex, 16)),
+  );
+  return { authorization: `Basic ${btoa(bytes)}` };
+}
+
+export const notificationRecords = resourceName('_shoal/notifications');
+export const notificationRecordName = 'sent';
+export const notificationRecordKey = objectKey(notificationRecords, '', notificationRecordName);
+
+/** Only the leader writes it. No API path returns it. */
+export interface NotificationRecord extends KubeObject {
+  readonly sent: Sent;
+}
+
+export interface Sent {
+  /** The `webhookGeneration` that this record is about. The key is stored, so it keeps its name. */
+  readonly audience: number;
+  /** The problems whose start has gone into a message, but not their end. */
+  readonly open: readonly OpenProblem[];
+  /** The message that the webhook has yet to accept. */
+  readonly outbox: { readonly problems: readonly Notice[] } | null;
+  /** What the webhook has refused, oldest first. Absent in records of 0.4.0. */
+  readonly setAside?: readonly Refused[];
+  /** Why the last call to each receiver failed, or null. */
+  readonly failures: Readonly<Record<Receiver, string | null>>;
+}
+
+/** The start or the end of a problem. */
+export interface Notice extends OpenProblem {
+  readonly state: 'firing' | 'resolved';
+  /** Only a start has one. */
+  readonly message?: string;
+}
+
+export interface Refused {
+  readonly notice: Notice;
+  readonly failure: string;
+  /** How often it was refused in a message of its own. */
+  readonly count: number;
+}
+
+/** The reason of the problem that tells the owner of refused messages. */
+export const refusedReason = 'NotificationRefused';
+
+export interface OpenProblem {
+  readonly reason: string;
+  readonly subject: string;
+  /** When the sender first saw it, in RFC 3339. */
+  readonly since: string;
+}

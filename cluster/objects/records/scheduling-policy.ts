@@ -1,0 +1,69 @@
+// The public interface of scheduling policies. A policy's functions must be pure and synchronous: they run inside
+// the leader's event loop, and the simulator relies on equal answers to equal questions.
+
+import type { Candidate, PodRequest } from '../kinds/requests.ts';
+import type { Labels } from '../selector.ts';
+import type { Node, Pod } from '../types.ts';
+
+export interface SchedulingPolicy {
+  /** Weights of scores by name; 0 turns one off. The policy's own score is called `Policy`. */
+  readonly weights?: Readonly<Record<string, number>>;
+  readonly disabledFilters?: readonly string[];
+  /** Among nodes with equal scores: the one with the fewest pods (the default), the first by name, or any. */
+  readonly ties?: 'fewest-pods' | 'name' | 'random';
+  /** Stop searching once this share of all nodes has been found feasible. */
+  readonly percentageOfNodesToScore?: number;
+  /** Returns a reason to keep the pod off a node that passed the built-in filters. */
+  readonly filter?: (pod: PolicyPod, node: PolicyNode, cluster: PolicyCluster) => string | null | undefined;
+  /** Higher is better. Built-in scores range from 0 to 100. */
+  readonly score?: (pod: PolicyPod, node: PolicyNode, cluster: PolicyCluster) => number;
+  /** Instead of `score`: judges all feasible nodes at once, with a score or a reason to reject for each. */
+  readonly evaluate?: (pod: PolicyPod, nodes: readonly PolicyNode[], cluster: PolicyCluster) => readonly Verdict[];
+  /** Called when one of the functions above throws or returns nonsense. The pod stays Pending. */
+  readonly onError?: (message: string) => void;
+}
+
+export type Verdict = number | string;
+
+export type PolicyPod = Candidate;
+
+export interface PolicyNode {
+  readonly name: string;
+  readonly node: Node;
+  readonly labels: ReadonlyMap<string, string>;
+  readonly allocatable: PolicyResources;
+  /** The requests of the pods on the node, without the pod being placed. */
+  readonly used: PolicyResources;
+  /** Pods on the node by the uid of their controller. */
+  readonly owners: ReadonlyMap<string, number>;
+  /** Free thousandths of each GPU. Only `shoal lab` accounts for single devices; elsewhere this is null. */
+  readonly gpus: readonly number[] | null;
+  /** The pods that `used` counts, sorted by namespace and name. */
+  readonly pods: readonly PolicyPlacedPod[];
+}
+
+export interface PolicyPlacedPod {
+  readonly name: string;
+  readonly namespace: string;
+  readonly labels: Labels;
+  readonly request: PodRequest;
+  readonly priority: number;
+  /** The uid of its controller. */
+  readonly owner: string | null;
+  /** It is being deleted, and holds its requests until it has stopped. */
+  readonly terminating: boolean;
+  readonly pod: Pod;
+}
+
+export interface PolicyResources {
+  readonly cpuMilli: number;
+  readonly memoryBytes: number;
+  readonly pods: number;
+  /** All other resources, in thousandths. */
+  readonly others: ReadonlyMap<string, number>;
+}
+
+/** `nodes` holds every node, feasible or not, sorted by name. */
+export interface PolicyCluster {
+  readonly nodes: readonly PolicyNode[];
+}

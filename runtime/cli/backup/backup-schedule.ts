@@ -1,0 +1,131 @@
+// `shoal backup schedule`: sets, shows or ends the cluster's schedule.
+
+import type { PeerStatus } from '../../../actors/peer/status.ts';
+import type { BackupDestination } from '../../../cluster/objects/records/backup-record.ts';
+import { isPathRepository, withoutCredentials } from '../../../cluster/objects/records/volume-task.ts';
+import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
+import { backupPath } from '../../../cluster/protocol/backups.ts';
+import type { BackupPlan, BackupStatus, ScheduleChange } from '../../../cluster/protocol/backups.ts';
+import { fetchPlan } from '../../admin/backup/contents.ts';
+import { readKeyFile } from '../../admin/backup/key.ts';
+import { checkEveryNode } from '../../admin/backup/repository-checks.ts';
+import { repositoryAt } from '../../admin/backup/repository.ts';
+import type { RepositoryFlags } from '../../admin/backup/repository.ts';
+import { openClient } from '../../client/requests.ts';
+import type { Client, ClientFlags } from '../../client/requests.ts';
+import { poll } from '../../client/volume-tasks.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { describeBackups } from '../status/backup-status.ts';
+
+export interface ScheduleFlags extends ClientFlags, RepositoryFlags {
+  readonly keyFile?: string;
+  readonly directory?: string;
+  /** A cron expression by now. */
+  readonly at?: string;
+  readonly timeZone?: string;
+  readonly keep?: number;
+  readonly maxPause?: number;
+  readonly now?: boolean;
+  readonly off?: boolean;
+}
+
+const schedulePath = `${backupPath}/schedule`;
+
+export async function schedule(flags: ScheduleFlags): Promise<void> {
+  const client = openClient(flags);
+  const { at: times, timeZone, keep, maxPause: pauseMsMax, now } = flags;
+  const destination = await destinationOf(flags);
+  const settings = Object.entries({ times, timeZone, keep, pauseMsMax, now, destination }).filter(
+    ([, value]) => value !== undefined,
+  );
+  if (flags.off === true) {
+    if (settings.length > 0) throw new WrongCall('--off takes no other setting');
+    await client.json('DELETE', schedulePath).catch(explainOldPeer);
+    return console.log('Scheduled backups are off. Those that were taken stay where they are.');
+  }
+  if (settings.length === 0) return show(client);
+
+  const change: ScheduleChange = Object.fromEntries(settings);
+  await client.json('PATCH', schedulePath, { ...change, dryRun: true }).catch(explainOldPeer);
+  const checked = destination?.repository && {
+    ...destination,
+    repository: await check(client, destination.repository),
+  };
+  const { requestedAtMs } = await client.json<{ requestedAtMs: number }>('PATCH', schedulePath, {
+    ...change,
+    ...(checked && { destination: checked }),
+  });
+  if (destination?.repository === null) console.log('Without --repository, backups hold neither claims nor images.');
+  if (now === true) return awaitBackup(client, requestedAtMs);
+  await show(client);
+}
+
+async function destinationOf(flags: ScheduleFlags): Promise<BackupDestination | undefined> {
+  const { keyFile, repository, directory, repositoryPasswordFile } = flags;
+  if ((keyFile ?? repository ?? directory ?? repositoryPasswordFile) === undefined) return undefined;
+  if (keyFile === undefined || !(repository || directory))
+    throw new WrongCall('pass --key-file together with --repository, --directory or both');
+  if (directory && !directory.startsWith('/'))
+    throw new WrongCall('--directory must be an absolute path on the members');
+  const key = await readKeyFile(keyFile);
+  return {
+    key: key.toString('base64'),
+    repository: repository ? repositoryAt(repository, null, flags, key) : null,
+    directory: directory || null,
+  };
+}
+
+async function check(client: Client, repository: Repository): Promise<Repository> {
+  const { nodes } = await client.json<BackupPlan>('GET', `${backupPath}/plan`);
+  const named = (isReady: boolean): string[] =>
+    nodes.filter((node) => node.isReady === isReady).map(({ name }) => name);
+  const where = withoutCredentials(repository.location);
+  if (named(true).length === 0) throw new Error('no node is ready to check the repository; see `shoal status`');
+  const checked = await checkEveryNode(client, repository, named(true)).catch((error: Error) => {
+    throw new Error(`the schedule was not changed, because not every node can use ${where}:\n${error.message}`);
+  });
+  console.log(`Checked ${where} from ${named(true).length === 1 ? '1 node' : `${named(true).length} nodes`}.`);
+  if (named(false).length > 0) console.log(`Not checked, because they are not ready: ${named(false).join(', ')}.`);
+  if (named(true).length === 1 && isPathRepository(repository))
+    console.log("Unless that path is a network mount, the backups are lost with this node's disk.");
+  return checked;
+}
+
+async function statusOf(client: Client): Promise<BackupStatus | undefined> {
+  return (await client.json<PeerStatus>('GET', '/shoal/v1/status')).backups?.find(({ owner }) => owner === null);
+}
+
+async function show(client: Client): Promise<void> {
+  const status = await statusOf(client);
+  if (!status?.schedule) return console.log('There is no backup schedule. Set one with --key-file and --repository.');
+  const { times, timeZone, keep, repository, directory } = status.schedule;
+  const places = [repository, directory].filter((place) => place !== null).join(' and ');
+  const { cluster } = await fetchPlan(client);
+  const of = cluster === undefined ? '' : ` This is cluster ${cluster.id}.`;
+  console.log(`Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} good ones are kept.${of}`);
+  console.log(describeBackups(status));
+  const { message, hookWarning, skipped = [] } = status.last ?? {};
+  const unsaved = skipped.map(({ claim, reason }) => `claim ${claim} is not saved: ${reason}`);
+  for (const note of [message, hookWarning, ...unsaved]) if (note) console.log(`- ${note}`);
+}
+
+async function awaitBackup(client: Client, requestedAtMs: number): Promise<void> {
+  console.log('Waiting for the backup. It goes on if you interrupt this command.');
+  const last = await poll(
+    () => statusOf(client),
+    (status) => {
+      if (status === undefined) throw new Error('the schedule was turned off');
+      const isOver = status.running === null && (status.nextAtMs ?? Infinity) > requestedAtMs;
+      return (isOver && status.last) || undefined;
+    },
+  );
+  await show(client);
+  if (last.outcome !== 'complete')
+    throw new Error(`the backup ${last.outcome === 'failed' ? 'failed' : 'is incomplete'}`);
+}
+
+function explainOldPeer(error: Error): never {
+  throw error.message.startsWith('no such path')
+    ? new Error('this peer is too old to schedule backups; upgrade it')
+    : error;
+}

@@ -1,0 +1,260 @@
+// `shoal backup`: writes, verifies and lists backups.
+
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { unsavedText } from '../../../cluster/objects/records/backup-record.ts';
+import type { UnsavedClaim } from '../../../cluster/objects/records/backup-record.ts';
+import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { isWorkerNode } from '../../../cluster/objects/records/workers.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { claimText, withoutCredentials } from '../../../cluster/objects/records/volume-task.ts';
+import type { TaskSummary } from '../../../cluster/state/volume-listing.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { identityOf } from '../../../cluster/state/restore.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
+import { saveContents } from '../../admin/backup/contents.ts';
+import type { Contents } from '../../admin/backup/contents.ts';
+import { checkDestination, writeBackup } from '../../admin/backup/file.ts';
+import type { Backup, Summary } from '../../admin/backup/file.ts';
+import { createKeyFile, readKeyFile } from '../../admin/backup/key.ts';
+import { obstacles } from '../../admin/backup/obstacles.ts';
+import { openBackup } from '../../admin/backup/open.ts';
+import type { SourceFlags } from '../../admin/backup/open.ts';
+import { identify } from '../../admin/backup/origin.ts';
+import { repositoryAt } from '../../admin/backup/repository.ts';
+import type { RepositoryFlags } from '../../admin/backup/repository.ts';
+import { isHeldByPod } from '../../../cluster/backup/restored-state.ts';
+import { bornNow } from '../../admin/backup/restored-state.ts';
+import { savedNodes } from '../../../cluster/backup/saved-nodes.ts';
+import { listBackups } from '../../admin/backup/stored-backups.ts';
+import { openClient } from '../../client/requests.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { taskPath } from '../../client/volume-tasks.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { table } from '../status.ts';
+
+export interface KeyFlags {
+  readonly keyFile: string;
+}
+
+export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
+  readonly volumes?: boolean;
+  readonly claim?: readonly string[];
+  readonly maxPause?: number;
+}
+
+export type VerifyFlags = SourceFlags;
+
+const volumesNote = 'The contents of volumes are not included. See "Volumes" in docs/operating/backup.md.';
+const repositoryHint = "--repository URL or $RESTIC_REPOSITORY; `shoal backup schedule` shows the cluster's";
+
+export async function save(file: string, flags: SaveFlags): Promise<void> {
+  const { volumes, repository, claim, maxPause, repositoryPasswordFile } = flags;
+  const hasContents = [volumes, repository, claim, maxPause, repositoryPasswordFile].some((flag) => flag !== undefined);
+  const flaws: string[] = [];
+  const contents = hasContents ? await saveClaims(file, flags, (flaw) => flaws.push(flaw)) : undefined;
+  const { objects, revision } = await download(file, flags, contents);
+  const note =
+    contents === undefined
+      ? volumesNote
+      : `The contents of ${contents.claims.length} claim${contents.claims.length === 1 ? '' : 's'} are in ` +
+        `${withoutCredentials(contents.location)}. A restore needs both.`;
+  for (const name of imageNames(contents)) console.log(`Saved image ${name}.`);
+  console.log(`Saved ${objects} objects at revision ${revision} to ${file}.\n${note}`);
+  for (const why of contents?.missing ?? []) console.error(`Warning: the backup is incomplete: ${why}.`);
+  for (const warning of contents?.hookWarnings ?? []) console.error(`Warning: ${warning}.`);
+  for (const { claim, reason } of contents?.skipped ?? [])
+    console.error(`Warning: claim ${claim} is not saved: ${reason}.`);
+  const excluded = claim === undefined ? (contents?.excluded ?? []) : [];
+  if (excluded.length > 0) console.log(`Excluded on purpose: ${unsavedText(excluded)}.`);
+  if (flaws.length > 0) throw new Error('the backup was written, but it is incomplete');
+}
+
+async function saveClaims(file: string, flags: SaveFlags, flawed: (message: string) => void): Promise<Contents> {
+  const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
+  if (!location)
+    throw new WrongCall('to include volumes, name a restic repository with --repository or $RESTIC_REPOSITORY');
+  await checkDestination(file);
+  const client = openClient(flags),
+    repository = repositoryAt(location, null, flags, await readKeyFile(flags.keyFile));
+  let running: Pick<TaskSummary, 'metadata'> | null = null;
+  for (const signal of ['SIGINT', 'SIGTERM']) {
+    process.once(
+      signal,
+      () => void Promise.allSettled([running && client.send('DELETE', taskPath(running))]).then(() => process.exit(1)),
+    );
+  }
+  return saveContents(client, {
+    repository,
+    flawed,
+    claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)),
+    pauseMsMax: flags.maxPause ?? volumeTaskLimits.pauseMsDefault,
+    running: (task) => {
+      running = task;
+    },
+    saved(claim) {
+      const pause = claim.pausedMs > 0 ? `; its pods were paused for ${(claim.pausedMs / 1000).toFixed(1)} s` : '';
+      console.log(
+        `Saved claim ${claimText(claim)}: ${claim.snapshot ? `${mebibytes(claim.snapshot.bytes)}, ${claim.consistency}` : 'empty'}${pause}.`,
+      );
+    },
+    failed(message) {
+      throw new Error(`${message}. No backup was written`);
+    },
+  });
+}
+
+export async function verify(file: string | undefined, flags: VerifyFlags): Promise<void> {
+  const { title, backup, contents, lost } = await openBackup(file, withSource(file, flags));
+  console.log(describeBackup(title, backup));
+  if (lost.length > 0)
+    throw new Error(`the repository no longer has ${lost.join(', ')}; a restore brings back the rest`);
+  if (contents?.missing !== undefined) throw new Error('the backup is incomplete; a restore brings back what it has');
+  if (contents !== null)
+    console.log('The repository has every snapshot. To read their data too, run `restic check --read-data`.');
+}
+
+/** A command takes a file, or else a repository that the schedule writes to. */
+export function withSource<Flags extends VerifyFlags>(file: string | undefined, flags: Flags): Flags {
+  if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
+  if (file !== undefined) return flags;
+  const repository = flags.repository ?? process.env['RESTIC_REPOSITORY'];
+  if (!repository) throw new WrongCall(`name a backup file, or a repository with ${repositoryHint}`);
+  return { ...flags, repository };
+}
+
+export async function listStored(flags: KeyFlags & RepositoryFlags): Promise<void> {
+  const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
+  if (!location) throw new WrongCall(`name a repository with ${repositoryHint}`);
+  const key = await readKeyFile(flags.keyFile);
+  const repository = repositoryAt(location, null, flags, key);
+  const backups = (await listBackups(repository)).filter(({ state }) => state !== null);
+  const rows = (await identify(repository, backups, key)).map(
+    ({ name, schedule, isComplete, isPruned, claims, skipped, cluster, nodes }) => [
+      name,
+      isComplete ? (skipped > 0 ? 'partial' : 'complete') : isPruned ? 'partly removed' : 'incomplete',
+      String(claims.size),
+      schedule,
+      cluster.id,
+      nodes.join(),
+    ],
+  );
+  console.log(
+    rows.length === 0
+      ? 'The repository holds no scheduled backup.'
+      : table(['BACKUP', 'STATE', 'CLAIMS', 'SCHEDULE', 'CLUSTER', 'NODES'], rows),
+  );
+}
+
+export async function keygen(file: string): Promise<void> {
+  await createKeyFile(file);
+  console.log(`Created ${file}. Keep a copy away from the cluster: without it, no backup can be restored.`);
+}
+
+async function download(file: string, flags: ClientFlags & KeyFlags, contents?: Contents): Promise<Summary> {
+  return writeBackup(
+    file,
+    await readKeyFile(flags.keyFile),
+    () => openClient(flags).stream('/shoal/v1/backup'),
+    contents,
+  );
+}
+
+export function describeBackup(file: string, { createdAt, state, contents }: Backup): string {
+  const included = new Set(contents?.claims.map(claimText));
+  const rows = localVolumes(state)
+    .filter(({ claim }) => !included.has(claim))
+    .map(({ claim, node, directory }) => [claim, node, directory]);
+  return [
+    `${file} is intact: ${state.objects.size} objects at revision ${state.revision}, saved ${rfc3339(createdAt.getTime())}.`,
+    `It is of cluster ${identityOf(state).id}.`,
+    contents === undefined ? volumesNote : `The contents of claims are in ${withoutCredentials(contents.location)}.`,
+    ...(contents?.missing?.map((why) => `It is incomplete: ${why}.`) ?? []),
+    ...section(
+      'These claims are saved. Local and replicated ones get new volumes on the nodes that run their pods:',
+      ['CLAIM', 'SNAPSHOT', 'SIZE', 'CONSISTENCY', 'FROM VOLUME'],
+      contents?.claims.map((claim) => [
+        claimText(claim),
+        claim.snapshot?.id.slice(0, 8) ?? '-',
+        mebibytes(claim.snapshot?.bytes ?? 0),
+        claim.consistency,
+        claim.volume ?? '-',
+      ]) ?? [],
+    ),
+    ...unsaved('These claims are not saved:', [...(contents?.failed ?? []), ...(contents?.skipped ?? [])]),
+    ...unsaved('These claims are excluded on purpose:', contents?.excluded ?? []),
+    ...section(
+      'These pushed images come back:',
+      ['IMAGE'],
+      imageNames(contents).map((name) => [name]),
+    ),
+    ...section(
+      'These replicated claims come back without data. Their pods wait, unless you restore with --allow-empty-volumes:',
+      ['CLAIM'],
+      volumeSummaries(state).flatMap(({ type, claim, temporary }) =>
+        type === 'replicated' && claim !== null && !temporary && !included.has(claim) ? [[claim]] : [],
+      ),
+    ),
+    ...(rows.length === 0
+      ? []
+      : [
+          'Each local volume needs a node of the same name, with its data copied into --dir before that node starts:',
+          table(['CLAIM', 'NODE', 'DIRECTORY'], rows),
+        ]),
+    ...section('A node that joins under its old name gets these back:', ['NODE', 'LABELS', 'TAINTS'], nodeRows(state)),
+    ...section(
+      'These nodes were workers. Reset them, and join them with a token from `shoal token create --worker`:',
+      ['NODE'],
+      list(state, resources.nodes)
+        .filter(isWorkerNode)
+        .map(({ metadata }) => [metadata.name]),
+    ),
+    ...section(
+      'These pods ran, but will wait until you create what they need:',
+      ['POD', 'MISSING'],
+      obstacles(state).map(({ pod, missing }) => [pod, missing]),
+    ),
+    ...section(
+      'These claims were being deleted while a pod used them. A restore keeps them:',
+      ['CLAIM'],
+      list(state, storage.claims)
+        .filter((claim) => isHeldByPod(state, claim))
+        .map(({ metadata }) => [`${metadata.namespace}/${metadata.name}`]),
+    ),
+  ].join('\n');
+}
+
+const imageNames = (contents: Contents | undefined): string[] =>
+  contents?.images?.flatMap(({ images }) => images.map(({ name }) => name)) ?? [];
+
+const section = (title: string, head: string[], rows: string[][]): string[] =>
+  rows.length === 0 ? [] : [title, table(head, rows)];
+
+const unsaved = (title: string, claims: readonly UnsavedClaim[]): string[] =>
+  section(
+    title,
+    ['CLAIM', 'REASON'],
+    claims.map(({ claim, reason }) => [claim, reason]),
+  );
+
+function nodeRows(state: State): string[][] {
+  return savedNodes(state, bornNow).flatMap(({ metadata, labels, taints }) => {
+    const labelTexts = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+    const taintTexts = taints.map(({ key, value, effect }) => `${key}${value ? `=${value}` : ''}:${effect}`);
+    if (labelTexts.length + taintTexts.length === 0) return [];
+    return [[metadata.name, labelTexts.join(',') || '-', taintTexts.join(',') || '-']];
+  });
+}
+
+/** `directory` is relative to the peer's. */
+export function localVolumes(state: State): { claim: string; node: string; directory: string }[] {
+  return list<PersistentVolume>(state, storage.volumes).flatMap((volume) => {
+    const local = localVolumeOf(volume),
+      { claimRef } = volume.spec;
+    const claim = claimRef === undefined ? '-' : `${claimRef.namespace}/${claimRef.name}`;
+    return local === null ? [] : [{ claim, node: local.node, directory: `volumes/${local.handle}` }];
+  });
+}

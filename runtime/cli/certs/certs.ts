@@ -1,0 +1,105 @@
+// `shoal certs status|renew|rotate`.
+
+import { generateKeyPairSync } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
+import type { CertificatesAnswer } from '../../../actors/member/serving/certificates.ts';
+import { certificateLimits } from '../../../cluster/limits/certificates.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { openClient } from '../../client/requests.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { findCredentials, openCredentials } from './credentials.ts';
+
+const route = '/shoal/v1/certificates';
+const pollMs = 500;
+/** How long after the grace period `rotate` waits for the leader to end the rotation. */
+const overdueMs = 120_000;
+
+const describe = (flags: ClientFlags): Promise<CertificatesAnswer> => openClient(flags).json('GET', route);
+
+export async function showCertificates(flags: ClientFlags): Promise<void> {
+  const credentials = findCredentials(flags),
+    expiryMs = Number(credentials?.certificate.validToDate ?? Infinity);
+  if (credentials !== null) console.log(`The certificate in ${credentials.path} is valid until ${rfc3339(expiryMs)}.`);
+  const answer = await describe(flags);
+  console.log(`The cluster's CA is valid until ${answer.caExpiresAt}.`);
+  for (const warning of expiryWarnings(answer, expiryMs, Date.now())) console.log(warning);
+}
+
+/** For `shoal status`. Peers of earlier releases don't describe their CA. */
+export async function certificateWarnings(flags: ClientFlags): Promise<readonly string[]> {
+  const answer = await describe(flags).catch(() => null);
+  return expiryWarnings(answer, Number(findCredentials(flags)?.certificate.validToDate ?? Infinity), Date.now());
+}
+
+export function expiryWarnings(answer: CertificatesAnswer | null, ownExpiryMs: number, nowMs: number): string[] {
+  const soonMs = nowMs + certificateLimits.expiryWarningMs,
+    warnings: string[] = [];
+  if (ownExpiryMs < soonMs) {
+    warnings.push(`This kubeconfig expires at ${rfc3339(ownExpiryMs)}. Run \`shoal certs renew\`.`);
+  }
+  if (answer !== null && Date.parse(answer.caExpiresAt) < soonMs) {
+    warnings.push(`The cluster's CA expires at ${answer.caExpiresAt}. Run \`shoal certs rotate\`.`);
+  }
+  if (answer?.rotationEndsAt) {
+    warnings.push(
+      `The cluster's keys are being rotated. Older credentials stop working at ${answer.rotationEndsAt}; ` +
+        'run `shoal certs renew` on each copy of a kubeconfig before then.',
+    );
+  }
+  return warnings;
+}
+
+export async function renewCertificate(flags: ClientFlags): Promise<void> {
+  const { managed, path } = openCredentials(flags);
+  if (managed) throw new Error(`${path} belongs to a peer, which renews it; copy it and renew the copy`);
+  await requestCertificate(flags, 'renew', {});
+}
+
+export async function rotateCertificates(
+  flags: ClientFlags & { readonly grace: number; readonly wait: boolean },
+): Promise<void> {
+  const { members } = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
+  const { rotationEndsAt } = await requestCertificate(flags, 'rotate', { graceSeconds: flags.grace / 1000 });
+  console.log(`The new CA and token key are in use. The old ones are trusted until ${rotationEndsAt ?? 'now'}.`);
+  for (const { name } of members.filter(({ liveness }) => liveness !== 'alive')) {
+    console.log(
+      `Warning: ${name} is unreachable. It trusts the old keys until it is back, and then gets the new ones. ` +
+        `If it is lost, run \`shoal leave ${name}\` and rotate again.`,
+    );
+  }
+  if (!flags.wait) return;
+  const { caBundle } = await rotationEnded(flags, performance.now() + flags.grace + overdueMs);
+  const credentials = openCredentials(flags);
+  if (!credentials.managed) credentials.replace(caBundle);
+  console.log('Rotation complete. Older certificates, ServiceAccount tokens and join tokens are revoked.');
+}
+
+/** The private key is made here and never leaves this machine. */
+async function requestCertificate(flags: ClientFlags, action: string, body: object): Promise<CertificatesAnswer> {
+  const credentials = openCredentials(flags),
+    client = openClient(flags);
+  if (credentials.managed) return client.json('POST', `${route}/${action}`, body);
+  credentials.checkWritable();
+  const { publicKey, privateKey } = generateKeyPairSync('ec', {
+    namedCurve: 'P-256',
+    publicKeyEncoding: { type: 'spki', format: 'der' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  });
+  const answer = await client.json<Required<CertificatesAnswer>>('POST', `${route}/${action}`, {
+    ...body,
+    publicKey: publicKey.toString('base64'),
+  });
+  credentials.replace(answer.caBundle, { cert: answer.certificate, key: privateKey });
+  console.log(`Renewed the certificate in ${credentials.path}.`);
+  return answer;
+}
+
+async function rotationEnded(flags: ClientFlags, deadlineMs: number): Promise<CertificatesAnswer> {
+  while (performance.now() < deadlineMs) {
+    await sleep(pollMs);
+    const answer = await describe(flags).catch(() => null);
+    if (answer?.rotationEndsAt === null) return answer;
+  }
+  throw new Error('the rotation has not ended yet; the leader ends it by itself, see `shoal status`');
+}

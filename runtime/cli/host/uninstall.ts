@@ -1,0 +1,72 @@
+// `shoal uninstall`: takes the peer out of its cluster and removes what `shoal install` and the peer created.
+// The unit goes last, so the command can be repeated after a failure.
+
+import { join } from 'node:path';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
+import { readSettings } from '../../peer/settings.ts';
+import { agreed } from '../terminal/ask.ts';
+import { closeFirewall } from '../../admin/firewall/host-firewall.ts';
+import { runningPeer } from '../../host/pid.ts';
+import { removePeer } from '../../admin/remove-peer.ts';
+import { removeServiceConfig, removeServiceUnit } from '../../admin/service-files.ts';
+import { removeIfEmpty } from '../../host/ownership.ts';
+import { servicePaths } from '../../admin/service-unit.ts';
+import {
+  installedDirectory,
+  requireSystemd,
+  servicePid,
+  systemctl,
+  useServiceEnvironment,
+} from '../../admin/systemd.ts';
+import { askPeer, leaveCluster, stopService } from '../../admin/service-control.ts';
+
+export interface UninstallFlags {
+  readonly keepData?: boolean;
+  readonly deleteVolumes?: boolean;
+  readonly yes?: boolean;
+}
+
+export async function uninstall(flags: UninstallFlags): Promise<void> {
+  requireSystemd();
+  const dir = installedDirectory();
+  if (dir === null)
+    return console.log('The service is not installed. `shoal reset` removes a peer that you ran by hand.');
+  if (flags.keepData === true) {
+    await stopService();
+    console.log(
+      `Kept the pods, their firewall rules, ${dir} and ${servicePaths.config}. \`shoal install\` brings the peer back.`,
+    );
+  } else await removeData(dir, flags);
+  removeServiceUnit();
+  await systemctl('daemon-reload');
+  console.log('Removed the service.');
+}
+
+async function removeData(dir: string, { deleteVolumes = false, yes = false }: UninstallFlags): Promise<void> {
+  const pid = runningPeer(dir),
+    settings = readSettings(dir);
+  if (pid !== null && pid !== (await servicePid())) {
+    throw new Error(`the peer in ${dir} is running outside the service, as process ${pid}; stop it first`);
+  }
+  const isMember = settings?.membership === 'member';
+  const canLeave = isMember && pid !== null;
+  const status = canLeave && settings.role !== 'worker' ? await askPeer<PeerStatus>(dir, 'GET', 'status') : null;
+  const isLast = status?.members.length === 1;
+  console.log(`This deletes this node's pods, ${servicePaths.config}, and the keys and cluster state in ${dir}.`);
+  console.log(deleteVolumes ? 'Its persistent volumes are deleted too.' : 'Its persistent volumes are kept.');
+  if (isLast) console.log('This is the only member, so the whole cluster is lost.');
+  else if (isMember && !canLeave) {
+    console.log(
+      `The peer is stopped, so it can't leave its cluster. Run \`shoal leave ${settings.name}\` there first.`,
+    );
+  }
+  if (!yes) await agreed('uninstall');
+
+  if (canLeave && !isLast) await leaveCluster(dir, console.log);
+  await stopService();
+  useServiceEnvironment();
+  await removePeer(dir, deleteVolumes);
+  await closeFirewall(console.log);
+  removeServiceConfig(console.log);
+  for (const path of [join(dir, 'volumes'), dir]) removeIfEmpty(path);
+}

@@ -1,0 +1,63 @@
+// `shoal leave`: takes the peer that is asked, or the one that is named, out of the cluster.
+// What always holds: a peer that may be alive leaves only where somebody typed its name, or said --yes.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
+import { owningPeer } from '../../api/http/revocation.ts';
+import { agreed } from '../terminal/ask.ts';
+import { localWorker } from '../../client/kubeconfig-choice.ts';
+import { openClient, openLocalClient } from '../../client/requests.ts';
+import type { Client, ClientFlags } from '../../client/requests.ts';
+import { renewCertificate } from '../certs/certs.ts';
+import { findCredentials } from '../certs/credentials.ts';
+import { forgetMember, savedContexts } from '../saved-contexts.ts';
+
+export type LeaveFlags = ClientFlags & { readonly yes?: boolean; readonly force?: boolean };
+
+export async function leave(name: string | undefined, flags: LeaveFlags): Promise<void> {
+  const dir = localWorker(flags), own = dir === null ? undefined : (await import('../../peer/settings.ts')).readSettings(dir)?.name;
+  if (dir !== null && own !== undefined && (name ?? own) === own) return removeWorker(openLocalClient(dir), own, true, flags);
+  // Without a name the peer that answers leaves, so the request must not fail over to another.
+  const client = openClient(name === undefined ? { ...flags, server: openClient(flags).server } : flags);
+  const status = await client.json<PeerStatus>('GET', '/shoal/v1/status'), wanted = name ?? status.name;
+  const worker = status.workers?.find((each) => each.name === wanted);
+  if (worker !== undefined) return removeWorker(client, wanted, worker.liveness !== 'dead', flags);
+  const member = status.members.find((each) => each.name === wanted);
+  const credentials = findCredentials(flags), contexts = savedContexts(flags);
+  const revokesCaller = credentials !== null && !credentials.managed && owningPeer(credentials.certificate) === member?.id;
+  if (flags.yes !== true && member !== undefined && member.liveness !== 'dead') {
+    await agreed(wanted, `${wanted} will be removed from the cluster permanently, along with its pods. `);
+  }
+  if (revokesCaller) {
+    await renewCertificate(flags).catch(async ({ message }: Error) => {
+      console.error(`${credentials.path} was copied from ${wanted} and will be revoked. It could not be renewed: ${message}`);
+      if (flags.yes !== true) await agreed(wanted, '');
+    });
+  }
+  console.log(await requestLeave(client, { ...name !== undefined && { name }, ...flags.force === true && { force: true } }));
+  console.error(member?.liveness === 'alive'
+    ? 'It erases its keys, and its kubeconfig is revoked. If they may have been copied, run `shoal certs rotate`.'
+    : 'Its kubeconfig is revoked, but its disk still holds the CA key, the token keys and all Secrets. '
+      + 'Unless you can wipe that disk, run `shoal certs rotate` and change your Secrets.');
+  forgetMember(contexts, wanted, status);
+}
+
+async function removeWorker(client: Client, name: string, mayBeAlive: boolean, { yes, force }: LeaveFlags): Promise<void> {
+  if (yes !== true && mayBeAlive) await agreed(name, `${name} will be removed from the cluster permanently, along with its pods. `);
+  console.log(await requestLeave(client, { name, ...force === true && { force } }));
+  console.error('It held no key of the cluster, so nothing needs to be rotated. If it was stolen, change the Secrets that its pods used.');
+}
+
+const handOverPollMs = 1_000;
+
+/** Waits while the node hands over copies of replicated volumes. */
+async function requestLeave(client: Client, request: object): Promise<string> {
+  for (let shown = ''; ; await sleep(handOverPollMs)) {
+    const { status, body } = await client.send('POST', '/shoal/v1/leave', request);
+    const { message = `HTTP ${status}` } = JSON.parse(body) as { message?: string };
+    if (status < 400) return message;
+    if (status !== 429) throw new Error(message);
+    if (message !== shown) console.error(message);
+    shown = message;
+  }
+}

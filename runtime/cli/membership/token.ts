@@ -1,0 +1,74 @@
+// `shoal token`: bootstrap tokens, kept as Kubernetes keeps them: Secrets in kube-system; and the keys of
+// ServiceAccounts' tokens.
+
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { PeerStatus } from '../../../actors/member/status/status.ts';
+import { secretFromToken, tokenFromSecret } from '../../../cluster/join.ts';
+import type { Secret } from '../../../cluster/objects/types.ts';
+import { humanDuration } from '../../../cluster/objects/values/time.ts';
+import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
+import { workerTokenIn, workerTokenSecret } from '../../../cluster/workers/tokens.ts';
+import { joinTokenText, readJoinToken } from '../../peer/join-token.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { virtualJoinAddress } from '../status/floating-ips.ts';
+import { openClient } from '../../client/requests.ts';
+import type { Client, ClientFlags } from '../../client/requests.ts';
+
+const home = '/api/v1/namespaces/kube-system', path = `${home}/secrets`, newClusterMs = 10_000;
+const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
+
+export async function createToken(flags: ClientFlags & { readonly ttl: number; readonly worker?: boolean }): Promise<void> {
+  // Only administrators may read the status.
+  const client = openClient(flags), status = await client.json<PeerStatus>('GET', '/shoal/v1/status').catch(() => null);
+  if (flags.worker === true && status !== null && (status.upgrade?.level ?? 0) < featureLevels.nodeHealth) {
+    throw new Error(`workers need feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`);
+  }
+  const token = await makeToken(client, flags.ttl, flags.worker), address = status && virtualJoinAddress(status);
+  // Scripts take the token from the standard output.
+  console.log(token);
+  if (address !== null) console.error(`On the new machine, run: shoal join ${address} --token ${process.stdout.isTTY ? token : 'TOKEN'}`);
+}
+
+/** Makes a token, good for `ttlMs`, and returns its text. */
+export async function makeToken(client: Client, ttlMs: number, isWorker = false): Promise<string> {
+  const draw = (length: number): string => Array.from({ length },
+    () => alphabet[randomInt(alphabet.length)]).join('');
+  const token = { id: draw(6), secret: draw(16) }, secret = (isWorker ? workerTokenSecret : secretFromToken)(token, Date.now() + ttlMs);
+  // A cluster that has just begun makes its namespaces a moment after it serves.
+  for (const deadlineMs = performance.now() + newClusterMs; ; await sleep(50)) {
+    const { status } = await client.send('GET', home);
+    if (status !== 404 || performance.now() > deadlineMs) break;
+  }
+  await client.json('POST', path, secret);
+  return joinTokenText({ ...token, isWorker });
+}
+
+export async function listTokens(flags: ClientFlags): Promise<void> {
+  const { items } = await openClient(flags).json<{ items: Secret[] }>('GET',
+    `${path}?fieldSelector=type%3Dbootstrap.kubernetes.io%2Ftoken`);
+  console.log(['ID'.padEnd(10), 'EXPIRES IN'.padEnd(14), 'ADMITS'].join(''));
+  for (const item of items) {
+    const forMembers = tokenFromSecret(item), token = forMembers ?? workerTokenIn(item);
+    if (token === null) continue;
+    console.log(token.id.padEnd(10) + humanDuration(token.expiresAtMs - Date.now()).padEnd(14) + (forMembers === null ? 'workers' : 'members'));
+  }
+}
+
+/** `given`: the token or its id. Its secret is never said again, whatever is wrong. */
+export async function deleteToken(given: string, flags: ClientFlags): Promise<void> {
+  const id = readJoinToken(given)?.id ?? given;
+  if (!/^[a-z0-9]{6}$/.test(id)) {
+    throw new WrongCall('expected a token or its six-character ID; `shoal token list` shows the IDs');
+  }
+  await openClient(flags).json('DELETE', `${path}/bootstrap-token-${id}`);
+  console.log(`token ${id} revoked`);
+}
+
+/** `shoal token rotate-keys`: another key signs ServiceAccount tokens from now on. */
+export async function rotateKeys(flags: ClientFlags): Promise<void> {
+  const { kid, dropped } = await openClient(flags)
+    .json<{ kid: string; dropped: string[] }>('POST', '/shoal/v1/rotate-token-keys');
+  console.log(`key ${kid} signs ServiceAccount tokens from now on; tokens signed by earlier keys remain valid`);
+  for (const old of dropped) console.log(`key ${old} was removed, and all tokens that it signed are revoked`);
+}

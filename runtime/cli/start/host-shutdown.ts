@@ -1,0 +1,35 @@
+// Tells a shutdown of the host from a stop of the peer alone, and works out how long pods get in a shutdown.
+
+import type { ShutdownGrace } from '../../../actors/agents/shutdown.ts';
+import { shutdownLimits } from '../../../cluster/limits/shutdown.ts';
+import type { Settings } from '../../peer/settings.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { keepSlicesAtShutdown } from '../../host/pod-slices.ts';
+import { hasSystemd, isLinuxRoot, runTool } from '../../host/command.ts';
+
+/** The unit is ordered after the container runtime and the network, so both still work when systemd stops it. */
+export async function isHostShuttingDown(): Promise<boolean> {
+  return hasSystemd() && (await runTool('systemctl', ['is-system-running'])).output === 'stopping';
+}
+
+/** Only a service outlasts the start of a shutdown, so other peers leave their pods to systemd. */
+export async function takeOverShutdown(log: (line: string) => void): Promise<void> {
+  if (process.env['INVOCATION_ID'] === undefined || !hasSystemd() || !isLinuxRoot()) return;
+  await keepSlicesAtShutdown().catch(({ message }: Error) =>
+    log(`warning: at a shutdown, systemd may stop pods before their preStop hooks have run: ${message}`),
+  );
+}
+
+/** Null if graceful shutdown is turned off. */
+export function shutdownGrace(settings: Settings): ShutdownGrace | null {
+  const totalMs = settings.shutdownGraceMs ?? shutdownLimits.graceMs;
+  if (totalMs === 0) return null;
+  const criticalMs = settings.shutdownCriticalGraceMs ?? Math.round(totalMs * shutdownLimits.criticalShare);
+  if (criticalMs > totalMs) {
+    throw new WrongCall(
+      `--shutdown-grace-period-critical-pods (${criticalMs / 1000}s) is a part of ` +
+        `--shutdown-grace-period (${totalMs / 1000}s), so it can't be longer`,
+    );
+  }
+  return { ordinaryMs: totalMs - criticalMs, criticalMs };
+}

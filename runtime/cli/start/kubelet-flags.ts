@@ -1,0 +1,93 @@
+// The flags for the kubelet's port and directories, its limits on pods, and image garbage collection.
+
+import { basename, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { imageLimits } from '../../../cluster/limits/images.ts';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { standardDirs } from '../../host/kubelet-dirs.ts';
+import type { Settings } from '../../peer/settings.ts';
+import { between, portMax, WrongCall } from '../terminal/arguments.ts';
+import { byteCount } from './resource-flags.ts';
+
+export interface KubeletFlags {
+  readonly kubeletPort?: number;
+  readonly kubeletRootDir?: string;
+  readonly podLogsDir?: string;
+  readonly containerMaxPids?: number;
+  readonly podVolumeFilesMax?: number;
+  readonly imageGcHighThreshold?: number;
+  readonly imageGcLowThreshold?: number;
+}
+
+type Stored = Pick<
+  Settings,
+  'kubeletPort' | 'kubeletRootDir' | 'podLogsDir' | 'containerMaxPids' | 'podVolumeFilesMax' | 'imageGc'
+>;
+
+/** The kernel's PID_MAX_LIMIT. */
+const pidsMax = 2 ** 22;
+
+const upTo =
+  (most: number) =>
+  (text: string): number =>
+    between(text, 0, most);
+
+export function kubeletFlags(command: Command): Command {
+  const { high, low } = imageLimits.thresholds;
+  return command
+    .option(
+      '--kubelet-port <port>',
+      'where Prometheus scrapes this node; 0 turns it off (default: 10250 if the API is on 6443)',
+      upTo(portMax),
+    )
+    .option(
+      '--kubelet-root-dir <dir>',
+      `where CSI drivers and device plugins find the kubelet's folders (default: ${standardDirs.kubeletRootDir} if it is free)`,
+    )
+    .option(
+      '--pod-logs-dir <dir>',
+      `where pods' logs go; links to them go into "containers" next to it (default: ${standardDirs.podLogsDir} if it is free)`,
+    )
+    .option(
+      '--container-max-pids <count>',
+      'the most processes and threads in a container (default: 0, no limit)',
+      upTo(pidsMax),
+    )
+    .option(
+      '--pod-volume-files-max <quantity>',
+      "the most that one pod's ConfigMap, Secret, downward API and projected volumes " +
+        `may take; 0 lifts the limits (default: ${mebibytes(volumeLimits.podFilesBytesMax)})`,
+      byteCount,
+    )
+    .option(
+      '--image-gc-high-threshold <percent>',
+      `remove unused images when their disk is this full; 100 turns it off (default: ${high})`,
+      upTo(100),
+    )
+    .option('--image-gc-low-threshold <percent>', `stop removing images at this level (default: ${low})`, upTo(100));
+}
+
+export function mergeKubeletFlags(flags: KubeletFlags, known: Stored): Stored {
+  const before = known.imageGc ?? imageLimits.thresholds;
+  const { imageGcHighThreshold: high = before.high, imageGcLowThreshold: low = before.low } = flags;
+  if (low >= high) {
+    throw new WrongCall(`--image-gc-low-threshold (${low}) must be less than --image-gc-high-threshold (${high})`);
+  }
+  const podLogsDir = directory(flags.podLogsDir, known.podLogsDir);
+  if (basename(podLogsDir ?? '') === 'containers') {
+    throw new WrongCall('--pod-logs-dir can\'t be named "containers", because that folder holds the links to the logs');
+  }
+  return {
+    kubeletRootDir: directory(flags.kubeletRootDir, known.kubeletRootDir),
+    podLogsDir,
+    kubeletPort: flags.kubeletPort ?? known.kubeletPort,
+    containerMaxPids: flags.containerMaxPids ?? known.containerMaxPids,
+    podVolumeFilesMax: flags.podVolumeFilesMax ?? known.podVolumeFilesMax,
+    imageGc: high === before.high && low === before.low ? known.imageGc : { high, low },
+  };
+}
+
+/** An empty path goes back to the default. */
+const directory = (given: string | undefined, known: string | undefined): string | undefined =>
+  given === undefined ? known : given === '' ? undefined : resolve(given);

@@ -1,0 +1,43 @@
+// `shoal volume repair` has e2fsck make the repairs that may lose files, and keeps the volume as it was.
+
+import { leftoverName } from '../../../cluster/state/leftovers.ts';
+import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import { openClient } from '../../client/requests.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
+import { agreed } from '../terminal/ask.ts';
+import { volumeOf } from './volume.ts';
+
+export interface RepairFlags extends ClientFlags {
+  readonly namespace: string;
+  readonly yes?: boolean;
+}
+
+export async function repair(given: string, flags: RepairFlags): Promise<void> {
+  const client = openClient(flags);
+  const { name, claim, health, cause, attachedTo } = volumeOf(await listVolumes(client), given, flags);
+  if (health !== 'Damaged') throw new Error(`${given} is ${health}, and only a Damaged volume can be repaired`);
+  if (attachedTo === null) throw new Error(`${given} is repaired on the node of its pod; start a pod that uses it`);
+  console.log(
+    `${given} is damaged: ${cause}\nThe repair may delete or truncate files. The volume is first saved on ${attachedTo}.`,
+  );
+  if (flags.yes !== true) await agreed(given);
+  const { id } = await client.json<{ id: string }>('POST', `${volumesPath}/repair`, { volume: name });
+  console.log('Repairing. This goes on if you interrupt the command.');
+  const node = await watchVolumes(client, (found) => {
+    const volume = volumeOf(found, name, flags);
+    if (volume.cause?.includes(id)) throw new Error(volume.cause);
+    if (volume.attachedTo === null && volume.health === 'Damaged')
+      throw new Error('its pod has gone, so the repair waits for the next one');
+    const saved = found.leftovers?.find((file) => file.id === id);
+    return ['Healthy', 'Degraded'].includes(volume.health)
+      ? (saved?.node ?? volume.attachedTo ?? attachedTo)
+      : undefined;
+  });
+  const saved = leftoverName({ node, volume: name, id });
+  console.log(
+    `Repaired ${given}. Check its data; any files that lost their names are in its directory lost+found-${id}.\n\n` +
+      `  To go back, stop its pods and run: shoal volume salvage ${claim ?? name} --from ${saved}\n` +
+      `  To free the room: shoal volume prune ${saved}`,
+  );
+}

@@ -1,0 +1,125 @@
+// `shoal volume salvage` starts a claim from a chosen copy, and `shoal volume prune` deletes leftover files.
+
+import { replicatedClassName, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { leftoverName } from '../../../cluster/state/leftovers.ts';
+import type { Leftover } from '../../../cluster/state/leftovers.ts';
+import { volumesPath } from '../../../cluster/state/volume-listing.ts';
+import type { PruneRequest, SalvageAnswer, SalvageRequest, VolumeList } from '../../../cluster/state/volume-listing.ts';
+import { openClient } from '../../client/requests.ts';
+import type { Client, ClientFlags } from '../../client/requests.ts';
+import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { agreed } from '../terminal/ask.ts';
+import { leftoverTable } from './volume.ts';
+
+export interface SalvageFlags extends ClientFlags {
+  readonly namespace: string;
+  readonly from?: string;
+  readonly yes?: boolean;
+}
+
+export interface PruneFlags extends ClientFlags {
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
+/** How long `prune` waits for the nodes. They go on without it. */
+const pruneWaitMs = 60_000;
+
+export async function salvage(given: string, flags: SalvageFlags): Promise<void> {
+  const client = openClient(flags);
+  const all = await listVolumes(client);
+  const claim = given.includes('/') ? given : `${flags.namespace}/${given}`;
+  const request = requestFor(all, claim, given, flags.from);
+  const isNew = !all.volumes.some(({ name }) => name === request.volume);
+  const post = (dryRun: boolean, id = request.id): Promise<SalvageAnswer> =>
+    client.json('POST', `${volumesPath}/salvage`, { ...request, id, dryRun });
+  const { id, sizeBytes, loss, rebuilds } = await post(true);
+  const objects = isNew ? await missingObjects(client, claim, request.volume, sizeBytes) : [];
+  for (const { path, body } of objects) await client.json('POST', `${path}?dryRun=All`, body);
+  console.log(`${isNew ? 'The new claim ' : ''}${given} will start from ${leftoverName({ ...request, id })}.\n${loss}`);
+  if (rebuilds)
+    console.log(
+      'The files of the other copies are kept as leftovers. New copies are made from this one where there is room, ' +
+        'and until then it takes writes alone.',
+    );
+  if (flags.yes !== true) await agreed(given);
+  await post(false, id);
+  for (const { path, body } of objects) await client.json('POST', path, body);
+  console.log(`Salvaged ${given}. Check its data before you delete anything with \`shoal volume prune\`.`);
+}
+
+/** A volume that has no claim goes by its own name. */
+function requestFor({ volumes, leftovers = [] }: VolumeList, claim: string, given: string, from = ''): SalvageRequest {
+  const own = volumes.find((each) => each.claim === claim || each.name === given);
+  const [, node, volume = own?.name, id = ''] = /^([^:]+)(?::([\w-]+)\.([\w-]+)(?:\.img)?)?$/.exec(from) ?? [];
+  if (own?.type === 'local') throw new Error(`${claim} is a local claim, which has only one copy`);
+  if (node === undefined || volume === undefined) {
+    const choices = [
+      ...(own?.copies ?? []).map(
+        (copy) => `${copy.node} (${copy.state}${copy.current && copy.state !== 'InSync' ? ', was in sync' : ''})`,
+      ),
+      ...leftovers.filter((file) => own === undefined || file.volume === own.name).map(leftoverName),
+    ];
+    if (choices.length === 0) throw new Error(`no node reports a copy for ${claim}; see \`shoal volume\``);
+    throw new WrongCall(`pick a copy with --from:\n  ${choices.join('\n  ')}`);
+  }
+  if (own !== undefined && volume !== own.name)
+    throw new Error(`${from} is not a copy of ${claim}, which has the volume ${own.name}; name a new claim for it`);
+  const other = own === undefined ? volumes.find(({ name }) => name === volume) : undefined;
+  if (other !== undefined)
+    throw new Error(`that volume still exists; run \`shoal volume salvage ${other.claim ?? volume}\``);
+  return { volume, node, id };
+}
+
+/** The claim comes first, so that no other volume is provisioned for it and an interrupted command can be repeated. */
+async function missingObjects(
+  client: Client,
+  claim: string,
+  volume: string,
+  sizeBytes: number,
+): Promise<{ path: string; body: object }[]> {
+  const [namespace = '', name = ''] = claim.split('/');
+  const claimsPath = `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
+  const size = { storage: mebibytes(sizeBytes) };
+  const shared = { storageClassName: replicatedClassName, accessModes: ['ReadWriteOnce'] };
+  const volumeSpec = {
+    ...shared,
+    capacity: size,
+    claimRef: { namespace, name },
+    csi: { driver: replicatedProvisioner, volumeHandle: volume },
+    persistentVolumeReclaimPolicy: 'Retain',
+  };
+  const newVolume = { path: '/api/v1/persistentvolumes', body: { metadata: { name: volume }, spec: volumeSpec } };
+  const found = await client.send('GET', `${claimsPath}/${encodeURIComponent(name)}`);
+  if (found.status === 404) {
+    const spec = { ...shared, resources: { requests: size }, volumeName: volume };
+    return [{ path: claimsPath, body: { metadata: { name }, spec } }, newVolume];
+  }
+  if (found.status === 200 && JSON.parse(found.body).spec.volumeName === volume) return [newVolume];
+  throw new Error(
+    `can't create the claim ${claim}: ${found.status === 200 ? 'it exists; name a new one' : found.body}`,
+  );
+}
+
+export async function prune(names: readonly string[], flags: PruneFlags): Promise<void> {
+  const client = openClient(flags);
+  const post = (request: PruneRequest): Promise<{ files: readonly Leftover[] }> =>
+    client.json('POST', `${volumesPath}/prune`, { ...request, force: flags.force === true });
+  const { files } = await post({ names, dryRun: true });
+  console.log(leftoverTable(files, (await listVolumes(client)).volumes));
+  if (flags.yes !== true) await agreed('prune', 'These files will be deleted for good. ');
+  // Only what was shown, whatever else has become a leftover since.
+  const shown = files.map(leftoverName);
+  await post({ names: shown });
+  const untilMs = performance.now() + pruneWaitMs;
+  await watchVolumes(client, ({ leftovers = [] }) => {
+    const left = leftovers.find((file) => shown.includes(leftoverName(file)));
+    if (left === undefined) return true;
+    if (performance.now() > untilMs)
+      throw new Error(`node ${left.node} has yet to delete ${leftoverName(left)}; it keeps trying`);
+    return undefined;
+  });
+  console.log(`Deleted ${files.length} ${files.length === 1 ? 'file' : 'files'}.`);
+}

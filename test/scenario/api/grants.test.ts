@@ -1,0 +1,156 @@
+// What a grant gives, what it keeps from a colleague, and what renewing it changes.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { userNameOf } from '../../../cluster/objects/records/grants.ts';
+import { grantAccess, listAccess } from '../../../runtime/admin/access.ts';
+import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
+import { createClient } from '../../../sdk/client.ts';
+import { simNetworkConfig } from '../../../sim/world/ports/pod-network.ts';
+import { calmPlan, createScene } from '../world.ts';
+
+const namespace = (name) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
+const podSpec = (more = {}, image = 'app:1') => ({ containers: [{ name: 'app', image }], ...more });
+const pod = (spec) => ({ apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'p-', namespace: 'shop' }, spec });
+const nodeFiles = podSpec({ volumes: [{ name: 'node', hostPath: { path: '/srv' } }] });
+const deployment = (name, spec, replicas = 1) => ({
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name, namespace: 'shop' },
+  spec: { replicas, selector: { matchLabels: { name } }, template: { metadata: { labels: { name } }, spec } },
+});
+const binding = (metadata, role, account) => ({
+  apiVersion: 'rbac.authorization.k8s.io/v1',
+  kind: 'RoleBinding',
+  metadata,
+  roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role },
+  subjects: [{ kind: 'ServiceAccount', ...account }],
+});
+
+async function refused(promise, pattern) {
+  const outcome = await promise.then(() => 'it succeeded', String);
+  assert.match(outcome, pattern, outcome);
+}
+
+async function cluster() {
+  const nodes = [{ name: 'peer-1', voter: true, config: { founding: [tokenKeysObject(), simNetworkConfig] } }];
+  const scene = createScene(calmPlan(1, 1, { formed: true }), { nodes });
+  scene.form();
+  scene.pass(3_000);
+  function clientWith(extra) {
+    async function request({ method, path: target, body, contentType = 'application/json' }) {
+      const [path, query = ''] = target.split('?');
+      const headers = { 'content-type': contentType, ...extra };
+      let response = null;
+      scene.world.request(
+        scene.leader().number,
+        { method, path, query, headers, body: body === undefined ? null : Buffer.from(body) },
+        { answer: (answer) => void (response = answer), broken: () => assert.unreachable('the connection broke') },
+      );
+      scene.until('an answer', () => response !== null, 10_000);
+      return response;
+    }
+    return createClient({ request }, 'shoal-access');
+  }
+  const owner = clientWith({});
+  for (const name of ['shop', 'books']) await owner.create(namespace(name));
+  return {
+    scene,
+    owner,
+    ada: clientWith({ 'impersonate-user': userNameOf('ada') }),
+    grant: (request = {}) => grantAccess(owner, { name: 'ada', ...request }, 600_000),
+    rights: async () => (await listAccess(owner)).flatMap(({ rights }) => rights).join(', '),
+    level: async (name) => (await owner.get(namespace(name))).metadata.labels['pod-security.kubernetes.io/enforce'],
+    problems: () =>
+      scene
+        .leader()
+        .life.peer.status()
+        .problems.flatMap(({ reason, message }) => (reason === 'GrantNotConfined' ? message : []))
+        .join('\n'),
+  };
+}
+
+test("an editor's pods and workloads stay within the namespace", async () => {
+  const { ada, grant, problems } = await cluster();
+  await grant({ namespaces: ['shop'] });
+  await ada.create(pod(podSpec()));
+  for (const [spec, pattern] of [
+    [nodeFiles, /forbids hostPath volumes/],
+    [podSpec({ hostNetwork: true }), /forbids host namespaces/],
+    [podSpec({ volumes: [{ name: 'v', nfs: { server: 'nas.test', path: '/books' } }] }), /NFS without a claim/],
+    ...['4f', 'sha256:4f', 'shoal.dev/loaded:4f'].map((image) => [podSpec({}, image), /image IDs/]),
+  ])
+    for (const object of [pod(spec), deployment('web', spec)]) await refused(ada.create(object), pattern);
+  await refused(ada.patch(namespace('shop'), { metadata: { labels: null } }), /cannot patch/);
+  assert.is(problems(), '');
+});
+
+test('a grant that would stop workloads names each once, and changes nothing', async () => {
+  const { scene, owner, grant, rights, level, problems } = await cluster();
+  for (const each of [
+    deployment('agent', nodeFiles),
+    deployment('stopped', nodeFiles, 0),
+    deployment('web', podSpec()),
+  ])
+    await owner.create(each);
+  scene.pass(3_000);
+  await refused(
+    grant({ namespaces: ['books', 'shop'] }),
+    /workloads:\n  Deployment agent needs hostPath.*\n  Deployment stopped needs .*\nNothing/,
+  );
+  assert.equal([await rights(), await level('books')], ['', undefined]);
+  await grant({ namespaces: ['shop'], confine: false });
+  await grant({ namespaces: ['shop', 'books'] });
+  assert.equal(
+    [await rights(), await level('shop'), await level('books'), problems()],
+    ['edit in books, edit in shop (unconfined)', undefined, 'baseline', ''],
+  );
+});
+
+test('a way out of the namespace refuses a grant, and is a problem if it comes later', async () => {
+  const { owner, grant, problems } = await cluster();
+  await owner.create(namespace('shoal-ingress'));
+  for (const name of ['kube-system', 'shoal-ingress'])
+    await refused(grant({ namespaces: [name] }), /part of the cluster/);
+  await refused(grant({ role: 'cluster-admin', namespaces: ['shop'] }), /own labels/);
+  await grant({ namespaces: ['shop'] });
+  await owner.create(binding({ name: 'robot', namespace: 'books' }, 'edit', { name: 'robot', namespace: 'shop' }));
+  const way = /ServiceAccount robot has the role edit in books/;
+  assert.match(problems(), way);
+  await refused(grant({ name: 'bob', namespaces: ['shop'] }), way);
+  await grant();
+});
+
+test('a renewal changes only what it names', async () => {
+  const { scene, owner, grant, rights, level } = await cluster();
+  await grant({ role: 'view', namespaces: ['shop', 'books'] });
+  assert.equal((await grant()).namespaces, ['shop', 'books']);
+  assert.equal([await rights(), await level('shop')], ['view in books, view in shop', undefined]);
+  await grant({ namespaces: ['books'] });
+  assert.is(await rights(), 'view in books');
+  await grant({ role: 'edit' });
+  assert.equal([await rights(), await level('books')], ['edit in books', 'baseline']);
+  await owner.delete(namespace('books'));
+  scene.pass(10_000);
+  await refused(grant(), /no role left to renew/);
+});
+
+test('a grant of 0.4.0 is renewed as it is, and is a problem until it is confined or accepted', async () => {
+  const { owner, ada, grant, level, problems } = await cluster();
+  const metadata = { name: 'shoal-access:ada:edit', namespace: 'shop', labels: { 'shoal.dev/access': 'ada' } };
+  await owner.apply(binding(metadata, 'edit', { name: 'ada', namespace: 'shoal-access' }));
+  await ada.create(deployment('agent', nodeFiles, 0));
+  await grant();
+  await grant({ role: 'edit', namespaces: ['shop'] });
+  assert.is(await level('shop'), undefined);
+  assert.match(problems(), 'Run `shoal access grant ada --confine`');
+  await grant({ confine: false });
+  assert.is(problems(), '');
+  await ada.patch(deployment('agent'), { spec: { template: { spec: { volumes: null } } } });
+  await grant({ confine: true });
+  assert.equal([await level('shop'), problems()], ['baseline', '']);
+  await owner.patch(namespace('shop'), { metadata: { labels: { 'shoal.dev/confined': null } } });
+  assert.match(problems(), 'its pods are not confined');
+});
+
+test.run();

@@ -1,0 +1,69 @@
+// Where the Ingress controller is served as the virtual IP and the load balancer range come and go.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ingressCluster } from './ingress.ts';
+import { accepted } from '../world.ts';
+
+const virtualIP = '10.0.199.1',
+  loadBalancerRange = '10.0.200.1-10.0.200.4',
+  nodes = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+
+function cluster() {
+  const { scene, call, enable } = ingressCluster();
+  const routeOn = (number) =>
+    scene.world
+      .machine(number)
+      .traffic.routes()
+      .find(({ name }) => name.endsWith('traefik:websecure'));
+  return {
+    scene,
+    call,
+    enable,
+    routeOn,
+    served: () => routeOn(1).externalAddresses?.map(({ ip }) => ip) ?? [],
+    /** Returns the addresses that were served all along. */
+    configure(data) {
+      accepted(call('PATCH', '/api/v1/namespaces/kube-system/configmaps/shoal-network', { data }), 200);
+      let kept = [virtualIP, ...nodes];
+      for (let step = 0; step < 160; step++) {
+        kept = kept.filter((ip) => routeOn(1)?.externalAddresses?.some((address) => address.ip === ip));
+        scene.pass(50);
+      }
+      return kept;
+    },
+  };
+}
+
+test('the virtual IP serves Ingresses, and a range that is added takes no address away', () => {
+  const { call, enable, configure, served } = cluster();
+  enable();
+  assert.equal([configure({ virtualIP }), served()], [nodes, [virtualIP, ...nodes]]);
+  assert.equal(configure({ loadBalancerRange }), [virtualIP, ...nodes]);
+  assert.equal(served(), [virtualIP, '10.0.200.1', ...nodes]);
+  const { items } = call('GET', '/api/v1/namespaces/shoal-ingress/events').object;
+  assert.equal(
+    items.filter(({ type }) => type === 'Warning').map(({ message }) => message),
+    [],
+  );
+  configure({ loadBalancerRange: null, virtualIP: '10.0.200.2' });
+  assert.equal(served(), nodes, "the printer's address is not served");
+});
+
+test('a cluster that had a range first does not open the ports on its nodes', () => {
+  const { enable, configure, served } = cluster();
+  configure({ virtualIP, loadBalancerRange });
+  enable();
+  assert.equal(served(), [virtualIP, '10.0.200.1']);
+});
+
+test("a node without a proxy sends clients to the others'", () => {
+  const { scene, call, enable, routeOn } = cluster();
+  const taints = [{ key: 'dedicated', effect: 'NoSchedule' }];
+  accepted(call('PATCH', '/api/v1/nodes/peer-1', { spec: { taints } }), 200);
+  enable();
+  scene.pass(2_000);
+  assert.equal([routeOn(1).local, routeOn(1).backends.length, routeOn(2).local.external], [undefined, 2, true]);
+});
+
+test.run();

@@ -1,0 +1,81 @@
+// `shoal volume salvage` and `prune`, run against a simulated cluster through a plain HTTP server.
+
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { mock } from 'node:test';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { prune, salvage } from '../../../runtime/cli/volume/volume-salvage.ts';
+import { list } from '../../../runtime/cli/volume/volume.ts';
+import { claims, database, sets, workload } from './replicated.ts';
+import { accepted } from '../world.ts';
+
+const dir = mkdtempSync(join(tmpdir(), 'shoal-volume-commands-')),
+  flags = { kubeconfig: join(dir, 'kubeconfig'), namespace: 'default', output: 'text', yes: true, context: 'test' };
+let scene;
+
+const server = createServer(async (request, response) => {
+  const [path, query] = request.url.split('?'),
+    body = await text(request);
+  const { status, object } = scene.call(1, request.method, path, body === '' ? undefined : JSON.parse(body), query);
+  scene.pass(500);
+  response.writeHead(status).end(JSON.stringify(object));
+});
+
+test.before(async () => {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const cluster = { server: `http://127.0.0.1:${server.address().port}` };
+  const config = {
+    'current-context': 'test',
+    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+    clusters: [{ name: 'test', cluster }],
+    users: [{ name: 'test', user: {} }],
+  };
+  writeFileSync(flags.kubeconfig, JSON.stringify(config));
+});
+test.after(() => {
+  server.close();
+  rmSync(dir, { recursive: true });
+});
+
+/** What the command prints, followed by its error. */
+async function outputOf(command) {
+  const log = mock.method(console, 'log', () => {});
+  const error = await command().then(
+    () => '',
+    ({ message }) => `error: ${message}`,
+  );
+  log.mock.restore();
+  return [...log.mock.calls.map((call) => call.arguments[0]), error].join('\n');
+}
+
+test('a deleted volume is listed, pruned to one file, and salvaged into a new claim', async () => {
+  scene = database();
+  const volume = scene.record().metadata.name,
+    path = `/api/v1/persistentvolumes/${volume}`;
+  const [first, ...others] = scene.record().copies.map(({ node, id }) => `${node}:${volume}.${id}`);
+  assert.match(await outputOf(() => salvage('data-db-0', flags)), /pick a copy with --from:\n {2}peer-\d \(InSync/);
+  accepted(scene.call(1, 'PATCH', path, { spec: { persistentVolumeReclaimPolicy: 'Retain' } }), 200);
+  for (const each of [`${sets}/db`, `${claims}/data-db-0`, path]) accepted(scene.call(1, 'DELETE', each), 200);
+  scene.pass(20_000);
+  assert.match(await outputOf(() => list(undefined, flags)), new RegExp(`${first} +1Gi .* Retained`));
+
+  assert.match(await outputOf(() => prune([volume], flags)), 'error: this would delete the last good copy');
+  assert.match(await outputOf(() => prune(others, flags)), 'Deleted 2 files.');
+  assert.match(await outputOf(() => salvage('Not_Valid', { ...flags, from: first })), /error: .* is invalid/);
+  assert.match(await outputOf(() => salvage('back', { ...flags, from: first })), 'Salvaged back.');
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'back' } }];
+  accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec: workload(2, volumes) }), 201);
+  scene.writes();
+  scene.healthy();
+  assert.match(
+    await outputOf(() => salvage('other', { ...flags, from: first })),
+    'run `shoal volume salvage default/back`',
+  );
+});
+
+test.run();

@@ -1,0 +1,252 @@
+// Backups and restores of claims, with a stand-in for the programs that move the data.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { get, list } from '../../../cluster/state/query.ts';
+import { allTasks } from '../../../cluster/state/volume-tasks.ts';
+import { fileTools, repository, snapshot, tasks, template } from './file-tools.ts';
+import { claims, claimSpec, sets, workload } from './replicated.ts';
+import { accepted, calmPlan, createScene, isReady } from '../world.ts';
+
+function withDatabases({ className = 'local', replicas = 1, node = 2, workers, annotations, isPinned = true } = {}) {
+  const tools = fileTools();
+  const scene = createScene(calmPlan(1, workers ? 4 : 3, workers ? { workers } : {}), { volumeTasks: tools.open });
+  const state = () => scene.world.checker.history.state;
+  scene.form();
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claimSpec(className) }];
+  const spec = { ...workload(node), replicas, volumeClaimTemplates };
+  spec.template.metadata.annotations = annotations;
+  if (isPinned) spec.template.spec.nodeSelector = { 'kubernetes.io/hostname': `peer-${node}` };
+  accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
+  scene.until('the pods', () => scene.pods().filter(isReady).length === replicas, 60_000);
+  const claim = (name = 'data-db-0') => get(state(), `core/persistentvolumeclaims/default/${name}`);
+  return {
+    ...scene,
+    tools,
+    state,
+    claim,
+    volume: (name) => get(state(), `core/persistentvolumes//${name}`),
+    pod: () => scene.pods().find(({ metadata }) => metadata.name === 'db-0'),
+    phases: () => allTasks(state()).map(({ phase }) => phase),
+    quiescing: () => list(state(), '_shoal/volumetasks').find(({ action }) => action === 'quiesce'),
+    backUp: (name) =>
+      accepted(
+        scene.call(1, 'POST', tasks, { action: 'backup', claim: `default/${name}`, repository, pauseMsMax: 1_000 }),
+        200,
+      ),
+    restore: (more) =>
+      scene.call(1, 'POST', tasks, {
+        action: 'restore',
+        claim: 'default/data-db-0',
+        inPlace: true,
+        repository,
+        snapshot,
+        template,
+        ...more,
+      }),
+  };
+}
+
+test('a node works on one task at a time', () => {
+  const scene = withDatabases({ replicas: 2 });
+  for (const name of ['data-db-0', 'data-db-1']) scene.backUp(name);
+  scene.until('both backups', () => scene.phases().join() === 'done,done', 20_000);
+  assert.equal(scene.tools.calls, ['capture', 'upload', 'capture', 'upload']);
+});
+
+test('a throw ends only the work on its task', () => {
+  const scene = withDatabases({ replicas: 2 });
+  scene.strike({ kind: 'throws', unit: 'agents/volume-tasks default/data-db-0', oneIn: 1, forMs: 15_000 });
+  for (const name of ['data-db-0', 'data-db-1']) scene.backUp(name);
+  scene.pass(10_000);
+  const done = allTasks(scene.state()).filter(({ phase }) => phase === 'done');
+  assert.equal(
+    done.map(({ claim }) => claim.name),
+    ['data-db-1'],
+  );
+  scene.until('the other backup', () => scene.phases().join() === 'done,done', 60_000);
+});
+
+for (const [who, unit] of [
+  ['a task', 'agents/volume-tasks default/'],
+  ['the agent', 'agents/volume-tasks '],
+]) {
+  test(`${who} that is rebuilt ends its old call before it makes another`, () => {
+    const scene = withDatabases();
+    scene.backUp('data-db-0');
+    scene.until('the snapshot', () => scene.tools.calls.length === 1, 5_000);
+    scene.strike({ kind: 'throws', unit, oneIn: 1, forMs: 200 });
+    accepted(scene.call(1, 'PATCH', `${claims}/data-db-0`, { metadata: { labels: { wake: 'agents' } } }), 200);
+    scene.until('the backup', () => scene.phases().join() === 'done', 30_000);
+    assert.equal(scene.tools.calls, ['capture', 'capture', 'upload']);
+  });
+}
+
+for (const [where, options] of [
+  ['a local claim', {}],
+  ['a replicated claim', { className: 'replicated' }],
+  ["a worker's claim", { node: 4, workers: 1 }],
+]) {
+  test(`${where} is restored in place, and its old volume is kept`, () => {
+    const scene = withDatabases(options);
+    const [oldVolume, oldPod] = [scene.claim().spec.volumeName, scene.pod()];
+    accepted(scene.restore(), 200);
+    scene.until('the download', () => scene.tools.calls.length === 1, 30_000);
+    assert.ok(isReady(scene.pod()) && scene.pod().metadata.uid === oldPod.metadata.uid, 'the pod runs meanwhile');
+    scene.until('the swap', () => scene.claim().spec.volumeName !== oldVolume, 30_000);
+    scene.until('a new pod', () => scene.pod() !== undefined && isReady(scene.pod()), 40_000);
+    assert.is.not(scene.pod().metadata.uid, oldPod.metadata.uid);
+    assert.is(scene.volume(oldVolume).status.phase, 'Released');
+    assert.is(scene.volume(oldVolume).spec.persistentVolumeReclaimPolicy, 'Retain');
+    assert.is(scene.volume(scene.claim().spec.volumeName).spec.persistentVolumeReclaimPolicy, 'Delete');
+  });
+}
+
+test('a restore in place that fails and is cancelled leaves the claim and its pod alone', () => {
+  const scene = withDatabases();
+  const [oldVolume, oldPod] = [scene.claim().spec.volumeName, scene.pod()];
+  scene.tools.failure = 'the repository is gone';
+  const { name } = scene.restore().object.metadata;
+  scene.until('the failure', () => allTasks(scene.state()).some(({ message }) => message.endsWith('is gone')), 30_000);
+  assert.is(scene.restore().status, 409);
+  accepted(scene.call(1, 'DELETE', `${tasks}/${name}`), 200);
+  scene.until('the new volume to go', () => list(scene.state(), 'core/persistentvolumes').length === 1, 40_000);
+  assert.is(scene.claim().spec.volumeName, oldVolume);
+  assert.is(scene.pod().metadata.uid, oldPod.metadata.uid);
+});
+
+test("a claim is restored under a new name with its volume's settings, and never over another", () => {
+  const scene = withDatabases();
+  const volume = { reclaimPolicy: 'Retain', labels: {}, annotations: {} };
+  assert.match(scene.restore({ inPlace: false }).object.message, 'already exists');
+  assert.is(scene.restore({ inPlace: false, claim: 'default/Not_a_name' }).status, 422);
+  assert.is(scene.restore({ snapshot: { ...snapshot, id: '--help' } }).status, 400);
+  accepted(scene.restore({ inPlace: false, claim: 'default/copy', volume }), 200);
+  scene.until('the restore', () => scene.phases().length === 0, 30_000);
+  assert.is(scene.volume(scene.claim('copy').spec.volumeName).spec.persistentVolumeReclaimPolicy, 'Retain');
+  assert.is(scene.pods().length, 1);
+});
+
+const hook = (when, command, more = {}) => ({
+  [`${when}.hook.backup.shoal.dev/command`]: JSON.stringify(command.split(' ')),
+  ...Object.fromEntries(Object.entries(more).map(([key, value]) => [`${when}.hook.backup.shoal.dev/${key}`, value])),
+});
+const hasEnded = (task) => ['done', 'failed'].includes(task.phase);
+
+for (const [where, options] of [
+  ['a replicated claim', { className: 'replicated' }],
+  ["a worker's local claim", { node: 4, workers: 1 }],
+]) {
+  test(`the snapshot of ${where} is taken between its hooks`, () => {
+    const scene = withDatabases({ ...options, annotations: { ...hook('pre', 'sleep 5'), ...hook('post', 'exit 3') } });
+    scene.backUp('data-db-0');
+    scene.pass(4_000);
+    assert.equal(scene.tools.calls, []);
+    scene.until('the snapshot', () => scene.tools.calls.length === 1, 5_000);
+    scene.pass(1_500);
+    assert.is(scene.quiescing().phase, 'holding');
+    scene.until('the backup', () => scene.phases().join() === 'done' && hasEnded(scene.quiescing()), 10_000);
+    assert.is(scene.quiescing().phase, 'done');
+    assert.is(scene.quiescing().message, 'the post hook of pod db-0 failed: command exited with 3');
+  });
+}
+
+test('a failed pre hook fails the backup, and the post hook still runs', () => {
+  const scene = withDatabases({ annotations: { ...hook('pre', 'exit 1'), ...hook('post', 'exit 2') } });
+  scene.backUp('data-db-0');
+  scene.until('the failure', () => scene.phases().join() === 'failed', 10_000);
+  assert.match(allTasks(scene.state())[0].message, /pre hook .* with 1; the post hook .* with 2/);
+  assert.equal(scene.tools.calls, []);
+});
+
+test('an optional hook that fails is only a warning', () => {
+  const scene = withDatabases({ annotations: hook('pre', 'exit 1', { 'on-error': 'Continue' }) });
+  scene.backUp('data-db-0');
+  scene.until('the backup', () => scene.phases().join() === 'done', 10_000);
+  assert.match(scene.quiescing().warnings.join(), 'the pre hook of pod db-0 failed');
+});
+
+for (const what of ['its peer is killed', 'its backup is cancelled']) {
+  test(`the post hook runs after ${what}`, () => {
+    const scene = withDatabases({ annotations: { ...hook('pre', 'sleep 3'), ...hook('post', 'exit 2') } });
+    scene.backUp('data-db-0');
+    scene.pass(1_000);
+    if (what === 'its peer is killed') scene.strike({ kind: 'crash', peers: [2], forMs: 15_000 });
+    else accepted(scene.call(1, 'DELETE', `${tasks}/${allTasks(scene.state())[0].metadata.name}`), 200);
+    scene.until('the post hook', () => hasEnded(scene.quiescing()), 60_000);
+    assert.match(scene.quiescing().message, 'the post hook');
+    assert.not.ok(scene.phases().includes('done'));
+  });
+}
+
+test("a hostPath claim is saved on request, from its pod's node", () => {
+  const scene = withDatabases();
+  const spec = { ...claimSpec('by-hand'), volumeName: 'on-host' };
+  const onHost = {
+    storageClassName: 'by-hand',
+    accessModes: spec.accessModes,
+    capacity: { storage: '1Gi' },
+    hostPath: { path: '/srv' },
+  };
+  accepted(scene.call(1, 'POST', '/api/v1/persistentvolumes', { metadata: { name: 'on-host' }, spec: onHost }), 201);
+  accepted(scene.call(1, 'POST', claims, { metadata: { name: 'files' }, spec }), 201);
+  scene.until('the binding', () => scene.claim('files').status.phase === 'Bound', 10_000);
+  const planned = () =>
+    scene.call(1, 'GET', '/shoal/v1/backup/plan').object.claims.find(({ claim }) => claim === 'default/files');
+  const annotate = (value) =>
+    scene.call(1, 'PATCH', `${claims}/files`, { metadata: { annotations: { 'shoal.dev/backup': value } } });
+  assert.is(planned().fate, 'skipped');
+  annotate('false');
+  assert.is(planned().fate, 'excluded');
+  annotate('true');
+  assert.is(planned().reason, 'no running pod mounts it');
+  const pod = workload(3, [{ name: 'data', persistentVolumeClaim: { claimName: 'files' } }]).template.spec;
+  accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: 'reader' }, spec: pod }), 201);
+  scene.until('the pod', () => scene.pods().every(isReady), 30_000);
+  scene.backUp('files');
+  scene.until('the backup', () => scene.phases().join() === 'done', 20_000);
+  assert.is(allTasks(scene.state())[0].node, 'peer-3');
+  assert.equal(allTasks(scene.state())[0].foreign, { hostPath: '/srv' });
+});
+
+const taskOf = (scene, action) => allTasks(scene.state()).find((task) => task.action === action);
+const steps = {
+  'it begins': () => true,
+  'it downloads': (scene) => scene.tools.calls.length > 0,
+  'the new volume is whole': (scene) => taskOf(scene, 'restore')?.phase === 'done',
+  'the pods stop': (scene) => taskOf(scene, 'replace').phase === 'stopping',
+};
+
+for (const className of ['local', 'replicated']) {
+  for (const [step, hasReached] of Object.entries(steps)) {
+    for (const victim of ['filler', 'leader']) {
+      test(`a ${className} claim is restored although the ${victim} is lost as ${step}`, () => {
+        const scene = withDatabases({ className, isPinned: false });
+        const oldVolume = scene.claim().spec.volumeName;
+        accepted(scene.restore(), 200);
+        scene.until(step, () => hasReached(scene), 30_000);
+        const filler = Number((taskOf(scene, 'restore')?.node ?? 'peer-2').slice(-1));
+        scene.strike({
+          kind: 'power',
+          peers: [victim === 'leader' ? scene.leader().number : filler],
+          forMs: 3_600_000,
+        });
+        scene.until('the swap', () => scene.claim().spec.volumeName !== oldVolume, 120_000);
+        assert.ok(scene.tools.filled.has(scene.claim().spec.volumeName), 'the new volume is whole');
+        assert.is(scene.volume(oldVolume).spec.persistentVolumeReclaimPolicy, 'Retain');
+        scene.until('the pod', () => scene.pod() !== undefined && isReady(scene.pod()), 90_000);
+      });
+    }
+  }
+}
+
+test('a worker checks a repository', () => {
+  const scene = withDatabases({ workers: 1 });
+  const { name } = scene.call(1, 'POST', tasks, { action: 'check', node: 'peer-4', repository }).object.metadata;
+  scene.pass(5_000);
+  const { object } = scene.call(1, 'GET', `${tasks}/${name}`);
+  assert.is(object.saved.repositoryId, 'f00');
+  assert.not.match(JSON.stringify(object), repository.password);
+});
+
+test.run();
