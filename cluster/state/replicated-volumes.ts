@@ -142,8 +142,9 @@ function troubleOf(state: State, record: VolumeRecord): Required<Pick<VolumeHeal
   const { node, report } = attachment;
   if (report.state === 'failed')
     return { health: 'Unavailable', cause: `its mount on ${node} has failed: ${report.message}` };
+  if (!isUp(state, node)) return { health: 'Blocked', cause: `it is mounted on ${node}, which is not ready` };
   if (report.isStalled === true) {
-    const ports = isUp(state, node) ? silentPortsText(record, node) : null;
+    const ports = silentPortsText(record, node);
     return { health: 'Blocked', cause: `writes on ${node} are waiting${ports === null ? '' : `, and ${ports}`}` };
   }
   const isUnmountable = report.message !== '' && attachment.pods.length > 0;

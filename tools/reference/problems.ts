@@ -313,7 +313,7 @@ const entries: Readonly<Record<Problem['reason'] | 'NoQuorum', Entry>> = {
     page: 'operating/backup.md',
   },
   VolumeUnavailable: {
-    meaning: "A replicated volume can't be mounted, or has no good copy.",
+    meaning: "A replicated volume can't be mounted or has no good copy, or a local claim's node is down.",
     fix: 'Bring back a node that has a good copy. If all are lost, run `shoal volume salvage CLAIM` or restore a backup.',
     page: 'guides/replicated-volumes.md',
   },

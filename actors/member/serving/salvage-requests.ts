@@ -51,6 +51,13 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
   if (!isNodeReady(state, source.node)) return conflict(`node ${source.node} is not ready`);
   if (record?.attachment && ['Healthy', 'Degraded'].includes(volumeHealth(state, record).health))
     return conflict('the volume works and is mounted; stop its pods before you salvage it');
+  if (record?.attachment && !isNodeReady(state, record.attachment.node)) {
+    const { health, goodCopies, requiredCopies } = volumeHealth(state, record);
+    if (health === 'Blocked' && goodCopies >= requiredCopies)
+      return conflict(
+        `the volume has enough good copies, and works again once its pods leave ${record.attachment.node}`,
+      );
+  }
   const { node, id, sizeBytes, loss } = source;
   const answer: SalvageAnswer = { id, sizeBytes, loss, rebuilds: source.isRetained !== true };
   if (source.isRetained === true) return { ops: [], answer };

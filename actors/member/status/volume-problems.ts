@@ -18,7 +18,7 @@ import type { Problem } from '../../peer/status.ts';
 const severities = ['Unavailable', 'Damaged', 'Blocked', 'Degraded'] as const;
 
 export function volumeProblems(state: State): Problem[] {
-  const volumes = volumeSummaries(state).filter(({ type }) => type === 'replicated');
+  const volumes = volumeSummaries(state).filter(({ type, temporary }) => type === 'replicated' || !temporary);
   return [
     ...severities.flatMap((severity) =>
       volumes
@@ -26,7 +26,7 @@ export function volumeProblems(state: State): Problem[] {
         .map((volume): Problem => ({
           reason: `Volume${severity}`,
           subject: volumeText(volume).replace(' ', '/'),
-          message: describe(state, volume),
+          message: volume.type === 'local' ? describeLocal(volume) : describe(state, volume),
         })),
     ),
     ...allTasks(state)
@@ -60,6 +60,9 @@ function describeRestore(state: State, { claim, message }: VolumeTask): string {
       : `The claim ${claimText(replace.claim)} is being restored into a new volume.`;
   return `${subject}${message && ` The last attempt failed: ${message}.`}`;
 }
+
+const describeLocal = (volume: VolumeHealth): string =>
+  `The ${volumeText(volume)} has its only copy on ${volume.primary}, which is not ready, so its pods can't run elsewhere. Bring that node back, or restore a backup.`;
 
 function describe(state: State, volume: VolumeHealth): string {
   const { health, copies, goodCopies, wantedCopies, requiredCopies, cause = '' } = volume,

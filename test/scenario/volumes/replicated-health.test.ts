@@ -28,6 +28,16 @@ for (const peer of [2, 3]) {
   });
 }
 
+test('a volume that is mounted on a dead node is blocked until its pod moves, and needs no salvage', () => {
+  const scene = database();
+  scene.strike({ kind: 'crash', peers: [2], forMs: 100_000 });
+  scene.until('a problem', () => problems(scene) !== '', 30_000);
+  assert.match(problems(scene), /^VolumeBlocked: .*It is mounted on peer-2, which is not ready/);
+  assert.match(post(scene, 1, 'salvage', { node: 'peer-1' }).object.message, 'has enough good copies');
+  scene.writes(60_000);
+  scene.until('the new mount', () => scene.health() === 'Degraded', 10_000);
+});
+
 test('writes wait while too many disks fail, and then go on', () => {
   const scene = database(),
     before = scene.running();

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { volumeProblems } from '../../../../actors/member/status/volume-problems.ts';
 import { claimProblems } from '../../../../actors/member/status/claim-problems.ts';
 import { parseToken } from '../../../../cluster/api/access/jwt.ts';
 import { foundingKeys, tokenKeysResource } from '../../../../cluster/api/access/keys.ts';
@@ -264,6 +265,12 @@ test("an earlier release's volume is new only to the pod that was waiting for it
     cases.map(([each, level]) => isUnused(volume, each, level)),
     [true, false, false, false],
   );
+});
+
+test('a local claim whose node is gone is a problem', () => {
+  const world = createVolumesWorld();
+  bind(world, localOn('node-9'));
+  assert.match(volumeProblems(world.services.state())[0].message, 'claim default/db has its only copy on node-9');
 });
 
 test('a claim that holds more than its size is named until it fits again', () => {
