@@ -175,4 +175,20 @@ test("lego's failure is reported, its certificate reaches a new leader, and a re
   assert.is(zoneProblems(restored, validity.notAfterMs)[0].reason, 'DnsPaused');
 });
 
+test('a wildcard is renewed twice, with one Job each time', () => {
+  const { scene, acme, call, serve, state, within, problems } = cluster();
+  const stringData = { SIM_EXIT_AFTER_MS: '3000', SIM_MESSAGE: '{"certUrl": "https://acme.test/cert/0"}' };
+  accepted(call('PATCH', '/api/v1/namespaces/shoal-ingress/secrets/dns', { stringData }), 200);
+  serve('all', '*.example.com', { [tlsAcmeAnnotation]: 'true' });
+  for (const count of [1, 2, 3]) {
+    within(45, () => list(state(), resources.jobs).length === count);
+    const { names, key, purpose } = list(state(), acmeOrders).at(-1);
+    const notBeforeMs = worldEpochMs + Math.floor(scene.world.heap.nowMs());
+    const validity = { notBeforeMs, notAfterMs: notBeforeMs + 60_000 };
+    acme.orders[0] = { names, key, validity, status: 'valid', accountKey: legoKeyOf(get(state(), acmeAccountKey)) };
+    within(10, () => list(state(), resources.secrets, 'default')[0]?.data['tls.key'] === btoa(key));
+    assert.equal([purpose, problems()], [count === 1 ? 'first' : 'renewal', '']);
+  }
+});
+
 test.run();
