@@ -101,6 +101,7 @@ export interface Problem {
     | 'StateNearlyFull'
     | 'StateFull'
     | 'ServiceTooLarge'
+    | 'PolicyTooLarge'
     | 'MemberTooSmall'
     | 'ClockMismatch'
     | 'NoPodSubnet'

@@ -32,6 +32,8 @@ const shares = {
   connections: [5 / 16, apiLimits.clientConnectionsMax * connectionBytes],
   /** Services' rules, most of them in the kernel. */
   serviceRules: [1 / 4, Infinity],
+  /** NetworkPolicies' rules, in the kernel and in the peer. */
+  policyRules: [1 / 8, Infinity],
   /** Cached JSON of objects. */
   texts: [1 / 32, apiLimits.encodedBytesKept],
 } as const;
@@ -85,6 +87,8 @@ export const budgetLimits = {
   connectionBytes,
   /** For a Service's port, and for each of its endpoints. With session affinity, each has a set of clients too. */
   ruleBytes: { port: 2_048, endpoint: 512, stickyEndpoint: 4_096 },
+  /** For a NetworkPolicy's rule, and for each address or port that it names. */
+  policyBytes: { rule: 2_048, element: 256 },
   /** A selector of one-letter terms takes this much once it is parsed. */
   heapPerQueryChar: 48,
   /** Of the streams that others leave: what one account may hold, and what the accounts of one namespace may. */

@@ -1,6 +1,8 @@
 // What Services' rules take of a node's memory, in the kernel and in the peer. That grows with ports times endpoints, so
-// the state's limit doesn't bound it. A node leaves out the largest Services until the rest fit.
+// the state's limit doesn't bound it. A node leaves out Services until the rest fit.
 
+import { splitKey } from '../ids.ts';
+import type { ObjectKey } from '../ids.ts';
 import { budgetLimits, shareOf } from '../limits/budget.ts';
 import type { Service } from '../objects/types.ts';
 import { slicesOfService } from './service-slices.ts';
@@ -16,12 +18,25 @@ export function ruleBytesOf(state: State, service: Service): number {
   return ports.length * port + pairs * (sessionAffinity === 'ClientIP' ? stickyEndpoint : endpoint);
 }
 
-/** The keys of the Services that a node with this budget leaves out, largest first. */
-export function beyondRuleBudget(bytesByKey: ReadonlyMap<string, number>, budgetBytes: number): readonly string[] {
-  let excess = bytesByKey.values().reduce((sum, bytes) => sum + bytes, 0) - shareOf('serviceRules', budgetBytes);
+/** The keys of the Services that a node with this budget leaves out. */
+export const beyondRuleBudget = (bytesByKey: ReadonlyMap<string, number>, budgetBytes: number): readonly string[] =>
+  beyondRoom(bytesByKey, shareOf('serviceRules', budgetBytes));
+
+/** Until the rest fit, the namespace that takes the most loses its largest object. So none can crowd another out. */
+export function beyondRoom(bytesByKey: ReadonlyMap<string, number>, roomBytes: number): readonly string[] {
+  let excess = bytesByKey.values().reduce((sum, bytes) => sum + bytes, 0) - roomBytes;
   if (excess <= 0) return [];
+  const totals = new Map<string, number>();
+  const ranked = [...bytesByKey]
+    .toSorted((a, b) => a[1] - b[1] || (a[0] < b[0] ? -1 : 1))
+    .map(([key, bytes]) => {
+      const { namespace } = splitKey(key as ObjectKey);
+      const total = (totals.get(namespace) ?? 0) + bytes;
+      totals.set(namespace, total);
+      return { key, bytes, total };
+    });
   const keys: string[] = [];
-  for (const [key, bytes] of [...bytesByKey].toSorted((a, b) => b[1] - a[1] || (a[0] < b[0] ? 1 : -1))) {
+  for (const { key, bytes } of ranked.toSorted((a, b) => b.total - a.total)) {
     if (excess <= 0) break;
     keys.push(key);
     excess -= bytes;

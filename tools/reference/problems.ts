@@ -252,6 +252,12 @@ const entries: Readonly<Record<Problem['reason'] | 'NoQuorum', Entry>> = {
     fix: 'Correct the Ingress or the Service.',
     page: 'guides/ingress.md',
   },
+  PolicyTooLarge: {
+    meaning:
+      "A node has too little memory for a NetworkPolicy's rules. The policy isolates its pods there, and allows nothing.",
+    fix: 'Merge its rules, have them select fewer pods, or give the node more memory.',
+    page: 'reference/limits.md#memory',
+  },
   ServiceTooLarge: {
     meaning: "A node has too little memory for a Service's rules, and doesn't serve it.",
     fix: 'Use fewer ports or endpoints, turn session affinity off, or give the node more memory.',

@@ -18,7 +18,7 @@ import type { EndpointSlice, Node, Pod } from '../../../cluster/objects/types.ts
 import type { ConnectGroup, PathTarget } from '../../../cluster/ports/paths.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { createPolicyCompiler } from '../podnetwork/policy.ts';
+import { policiesFor } from '../podnetwork/policy.ts';
 import { contains } from '../../../cluster/objects/values/ipv4.ts';
 import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 
@@ -71,7 +71,6 @@ export function batchOf<Item>(items: readonly Item[], round: number, first = 0):
 
 /** Ready TCP endpoints on the node that no NetworkPolicy shields. */
 export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarget): ConnectGroup['pods'] {
-  const allowed = createPolicyCompiler(state);
   const pods = podsOnNode(state, node).filter((pod) => onHost || pod.spec.hostNetwork !== true);
   const byNamespace = Map.groupBy(pods, ({ metadata }) => metadata.namespace ?? '');
   // Where pods share the host's network, its API is as good a witness as any of them.
@@ -81,7 +80,7 @@ export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarge
     const podAt = new Map<string | undefined, Pod>(byNamespace.get(namespace)?.map((pod) => [pod.status?.podIP, pod]));
     const isOpen = (ip: string): boolean => {
       const pod = podAt.get(ip);
-      return onHost ? ip === probeIP : pod !== undefined && allowed(pod, 'Ingress') === null;
+      return onHost ? ip === probeIP : pod !== undefined && policiesFor(state, pod, 'Ingress').length === 0;
     };
     for (const { endpoints = [], ports = [] } of list<EndpointSlice>(state, resources.endpointSlices, namespace)) {
       const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;

@@ -21,6 +21,7 @@ import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import { shortcutsFrom } from '../../../cluster/state/shortcuts.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
+import { createPolicyBudget } from './policy-budget.ts';
 import { createPolicyCompiler } from './policy.ts';
 import type { PodTest } from './policy.ts';
 
@@ -28,7 +29,7 @@ import type { PodTest } from './policy.ts';
 export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [], routing?: Routing): NetworkPlan {
   const self = get<Node>(state, objectKey(resources.nodes, '', nodeName));
   const pods = podsOnNode(state, nodeName).filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
-  const allowed = createPolicyCompiler(state, tests);
+  const allowed = createPolicyCompiler(state, tests, new Set(createPolicyBudget(state, tests)(nodeName)));
   const nodes = list<Node>(state, resources.nodes),
     shortcuts = self === null ? [] : shortcutsFrom(self, nodes);
   return {

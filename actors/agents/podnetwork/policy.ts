@@ -11,7 +11,7 @@ import type {
   PolicyRule,
   PolicyType,
 } from '../../../cluster/objects/kinds/network-policy.ts';
-import { resources } from '../../../cluster/objects/objects.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { servedPorts } from '../../../cluster/objects/kinds/served-ports.ts';
@@ -46,9 +46,14 @@ export type PodTest = (pod: Pod) => boolean;
 /**
  * The compiler is valid until the state changes. It evaluates each rule's selectors once, and adds a test for each
  * to `tests`. So that a policy costs the sum of its addresses and ports, all that come from one of its rules share
- * one `peers` array, and pods with the same policies and named ports share one result.
+ * one `peers` array, and pods with the same policies and named ports share one result. The policies whose keys
+ * are `leftOut` allow nothing.
  */
-export function createPolicyCompiler(state: State, tests: PodTest[] = []): PolicyCompiler {
+export function createPolicyCompiler(
+  state: State,
+  tests: PodTest[] = [],
+  leftOut?: ReadonlySet<string>,
+): PolicyCompiler {
   const compiled = new Map<string, readonly CompiledRule[]>();
   const results = new Map<string, readonly AllowRule[]>();
 
@@ -71,7 +76,7 @@ export function createPolicyCompiler(state: State, tests: PodTest[] = []): Polic
     const result =
       results.get(key) ??
       policies
-        .flatMap((policy) => rulesOf(policy, type))
+        .flatMap((policy) => (leftOut?.has(keyOf(networkPolicies, policy)) ? [] : rulesOf(policy, type)))
         .flatMap(({ peers, shared, receiverPorts }) => [
           ...shared,
           ...own.filter(([name]) => receiverPorts.has(name)).map(([, ports]) => ({ peers, except: [], ports })),
@@ -113,7 +118,7 @@ function peerGroup(state: State, namespace: string, rule: PolicyRule, tests: Pod
   };
 }
 
-function selectedPods(
+export function selectedPods(
   state: State,
   own: string,
   { namespaceSelector, podSelector = {} }: PolicyPeer,
@@ -178,7 +183,7 @@ function namedPorts(pod: Pod): ReadonlyMap<string, PortRange> {
 }
 
 /** A finished pod still reports its address, which may belong to another pod by now. */
-function ownsAddress(pod: Pod): boolean {
+export function ownsAddress(pod: Pod): boolean {
   return pod.spec.hostNetwork !== true && !isEnded(pod);
 }
 

@@ -1,5 +1,7 @@
-// A state that is near its limit, and nodes that are too small for it or for a Service, as `shoal status` lists them.
+// A state that is near its limit, and nodes that are too small for it or for their rules, as `shoal status` lists them.
 
+import { splitKey } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { budgetLimits } from '../../../cluster/limits/budget.ts';
 import { qualified, subjectOf } from '../../../cluster/protocol/status.ts';
@@ -7,8 +9,9 @@ import { budgetOfNode, capacityOf, mebibytes, stateBytes, stateLimit } from '../
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { UsagePart } from '../../../cluster/state/usage.ts';
+import { createPolicyBudget } from '../../agents/podnetwork/policy-budget.ts';
 import type { Problem } from '../../peer/status.ts';
-import { resources } from '../../../cluster/objects/objects.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Service } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { beyondRuleBudget, ruleBytesOf } from '../../../cluster/state/service-rules.ts';
@@ -19,7 +22,28 @@ interface Member {
 }
 
 export function memoryProblems(state: State, members: readonly Member[]): Problem[] {
-  return [...stateProblems(state, members), ...serviceProblems(state)];
+  return [...stateProblems(state, members), ...serviceProblems(state), ...policyProblems(state)];
+}
+
+function nameOfKey(key: string): string {
+  const { namespace, name } = splitKey(key as ObjectKey);
+  return `${namespace}/${name}`;
+}
+
+function policyProblems(state: State): Problem[] {
+  const leftOutOn = createPolicyBudget(state);
+  const nodeByPolicy = new Map(
+    list(state, resources.nodes).flatMap(({ metadata: { name } }) =>
+      leftOutOn(name).map((key) => [key, name] as const),
+    ),
+  );
+  return [...nodeByPolicy].map(([key, node]) => ({
+    reason: 'PolicyTooLarge',
+    subject: `networkpolicy/${nameOfKey(key)}`,
+    message:
+      `${node} has no memory for the rules of NetworkPolicy ${nameOfKey(key)}, so it allows no traffic there. ` +
+      'Merge its rules, have them select fewer pods, or give the node more memory.',
+  }));
 }
 
 function serviceProblems(state: State): Problem[] {
@@ -27,17 +51,14 @@ function serviceProblems(state: State): Problem[] {
     .map(({ metadata: { name } }) => ({ name, budget: budgetOfNode(state, name) ?? Infinity }))
     .reduce((a, b) => (b.budget < a.budget ? b : a), { name: '', budget: Infinity });
   if (smallest.budget === Infinity) return [];
-  const bytes = new Map(
-    list<Service>(state, resources.services).map((one) => [
-      `${one.metadata.namespace}/${one.metadata.name}`,
-      ruleBytesOf(state, one),
-    ]),
+  const bytes = new Map<string, number>(
+    list<Service>(state, resources.services).map((one) => [keyOf(resources.services, one), ruleBytesOf(state, one)]),
   );
   const leftOut = beyondRuleBudget(bytes, smallest.budget);
   if (leftOut.length === 0) return [];
   const named = leftOut
     .slice(0, budgetLimits.largestNamed)
-    .map((name) => `${name} (${mebibytes(bytes.get(name) ?? 0)})`);
+    .map((key) => `${nameOfKey(key)} (${mebibytes(bytes.get(key) ?? 0)})`);
   const more = leftOut.length > named.length ? ` and ${leftOut.length - named.length} more` : '';
   const message =
     `Nodes as small as ${smallest.name} have no memory for the rules of these Services, and don't serve them: ${named.join(', ')}${more}. ` +

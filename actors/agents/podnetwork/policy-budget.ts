@@ -1,0 +1,47 @@
+// What NetworkPolicies' rules take of a node's memory. That grows with rules times the pods that they name, so the
+// state's limit doesn't bound it. A policy that doesn't fit still isolates its pods, and allows nothing.
+
+import { budgetLimits, shareOf } from '../../../cluster/limits/budget.ts';
+import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import type { NetworkPolicy, PolicyPeer } from '../../../cluster/objects/kinds/network-policy.ts';
+import { keyOf } from '../../../cluster/objects/objects.ts';
+import { budgetOfNode } from '../../../cluster/state/capacity.ts';
+import { list, podsOnNode } from '../../../cluster/state/query.ts';
+import { beyondRoom } from '../../../cluster/state/service-rules.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { ownsAddress, policiesFor, selectedPods } from './policy.ts';
+import type { PodTest } from './policy.ts';
+
+/** Gives the keys of the policies that a node leaves out, until the state changes. */
+export function createPolicyBudget(state: State, tests: PodTest[] = []): (nodeName: string) => readonly string[] {
+  const { policyBytes } = budgetLimits;
+  const podCounts = new Map<string, number>();
+
+  function addressCount(namespace: string, peer: PolicyPeer): number {
+    // Each exception splits a range into several.
+    if (peer.ipBlock !== undefined) return 1 + 8 * (peer.ipBlock.except?.length ?? 0);
+    const key = JSON.stringify([peer.namespaceSelector ?? namespace, peer.podSelector]);
+    const count = podCounts.get(key) ?? selectedPods(state, namespace, peer, tests).length;
+    podCounts.set(key, count);
+    return count;
+  }
+
+  function bytesOf({ metadata: { namespace = '' }, spec }: NetworkPolicy): number {
+    let bytes = 0;
+    for (const { from, to, ports = [] } of [...(spec?.ingress ?? []), ...(spec?.egress ?? [])]) {
+      const addresses = (from ?? to ?? []).reduce((sum, peer) => sum + addressCount(namespace, peer), 0);
+      bytes += policyBytes.rule + (addresses + ports.length) * policyBytes.element;
+    }
+    return bytes;
+  }
+
+  return (nodeName) => {
+    const budget = budgetOfNode(state, nodeName);
+    if (budget === null || list(state, networkPolicies).length === 0) return [];
+    const policies = podsOnNode(state, nodeName)
+      .filter(ownsAddress)
+      .flatMap((pod) => [...policiesFor(state, pod, 'Ingress'), ...policiesFor(state, pod, 'Egress')]);
+    const bytes = new Map([...new Set(policies)].map((policy) => [keyOf(networkPolicies, policy), bytesOf(policy)]));
+    return beyondRoom(bytes, shareOf('policyRules', budget));
+  };
+}
