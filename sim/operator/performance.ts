@@ -5,7 +5,7 @@ import { createInjector } from '../scenario/runner/inject.ts';
 import { startStep } from '../scenario/runner/steps.ts';
 import { waitingReason } from '../scenario/runner/wait.ts';
 import type { TimedFault } from '../scenario/faults.ts';
-import { strike } from '../serve/strike.ts';
+import { strike } from '../scenario/runner/strike.ts';
 import type { Stage } from './stages.ts';
 
 export interface Performance {

@@ -1,16 +1,17 @@
 // Cuts a scenario into stages. Each does one thing, and ends when the operator and the cluster have settled.
 
 import { BadInput } from '../world/artefact.ts';
-import { expandFaults } from '../scenario/faults.ts';
+import { drawForStep, expandFaults } from '../scenario/faults.ts';
 import type { TimedFault } from '../scenario/faults.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { describeStep } from '../scenario/steps.ts';
-import type { Step, Wait } from '../scenario/steps.ts';
+import type { UserStep } from '../scenario/runner/steps.ts';
+import type { Wait } from '../scenario/wait.ts';
 import { operatorLimits } from '../serve/limits.ts';
 
 export type StageAction =
   | { readonly type: 'start' }
-  | { readonly type: 'step'; readonly step: Step }
+  | { readonly type: 'step'; readonly step: UserStep }
   | { readonly type: 'fault' | 'recovery'; readonly fault: TimedFault };
 
 export interface Stage {
@@ -29,20 +30,26 @@ export function stagesOf(scenario: Scenario): Stage[] {
   let atMs = 0,
     last = stage('start-up', { type: 'start' });
   const timed = [{ atMs, stage: last }];
+  function addFault(fault: TimedFault): Stage {
+    if (fault.when) throw new BadInput('an operator test takes no "when"; use the steps "wait" and "fault"');
+    const title = `the fault at ${fault.atMs / 1000} s (${fault.action} ${fault.targets.join(', ')})`;
+    const begin = stage(title, { type: 'fault', fault });
+    timed.push({ atMs: fault.atMs, stage: begin });
+    const endMs = fault.atMs + (fault.forMs ?? Infinity);
+    if (endMs < scenario.durationMs)
+      timed.push({ atMs: endMs, stage: stage(`the recovery from ${title}`, { type: 'recovery', fault }) });
+    return begin;
+  }
   for (const [i, step] of scenario.changes.entries()) {
     const title = `step ${i + 1} (${describeStep(step)})`;
     atMs = step.atMs ?? atMs;
     if (step.action === 'sleep') atMs += step.forMs;
     else if (step.action === 'wait') last.waits.push({ wait: step.wait, title });
+    else if (step.action === 'fault')
+      last = addFault({ ...drawForStep(step.fault, i, scenario.nodes, scenario.seed), atMs });
     else timed.push({ atMs, stage: (last = stage(title, { type: 'step', step })) });
   }
-  for (const fault of expandFaults(scenario.faults, scenario.nodes, scenario.seed, scenario.durationMs)) {
-    const title = `the fault at ${fault.atMs / 1000} s (${fault.action} ${fault.targets.join(', ')})`;
-    timed.push({ atMs: fault.atMs, stage: stage(title, { type: 'fault', fault }) });
-    const endMs = fault.atMs + (fault.forMs ?? Infinity);
-    if (endMs >= scenario.durationMs) continue;
-    timed.push({ atMs: endMs, stage: stage(`the recovery from ${title}`, { type: 'recovery', fault }) });
-  }
+  expandFaults(scenario.faults, scenario.nodes, scenario.seed, scenario.durationMs).forEach(addFault);
   if (timed.length > operatorLimits.stagesMax) {
     throw new BadInput(
       `an operator test takes at most ${operatorLimits.stagesMax} steps and faults; split the scenario`,

@@ -15,7 +15,7 @@ import { BadInput } from '../world/artefact.ts';
 import type { SchedulerSpec } from '../world/policy/load.ts';
 import { targetError } from './faults.ts';
 import type { FaultRule } from './faults.ts';
-import { check, locator, readChecked } from './file.ts';
+import { check, locator, readChecked, readDocuments } from './file.ts';
 import type { Locate } from './file.ts';
 import { collectManifests } from './manifests.ts';
 import type { Manifest } from './manifests.ts';
@@ -33,6 +33,10 @@ import type { Traffic } from './traffic.ts';
 export interface ClusterSpec {
   readonly seed: number;
   readonly nodes: readonly ScenarioNode[];
+  /** Machines that are off until a step adds them. */
+  readonly laterNodes?: readonly ScenarioNode[];
+  /** Whether a node can run short of something, so that kubelets have to measure it. */
+  readonly hasPressure?: boolean;
   readonly voters: readonly string[];
   readonly images: readonly ImageRule[];
   readonly timings: Timings | undefined;
@@ -90,17 +94,27 @@ export async function loadScenario(source: ScenarioSource): Promise<Scenario> {
 
 export const rootOf = (file: string, root = '.'): string => (isAbsolute(root) ? root : join(dirname(file), root));
 
+/** The content of a file that has loaded, as an object that means the same. */
+export function asWritten(file: string): ScenarioInput {
+  const value = readDocuments(file)[0]?.value as unknown as ScenarioInput;
+  return { ...value, root: rootOf(file, value.root) };
+}
+
 export const defaultVoters = (nodes: readonly ScenarioNode[]): string[] =>
   membersOf(nodes)
     .slice(0, votersFor(membersOf(nodes).length))
     .map(({ name }) => name);
 
 async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promise<Scenario> {
-  if (file.nodes.reduce((sum, group) => sum + (group.count ?? 1), 0) > limits.membersMax) {
+  const groups = [...file.nodes, ...file.changes.flatMap(({ addNodes }) => addNodes ?? [])];
+  if (groups.reduce((sum, group) => sum + (group.count ?? 1), 0) > limits.membersMax) {
     throw new BadInput(`${locate(['nodes'])}: a cluster has at most ${limits.membersMax} nodes; try \`shoal lab\``);
   }
   const nodes = withWorkers(expandNodes(file.nodes), file.workers);
-  const [mistake] = mistakesIn(file, nodes);
+  const changes = file.changes.map((step, i) => loadStep(step, baseDir, (path) => locate(['changes', i, ...path])));
+  const laterNodes = changes.flatMap((step) => (step.action === 'addNodes' ? step.nodes : []));
+  const allNodes = [...nodes, ...laterNodes];
+  const [mistake] = [...mistakesIn(file, nodes, allNodes), ...mistakesInSteps(changes, allNodes)];
   if (mistake !== undefined) throw new BadInput(`${locate(mistake[0])}: ${mistake[1]}`);
   const { name = 'scenario', seed, images, timings, scheduler, faults, expect, exec } = file;
   const program = file.controllers.find((each) => 'program' in each);
@@ -119,7 +133,11 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
     durationMs: file.duration,
     voters: file.voters ?? defaultVoters(nodes),
     manifests: collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path])),
-    changes: file.changes.map((step, i) => loadStep(step, baseDir, (path) => locate(['changes', i, ...path]))),
+    changes,
+    laterNodes,
+    hasPressure:
+      images.some(({ memory }) => memory) ||
+      [...faults, ...file.changes.map(({ fault }) => fault)].some((fault) => fault?.by?.pressure),
     traffic: file.traffic && loadTraffic(file.traffic, nodes, baseDir, (path) => locate(['traffic', ...path])),
     program: program && { command: program.program, env: program.env, dir: baseDir },
     controllers: await Promise.all(
@@ -135,7 +153,11 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   };
 }
 
-function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Generator<[YamlPath, string]> {
+function* mistakesIn(
+  file: ScenarioFile,
+  nodes: readonly ScenarioNode[],
+  allNodes: readonly ScenarioNode[],
+): Generator<[YamlPath, string]> {
   const names = new Set<string>();
   for (const [i, group] of file.nodes.entries()) {
     for (const { name } of expandNodes([group])) {
@@ -167,8 +189,26 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
   for (const [i, { at = 0 }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
   for (const [i, { action, targets, atMs }] of file.faults.entries()) {
     if (atMs >= file.duration) yield [['faults', i, 'at'], tooLate];
-    for (const error of targets.flatMap((target) => (isPodTarget(target) ? [] : (targetError(target, nodes) ?? [])))) {
-      yield [['faults', i, action], error];
+    for (const error of targetErrors(targets, allNodes)) yield [['faults', i, action], error];
+  }
+}
+
+const targetErrors = (targets: readonly string[], nodes: readonly ScenarioNode[]): string[] =>
+  targets.flatMap((target) => (isPodTarget(target) ? [] : (targetError(target, nodes) ?? [])));
+
+function* mistakesInSteps(steps: readonly Step[], nodes: readonly ScenarioNode[]): Generator<[YamlPath, string]> {
+  const byName = Map.groupBy(nodes, ({ name }) => name);
+  for (const [i, step] of steps.entries()) {
+    const path = ['changes', i, step.action];
+    const targets = step.action === 'fault' ? step.fault.targets : step.action === 'removeNodes' ? step.targets : [];
+    for (const error of targetErrors(targets, nodes)) yield [path, error];
+    for (const { name } of step.action === 'addNodes' ? step.nodes : []) {
+      if (byName.get(name)?.length !== 1) yield [path, `two nodes are named ${name}; give each group its own name`];
+      if (labelValueError(name) !== null) yield [path, `${name} is longer than 63 characters`];
+    }
+    for (const { object } of step.action === 'apply' ? step.manifests : []) {
+      if (object.apiVersion === 'v1' && object.kind === 'Node' && !byName.has(object.metadata.name ?? ''))
+        yield [path, `no machine would run the pods of the Node ${object.metadata.name}; use "addNodes"`];
     }
   }
 }

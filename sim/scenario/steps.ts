@@ -1,13 +1,17 @@
 // The steps of a scenario: what a user does to the cluster while it runs.
 
 import { z } from 'zod';
-import { parsePath } from '../../cluster/api/custom/jsonpath.ts';
-import type { JsonPath } from '../../cluster/api/custom/jsonpath.ts';
+import { blow, nodeTargets } from './faults.ts';
+import type { Blow } from './faults.ts';
 import type { Locate } from './file.ts';
 import { collectManifests, manifestList } from './manifests.ts';
 import type { Manifest } from './manifests.ts';
+import { expandNodes, nodeGroup, withWorkers } from './nodes.ts';
+import type { ScenarioNode } from './nodes.ts';
 import { podTarget } from './pod-target.ts';
-import { duration, labelSelector, positiveDuration } from './values.ts';
+import { duration, positiveDuration } from './values.ts';
+import { wait } from './wait.ts';
+import type { Wait } from './wait.ts';
 
 export type Step = StepAction & {
   /** Null: when the previous step has finished. */
@@ -22,36 +26,12 @@ type StepAction =
   | { readonly action: 'delete'; readonly timeoutMs: number }
   | { readonly action: 'wait'; readonly wait: Wait; readonly timeoutMs: number }
   | { readonly action: 'sleep'; readonly forMs: number }
-  | { readonly action: 'kill' | 'crash'; readonly target: string };
+  | { readonly action: 'kill' | 'crash'; readonly target: string }
+  | { readonly action: 'fault'; readonly fault: Blow }
+  | { readonly action: 'addNodes'; readonly nodes: readonly ScenarioNode[] }
+  | { readonly action: 'removeNodes'; readonly targets: readonly string[] };
 
-export type Wait = z.output<typeof wait>;
-
-/** What `kubectl wait --for` accepts. `text` is as the user wrote it. */
-export type WaitGoal = { readonly text: string } & (
-  | { readonly type: 'create' | 'delete' }
-  | { readonly type: 'condition'; readonly condition: string; readonly status: string }
-  | { readonly type: 'jsonpath'; readonly path: JsonPath; readonly value: string | null }
-);
-
-const notGoal = 'expected create, delete, condition=TYPE[=STATUS] or jsonpath={PATH}[=VALUE]';
-
-const wait = z.strictObject({
-  apiVersion: z.string(),
-  kind: z.string(),
-  namespace: z.string().default('default'),
-  name: z.string().optional().describe('Without a name: all objects that match, and at least one.'),
-  selector: labelSelector.optional(),
-  for: z
-    .string()
-    .describe('As for kubectl wait: create, delete, condition=Ready or jsonpath={.status.phase}=Running.')
-    .transform((text, context): WaitGoal => {
-      const goal = parseWaitGoal(text);
-      if (goal === null) context.addIssue({ code: 'custom', message: notGoal });
-      return goal ?? z.NEVER;
-    }),
-});
-
-const actions = ['apply', 'patch', 'delete', 'wait', 'kill', 'crash'] as const;
+const actions = ['apply', 'patch', 'delete', 'wait', 'kill', 'crash', 'fault', 'addNodes', 'removeNodes'] as const;
 
 export const stepSchema = z
   .strictObject({
@@ -77,6 +57,15 @@ export const stepSchema = z
       .describe('Wait for a condition, or for a time.'),
     kill: podTarget.optional().describe('Delete a pod with no grace period.'),
     crash: podTarget.optional().describe("Kill a pod's containers, which then restart."),
+    fault: blow.optional().describe('Begin a fault. The next step follows at once.'),
+    addNodes: nodeGroup
+      .omit({ taints: true })
+      .extend({ workers: z.boolean().default(false) })
+      .optional()
+      .describe('Start new machines, and wait until they are ready.'),
+    removeNodes: nodeTargets
+      .optional()
+      .describe('Drain these nodes, take them out of the cluster and switch them off.'),
     timeout: positiveDuration
       .optional()
       .describe('How long a wait or a deletion may take. By default until the run ends.'),
@@ -97,25 +86,24 @@ export function loadStep(given: z.output<typeof stepSchema>, baseDir: string, lo
   if (given.wait !== undefined) return { ...common, action: 'wait', wait: given.wait, timeoutMs };
   if (given.kill !== undefined) return { ...common, action: 'kill', target: given.kill };
   if (given.crash !== undefined) return { ...common, action: 'crash', target: given.crash };
+  if (given.fault !== undefined) return { ...common, action: 'fault', fault: given.fault };
+  if (given.removeNodes !== undefined) return { ...common, action: 'removeNodes', targets: given.removeNodes };
+  if (given.addNodes !== undefined) {
+    const nodes = expandNodes([{ ...given.addNodes, taints: [] }]);
+    return { ...common, action: 'addNodes', nodes: withWorkers(nodes, given.addNodes.workers ? nodes.length : 0) };
+  }
   const action = (['patch', 'delete'] as const).find((name) => given[name] !== undefined) ?? 'apply';
   const manifests = collectManifests(given[action] ?? [], baseDir, (path) => locate([action, ...path]));
   return action === 'delete' ? { ...common, action, manifests, timeoutMs } : { ...common, action, manifests };
-}
-
-export function parseWaitGoal(text: string): WaitGoal | null {
-  if (text === 'create' || text === 'delete') return { text, type: text };
-  const [, condition, status = 'True'] = /^condition=([^=\s]+)(?:=(\S+))?$/.exec(text) ?? [];
-  if (condition !== undefined) return { text, type: 'condition', condition, status };
-  // A shell would have removed the quotes of a line copied from kubectl.
-  const [, , source, value = null] = /^jsonpath=(['"]?)\{(.+?)\}\1(?:=(.*))?$/.exec(text) ?? [];
-  const path = source === undefined ? null : parsePath(source);
-  return path === null ? null : { text, type: 'jsonpath', path, value: value?.replace(/^(['"])(.*)\1$/, '$2') ?? null };
 }
 
 /** For messages: `delete Backup orders`. */
 export function describeStep(step: Step): string {
   if (step.action === 'sleep') return `wait ${step.forMs / 1000} s`;
   if ('target' in step) return `${step.action} ${step.target}`;
+  if (step.action === 'fault') return `${step.fault.action} ${step.fault.targets.join(', ')}`;
+  if (step.action === 'addNodes') return `add group ${step.nodes[0]?.group}`;
+  if (step.action === 'removeNodes') return `remove ${step.targets.join(', ')}`;
   if (step.action === 'wait') {
     const { kind, name, selector, for: goal } = step.wait;
     return `wait for ${goal.text} of ${[kind, name, selector].filter(Boolean).join(' ')}`;

@@ -13,7 +13,7 @@ import { isPodTarget } from '../scenario/pod-target.ts';
 import { positiveDuration } from '../scenario/values.ts';
 import { serveLimits } from './limits.ts';
 import type { Pace } from './pace.ts';
-import { strike } from './strike.ts';
+import { strike } from '../scenario/runner/strike.ts';
 
 export const controlPrefix = '/shoal/v1/sim/';
 
@@ -35,8 +35,8 @@ export function createControl(
   async function injectFault(body: object): Promise<string> {
     const rule = check({ at: 0, ...body }, faultRule, locate),
       { nodes, seed } = cluster.spec;
-    if (rule.atMs !== 0 || rule.everyMs !== undefined)
-      throw new BadInput('put faults with "at" or "every" in the scenario');
+    if (rule.atMs !== 0 || (rule.everyMs ?? rule.when ?? rule.by) !== undefined)
+      throw new BadInput('put faults with "at", "every", "when" or "by" in the scenario');
     const [error] = rule.targets.flatMap((target) => (isPodTarget(target) ? [] : (targetError(target, nodes) ?? [])));
     if (error !== undefined) throw new BadInput(error);
     const [{ targets } = rule] = expandFaults([rule], nodes, seed + (injected += 1), Infinity);

@@ -154,6 +154,7 @@ export interface NodeSetup {
   readonly voter: boolean;
   readonly config: Partial<PeerConfig>;
   readonly host: Partial<SimHostOptions>;
+  readonly hasPressure?: boolean;
   /** Wraps its outbound port. `deliver` may be called from outside the simulation. */
   readonly outbound?: ((port: OutboundPort, deliver: (event: PeerEvent) => void) => OutboundPort) | undefined;
 }
@@ -318,7 +319,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     volumes: machine.storage.open(deliver),
     replicatedStorage: machine.engine.open(deliver),
     watchdog: machine.watchdog.open(clock, deliver),
-    ...plan.setup && { pressure: machine.pressure.open(run, deliver) },
+    ...(plan.setup ?? world.nodes?.[number - 1]?.hasPressure) && { pressure: machine.pressure.open(run, deliver) },
     once: world.once,
     probes: {
       run(op, request) {

@@ -176,7 +176,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     report, levels, paths, lan, acme, visits, equipment, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
-    members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)
+    members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).filter(({ rejoins }) => !rejoins).map(founderOf)
       .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter })),
     once, nodes: options.nodes,
   };

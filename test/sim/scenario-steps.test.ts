@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import { runScenario, scenarioText } from '../../sim/index.ts';
 import { parsePodTarget } from '../../sim/scenario/pod-target.ts';
-import { parseWaitGoal } from '../../sim/scenario/steps.ts';
+import { parseWaitGoal } from '../../sim/scenario/wait.ts';
 import { workload } from './manifests.ts';
 
 const web = { apiVersion: 'apps/v1', kind: 'Deployment' },

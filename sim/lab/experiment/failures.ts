@@ -41,7 +41,8 @@ export function checkFailures(failures: Failures, clusters: readonly Nodes[], fi
     throw mistake(section, [], 'a workload with "fill" has no time in which to fail; move it to its own experiment');
   }
   for (const nodes of clusters) {
-    for (const [i, { action, targets }] of faults.entries()) {
+    for (const [i, { action, targets, when }] of faults.entries()) {
+      if (when) throw mistake(section, ['faults', i, 'when'], 'only a study of a scenario can wait for a state');
       const error =
         !outageActions.some((each) => each === action) || targets.includes('leader')
           ? 'the lab has no Raft or gossip, so it can only kill, isolate, pause or crash nodes; write a scenario for `shoal sim run` instead'

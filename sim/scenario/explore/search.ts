@@ -5,9 +5,8 @@
 import { createRandom } from '../../../cluster/random.ts';
 import { threadsFor } from '../../world/threads.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { readDocuments } from '../file.ts';
 import { scenarioLimits } from '../limits.ts';
-import { loadScenario, rootOf } from '../load.ts';
+import { asWritten, loadScenario } from '../load.ts';
 import type { ScenarioResult, StoryLine } from '../runner/result.ts';
 import type { ScenarioInput } from '../schema.ts';
 import { changesFor, faultsAt, firstFaults, momentsOf, scenarioOf } from './plans.ts';
@@ -147,11 +146,6 @@ const failuresOf = ({ symptoms, expectations }: ScenarioResult): Failure[] => [
       story,
     })),
 ];
-
-function asWritten(file: string): ScenarioInput {
-  const value = readDocuments(file)[0]?.value as unknown as ScenarioInput;
-  return { ...value, root: rootOf(file, value.root) };
-}
 
 /** Without one of its steps, a scenario may name something that no longer exists. */
 function ifBadInput(error: unknown): null {

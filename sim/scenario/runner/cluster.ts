@@ -19,6 +19,7 @@ import type { Checker, Observed } from '../../world/check/checker.ts';
 import { loadPolicy } from '../../world/policy/load.ts';
 import { worldEpochMs } from '../../world/ports/clock.ts';
 import { quietPlan } from '../../world/quiet-plan.ts';
+import type { Degradation } from '../degradation.ts';
 import type { FaultAction } from '../faults.ts';
 import type { ClusterSpec } from '../load.ts';
 import type { Manifest } from '../manifests.ts';
@@ -31,13 +32,20 @@ import { createPrograms } from './programs.ts';
 import type { Programs } from './programs.ts';
 import { createTransport } from './transport.ts';
 import { isWorker, membersOf, reservedLabels } from '../nodes.ts';
+import type { ScenarioNode } from '../nodes.ts';
 
 interface ClusterEvents {
   commit: [changes: readonly Change[]];
   /** A container of the pod finished starting up, or ended. */
   containers: [pod: Pod];
   /** Just before a fault takes effect on these nodes, and when it is over. */
-  fault: [nodes: readonly string[], phase: 'begin' | 'end', action: FaultAction, willEnd: boolean];
+  fault: [
+    nodes: readonly string[],
+    phase: 'begin' | 'end',
+    action: FaultAction,
+    willEnd: boolean,
+    detail?: { by: Degradation; target: string } | undefined,
+  ];
   /** Just before a fault hits this pod alone. */
   podFault: [pod: Pod, action: FaultAction];
   /** Just before `containers`. */
@@ -46,7 +54,7 @@ interface ClusterEvents {
   memory: [why: string, hog: Pod, victim: Pod | null];
   /** Just before the scenario writes an object. */
   write: [manifest: Manifest, verb: 'apply' | 'create' | 'patch' | 'delete'];
-  /** `offline` changed. */
+  /** `offline` or `degraded` changed. */
   reachability: [];
 }
 
@@ -58,6 +66,10 @@ export interface Cluster {
   readonly events: EventEmitter<ClusterEvents>;
   /** An administrator's client. */
   readonly client: Client;
+  /** By name: the machines that belong to the cluster now, whether or not they work. */
+  readonly nodes: Map<string, ScenarioNode>;
+  /** Faults that make the programs of some pods slow or failing. */
+  readonly degraded: Set<{ matches(pod: Pod): boolean; readonly slowdown: number; readonly errors: number }>;
   /** Nodes that are switched off or isolated, with the number of faults that make them so. */
   readonly offline: Map<string, number>;
   /** Likewise the nodes that are being drained. */
@@ -116,8 +128,10 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   });
   const epochMs = live?.epochMs ?? worldEpochMs;
   const host = { ...programs.host, ...live?.host, wallMs: () => Math.floor(epochMs + nowMs()) };
-  const workers = spec.nodes.filter(isWorker);
-  const nodes = [...membersOf(spec.nodes), ...workers].map((node) => {
+  const { laterNodes = [], hasPressure = false } = spec;
+  const everyNode = [...spec.nodes, ...laterNodes];
+  const workers = everyNode.filter(isWorker);
+  const nodes = [...membersOf(everyNode), ...workers].map((node) => {
     const { name, capacity } = node,
       reserved = reservedLabels(node);
     const labels = Object.fromEntries(Object.entries(node.labels).filter(([key]) => !(key in reserved)));
@@ -126,6 +140,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
       voter: spec.voters.includes(name),
       config: { capacity, labels, schedulingPolicy, ...live?.config },
       host,
+      hasPressure,
       outbound: live?.outbound,
     };
   });
@@ -140,6 +155,8 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   );
   const loop = createLoop(world, epochMs);
   const byName = new Map(world.machines.map((machine) => [machine.name, machine]));
+  for (const { name } of laterNodes)
+    Object.assign(present(byName.get(name), name), { holds: 1, blank: true, rejoins: true });
 
   function follow(peer: Observed): void {
     if (peer.state().revision <= revision) return;
@@ -152,7 +169,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
 
   const responsive = (): Machine[] =>
     world.machines.filter(
-      (machine) => machine.life?.paused === false && !machine.isWorker && !offline.has(machine.name),
+      (machine) => machine.life?.paused === false && !machine.blank && !machine.isWorker && !offline.has(machine.name),
     );
 
   function leader(): Machine | undefined {
@@ -175,6 +192,8 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
     events,
     offline,
     draining: new Map(),
+    degraded: new Set(),
+    nodes: new Map(spec.nodes.map((node) => [node.name, node])),
     state,
     nowMs,
     responsive,

@@ -1,14 +1,16 @@
 // Carries out a scenario's faults. They may overlap: a node recovers when the last one on it ends.
 
 import type { Fault } from '../../world/faults/plan.ts';
+import type { Degradation } from '../degradation.ts';
 import type { FaultAction } from '../faults.ts';
 import type { Machine } from '../../world/machine.ts';
 import type { Cluster } from './cluster.ts';
+import { degradeNodes } from './degrade.ts';
 import { drain } from './drain.ts';
 import { patchNode } from './setup.ts';
 
 type Undo = () => void;
-export type Inject = (action: FaultAction, nodes: readonly string[], willEnd?: boolean) => Undo;
+export type Inject = (action: FaultAction, nodes: readonly string[], willEnd?: boolean, by?: Degradation) => Undo;
 
 /** How long a clean stop may take before the power goes off anyway. */
 const shutdownMsMax = 30_000;
@@ -92,12 +94,14 @@ export function createInjector(cluster: Cluster): Inject {
     drain: each(startDrain),
   };
 
-  return (action, nodes, willEnd = false) => {
-    events.emit('fault', nodes, 'begin', action, willEnd);
-    const undo = actions[action](nodes.map(cluster.machine));
+  return (action, nodes, willEnd = false, by) => {
+    const detail = by && { by, target: nodes.join(', ') };
+    events.emit('fault', nodes, 'begin', action, willEnd, detail);
+    const undo =
+      action === 'degrade' ? degradeNodes(cluster, nodes, by ?? {}) : actions[action](nodes.map(cluster.machine));
     return () => {
       undo();
-      events.emit('fault', nodes, 'end', action, willEnd);
+      events.emit('fault', nodes, 'end', action, willEnd, detail);
     };
   };
 }

@@ -5,6 +5,7 @@ import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
+import type { Shortage } from '../../world/ports/pressure.ts';
 import type { Cluster } from './cluster.ts';
 import { displayName } from './result.ts';
 
@@ -64,10 +65,14 @@ export function enforceMemory(cluster: Cluster): void {
   }
 
   (function tick(): void {
-    for (const { name, capacity } of spec.nodes) review(name, capacity.memoryBytes);
+    for (const { name, capacity } of cluster.nodes.values()) review(name, capacity.memoryBytes);
     world.heap.at(cluster.nowMs() + tickMs, tick);
   })();
 }
+
+/** What the pod's node is short of now. */
+export const shortageAt = ({ world }: Cluster, { spec }: Pod): Shortage | undefined =>
+  world.machines.find(({ name }) => name === spec.nodeName)?.pressure.current();
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)}Mi`;
 const describe = ({ pod, bytes, requests }: User): string =>

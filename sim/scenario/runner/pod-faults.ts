@@ -14,13 +14,18 @@ export type PodFault = 'kill' | 'crash';
 /** The exit code of a process that got SIGKILL. */
 const killedCode = 137;
 
-/** The pod on a node that the target names. Among several, the seed and the time choose. */
-export function findPod(cluster: Cluster, target: string): Pod | undefined {
+/** Only those that are on a node. */
+export function podsNamedBy(cluster: Cluster, target: string): Pod[] {
   const query = parsePodTarget(target);
-  if (query === null) return undefined;
-  const pods = (selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query }) ?? []).filter(
+  if (query === null) return [];
+  return (selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query }) ?? []).filter(
     (pod) => isActive(pod) && pod.spec.nodeName !== undefined,
   );
+}
+
+/** Among several, the seed and the time choose. */
+export function findPod(cluster: Cluster, target: string): Pod | undefined {
+  const pods = podsNamedBy(cluster, target);
   return pods[hash32(cluster.spec.seed, hashText(target), Math.floor(cluster.nowMs())) % pods.length];
 }
 

@@ -12,6 +12,8 @@ import { countReplicas, isAvailable, listApplications, podsOf } from './applicat
 import { retrying } from './apply.ts';
 import type { Cluster } from './cluster.ts';
 import { reservedLabels } from '../nodes.ts';
+import type { ScenarioNode } from '../nodes.ts';
+import { nullIfMissing } from '../../../sdk/client.ts';
 
 const pollMs = 250;
 /** Longer than controllers take to react to each other. */
@@ -22,6 +24,14 @@ export async function prepareNodes(cluster: Cluster): Promise<void> {
   const ready = (): Node[] =>
     list<Node>(cluster.state(), resources.nodes).filter((node) => readyStatus(node) === 'True');
   await waitUntil(cluster, () => cluster.leader() !== undefined && ready().length === nodes.length);
+  await configureNodes(cluster, nodes);
+  if (timings === undefined) return;
+  const data = Object.fromEntries(Object.entries(timings).map(([key, seconds]) => [key, String(seconds)]));
+  await cluster.client.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });
+}
+
+/** Sets what a peer can't set on its own Node. */
+export async function configureNodes(cluster: Cluster, nodes: readonly ScenarioNode[]): Promise<void> {
   for (const { name, taints, unschedulable = false } of nodes) {
     if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
   }
@@ -30,13 +40,12 @@ export async function prepareNodes(cluster: Cluster): Promise<void> {
     if (Object.keys(metadata.labels).length > 0)
       await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata }, { metadata }));
   }
-  if (timings === undefined) return;
-  const data = Object.fromEntries(Object.entries(timings).map(([key, seconds]) => [key, String(seconds)]));
-  await cluster.client.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });
 }
 
 export async function patchNode(cluster: Cluster, name: string, spec: Node['spec']): Promise<void> {
-  await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata: { name } }, { spec }));
+  await retrying(cluster, () =>
+    cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata: { name } }, { spec }),
+  ).catch(nullIfMissing);
 }
 
 export async function waitUntil(cluster: Cluster, condition: () => boolean): Promise<void> {

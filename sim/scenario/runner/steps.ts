@@ -6,9 +6,14 @@ import type { Manifest } from '../manifests.ts';
 import type { Step } from '../steps.ts';
 import { applyManifests, isSkipped, writeManifest } from './apply.ts';
 import type { Cluster } from './cluster.ts';
+import { addNodes, removeNodes } from './machines.ts';
 import { findPod, injectPodFault } from './pod-faults.ts';
 import { selectObjects, unknownKind } from './select.ts';
-import { stillThere, waitingReason } from './wait.ts';
+import { nodesNamedBy } from './strike.ts';
+import { stillThere, waitForCommit, waitingReason } from './wait.ts';
+
+/** A step that begins a fault is played with the other faults. */
+export type UserStep = Exclude<Step, { readonly action: 'fault' }>;
 
 export interface RunningStep {
   /** Resolves to null once the step has finished, or to why it failed. Rejects with `BadInput` if it is wrong. */
@@ -18,10 +23,10 @@ export interface RunningStep {
 }
 
 /** Starts the step now, whatever its `atMs`. */
-export function startStep(cluster: Cluster, step: Step): RunningStep {
+export function startStep(cluster: Cluster, step: UserStep): RunningStep {
   let obstacle = (): string | null => null;
 
-  function waitWhile(reason: () => string | null, timeoutMs: number): Promise<string | null> {
+  function waitWhile(reason: () => string | null, timeoutMs = Infinity): Promise<string | null> {
     obstacle = reason;
     return waitForCommit(cluster, reason, timeoutMs);
   }
@@ -38,6 +43,10 @@ export function startStep(cluster: Cluster, step: Step): RunningStep {
         return waitWhile(() => waitingReason(cluster.state(), step.wait), step.timeoutMs);
       case 'delete':
         return waitWhile(await remove(cluster, step.manifests), step.timeoutMs);
+      case 'addNodes':
+        return addNodes(cluster, step.nodes, waitWhile);
+      case 'removeNodes':
+        return removeNodes(cluster, nodesNamedBy(cluster, step.targets), waitWhile);
       default: {
         const pod = findPod(cluster, step.target);
         if (pod === undefined) return 'no such pod was running';
@@ -47,24 +56,6 @@ export function startStep(cluster: Cluster, step: Step): RunningStep {
   }
 
   return { done: run(), obstacle: () => obstacle() };
-}
-
-/** Resolves to null at the first commit after which `reason` gives null, or to the reason at the timeout. */
-function waitForCommit(cluster: Cluster, reason: () => string | null, timeoutMs: number): Promise<string | null> {
-  if (reason() === null) return Promise.resolve(null);
-  return new Promise((resolve) => {
-    const cancel = timeoutMs === Infinity ? undefined : cluster.loop.after(timeoutMs, () => finish(reason()));
-    function finish(outcome: string | null): void {
-      cancel?.();
-      cluster.events.off('commit', look);
-      cluster.loop.wake();
-      resolve(outcome);
-    }
-    function look(): void {
-      if (reason() === null) finish(null);
-    }
-    cluster.events.on('commit', look);
-  });
 }
 
 function current(cluster: Cluster, { object, locate }: Manifest): KubeObject | undefined {

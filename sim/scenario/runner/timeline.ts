@@ -1,11 +1,12 @@
 // Plays a scenario's faults and changes, from now until its duration is over.
 
-import { expandFaults, targetNodes } from '../faults.ts';
-import type { TimedFault } from '../faults.ts';
+import { drawForStep, expandFaults } from '../faults.ts';
+import type { Blow, TimedFault } from '../faults.ts';
 import type { Scenario } from '../load.ts';
 import { isPodTarget } from '../pod-target.ts';
 import { describeStep } from '../steps.ts';
 import type { Step } from '../steps.ts';
+import type { Wait } from '../wait.ts';
 import type { Cluster } from './cluster.ts';
 import { podsToDrain } from './drain.ts';
 import { createInjector } from './inject.ts';
@@ -15,6 +16,8 @@ import { displayName, toSeconds } from './result.ts';
 import type { ExpectationResult, FaultResult, ScenarioResult } from './result.ts';
 import { startStep } from './steps.ts';
 import type { RunningStep } from './steps.ts';
+import { beginLasting } from './strike.ts';
+import { waitForCommit, waitingReason } from './wait.ts';
 
 type Played = Pick<ScenarioResult, 'faults' | 'expectations' | 'warnings'>;
 
@@ -25,26 +28,39 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
   const faults: FaultResult[] = [];
   const warnings: string[] = [];
   const active = new Set<FaultResult>();
+  const originMs = cluster.nowMs();
+  const awaited = new Map<TimedFault, () => string | null>();
 
-  function begin({ action, targets, atMs, forMs }: TimedFault): void {
+  function begin(blow: Blow, atMs = cluster.nowMs() - originMs): void {
+    const { action, targets, forMs } = blow;
     if ((action === 'kill' || action === 'crash') && targets.some(isPodTarget)) {
       return targets.forEach((target) => hitPod(action, target, toSeconds(atMs)));
     }
-    const hit = targets.flatMap<{ name: string }>((target) =>
-      target === 'leader' ? (cluster.leader() ?? []) : targetNodes(target, spec.nodes),
-    );
-    const nodes = [...new Set(hit.map(({ name }) => name))];
+    const { nodes, undo } = beginLasting(cluster, inject, blow, forMs !== null);
     const endMs = Math.min(scenario.durationMs, atMs + (forMs ?? Infinity));
     const fault = { action, target: targets.join(', '), nodes, from: toSeconds(atMs), to: toSeconds(endMs) };
-    if (nodes.length === 0) warnings.push(`there was no leader to ${action} at ${fault.from} s`);
+    if (nodes.length === 0) warnings.push(`there was no ${fault.target} to ${action} at ${fault.from} s`);
     faults.push(fault);
     active.add(fault);
-    const undo = inject(action, nodes, forMs !== null);
     if (endMs === scenario.durationMs) return;
     loop.after(endMs - atMs, () => {
       finish(fault);
       undo();
     });
+  }
+
+  async function beginWhen(fault: TimedFault, when: Wait): Promise<void> {
+    const reason = (): string | null => waitingReason(cluster.state(), when);
+    awaited.set(fault, reason);
+    await waitForCommit(cluster, reason, Infinity);
+    awaited.delete(fault);
+    begin(fault);
+  }
+
+  function start(step: Step, index: number): RunningStep {
+    if (step.action !== 'fault') return startStep(cluster, step);
+    begin(drawForStep(step.fault, index, [...cluster.nodes.values()], spec.seed));
+    return { done: Promise.resolve(null), obstacle: () => null };
   }
 
   function hitPod(action: PodFault, target: string, at: number): void {
@@ -70,25 +86,31 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
   }
 
   for (const fault of expandFaults(scenario.faults, spec.nodes, spec.seed, scenario.durationMs)) {
-    loop.after(fault.atMs, () => begin(fault));
+    loop.after(fault.atMs, () => (fault.when ? loop.spawn(beginWhen(fault, fault.when)) : begin(fault, fault.atMs)));
   }
-  const outcomesOfSteps = playSteps(cluster, scenario.changes);
+  const outcomesOfSteps = playSteps(cluster, scenario.changes, start);
   await cluster.sleep(scenario.durationMs);
   active.forEach(finish);
+  for (const [{ action, targets }, reason] of awaited)
+    warnings.push(`the fault "${action} ${targets.join(', ')}" never began: ${reason()}`);
   const steps = outcomesOfSteps();
   return { faults, expectations: steps.expectations, warnings: [...warnings, ...steps.warnings] };
 }
 
 /** Starts each step at its time, or after the one before. The function that it returns reports those that fell short. */
-function playSteps(cluster: Cluster, steps: readonly Step[]): () => Omit<Played, 'faults'> {
+function playSteps(
+  cluster: Cluster,
+  steps: readonly Step[],
+  start: (step: Step, index: number) => RunningStep,
+): () => Omit<Played, 'faults'> {
   const running = new Map<Step, RunningStep>(),
     outcomes = new Map<Step, string | null>();
   let previous = Promise.resolve(true);
-  for (const step of steps) {
+  for (const [index, step] of steps.entries()) {
     const mayStart = step.atMs === null ? previous : cluster.sleep(step.atMs).then(() => true);
     previous = mayStart.then(async (isDue) => {
       if (!isDue) return false;
-      const started = startStep(cluster, step);
+      const started = start(step, index);
       running.set(step, started);
       outcomes.set(step, await started.done);
       return outcomes.get(step) === null;

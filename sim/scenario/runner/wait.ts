@@ -1,11 +1,12 @@
-// Whether the objects that a step waits for have reached its goal.
+// Whether the objects that a step or a fault waits for have reached its goal.
 
 import { resultsOf } from '../../../cluster/api/custom/jsonpath.ts';
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { Json } from '../../../cluster/objects/values/json.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import type { Wait, WaitGoal } from '../steps.ts';
+import type { Wait, WaitGoal } from '../wait.ts';
+import type { Cluster } from './cluster.ts';
 import { selectObjects, unknownKind } from './select.ts';
 
 /** Why the wait goes on, or null if it is over. */
@@ -13,11 +14,34 @@ export function waitingReason(state: State, wait: Wait): string | null {
   const objects = selectObjects(state, wait);
   if (objects === null) return unknownKind(wait);
   if (objects.length === 0) return wait.for.type === 'delete' ? null : `there is no such ${wait.kind}`;
+  if (wait.any && objects.some((object) => shortfall(object, wait.for) === null)) return null;
   for (const object of objects) {
     const reason = shortfall(object, wait.for);
     if (reason !== null) return `${wait.kind} ${object.metadata.name} ${reason}`;
   }
   return null;
+}
+
+/** Resolves to null at the first commit after which `reason` gives null, or to the reason at the timeout. */
+export function waitForCommit(
+  cluster: Cluster,
+  reason: () => string | null,
+  timeoutMs: number,
+): Promise<string | null> {
+  if (reason() === null) return Promise.resolve(null);
+  return new Promise((resolve) => {
+    const cancel = timeoutMs === Infinity ? undefined : cluster.loop.after(timeoutMs, () => finish(reason()));
+    function finish(outcome: string | null): void {
+      cancel?.();
+      cluster.events.off('commit', look);
+      cluster.loop.wake();
+      resolve(outcome);
+    }
+    function look(): void {
+      if (reason() === null) finish(null);
+    }
+    cluster.events.on('commit', look);
+  });
 }
 
 export function stillThere({ metadata: { finalizers = [], deletionTimestamp } }: KubeObject): string {

@@ -45,7 +45,7 @@ type End = () => void;
 
 const nothing: End = () => undefined;
 
-function begin(world: World, fault: Fault): End {
+export function begin(world: World, fault: Fault): End {
   if ('afterSteps' in fault) return lieInWait(world, fault, (due) => begin(world, due));
   switch (fault.kind) {
     case 'partition': case 'ring': case 'links': case 'clog': case 'flap': case 'swizzle': {

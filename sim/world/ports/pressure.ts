@@ -18,6 +18,7 @@ export interface SimPressure {
   open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
   /** Returns a function that ends the shortage. */
   begin(shortage: Shortage): () => void;
+  current(): Shortage | undefined;
   lastSeen(shortage: Shortage): Sighting | undefined;
 }
 
@@ -68,6 +69,7 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
       shortages.push(shortage);
       return () => void shortages.splice(shortages.indexOf(shortage), 1);
     },
+    current: () => shortages[0],
     lastSeen: (shortage) => seen.get(shortage),
   };
 }

@@ -43,6 +43,9 @@ export class Server {
   readonly node: string;
   readonly servesFromMs: number;
   cpu: Omit<CpuClaim, 'demand'> = { weight: 1, limit: Infinity };
+  /** A fault multiplies the time of its requests, and the share of them that succeed, by these. */
+  slowdown = 1;
+  success = 1;
   /** Requests that arrive in this step. */
   arrivals = 0;
   /** Requests a millisecond that it served in the last step, and that it could have served. */
@@ -83,15 +86,15 @@ export class Server {
       waiting: next.waiting,
       wait: next.wait,
       service: plus(exponential(timeMs + next.serviceMs - serviceMs), calls.whenSuccessful),
-      success: calls.success,
+      success: calls.success * this.success,
     };
   }
 
   private costs(nowMs: number): Pick<Program, 'timeMs' | 'cpuMs' | 'baseCores'> {
     const { timeMs, cpuMs, baseCores, warmUp } = this.program;
     const leftMs = this.servesFromMs + warmUp.ms - nowMs;
-    if (leftMs <= 0) return this.program;
+    if (leftMs <= 0) return { timeMs: timeMs * this.slowdown, cpuMs, baseCores };
     const factor = 1 + (warmUp.slowdown - 1) * Math.min(1, leftMs / warmUp.ms);
-    return { timeMs: timeMs * factor, cpuMs: cpuMs * factor, baseCores: baseCores + warmUp.cores };
+    return { timeMs: timeMs * factor * this.slowdown, cpuMs: cpuMs * factor, baseCores: baseCores + warmUp.cores };
   }
 }

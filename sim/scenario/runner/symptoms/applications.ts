@@ -11,6 +11,7 @@ import { isAvailable, listApplications, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
 import { budgetsOf } from '../measure.ts';
+import { shortageAt } from '../memory.ts';
 import { displayName } from '../result.ts';
 import type { SymptomKind } from '../result.ts';
 import type { Causes, PodHistory } from './causes.ts';
@@ -104,7 +105,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     const faults = story.filter(({ kind }) => kind === 'fault').length;
     // As many faults as replicas, the loss of most nodes, and the strategy Recreate leave no doubt about the result.
     const isBound =
-      (victims === ends.length && (faults >= desired || cluster.offline.size * 2 > cluster.spec.nodes.length)) ||
+      (victims === ends.length && (faults >= desired || cluster.offline.size * 2 > cluster.nodes.size)) ||
       (faults === 0 && (workload.spec as { strategy?: { type?: string } }).strategy?.type === 'Recreate');
     if (available.size === 0 && desired > 1 && !isBound)
       report({ ...found, kind: 'outage', text: `has none of its ${desired} replicas ready` }, ends);
@@ -178,10 +179,14 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     const workload = applicationOf(cluster.state(), pod);
     if (workload !== null) follow(workload);
   });
-  events.on('containerEnded', (pod, { oomKilled }) => {
+  events.on('containerEnded', (pod, { oomKilled, exitCode }) => {
     const subject = displayName((applicationOf(cluster.state(), pod) ?? pod).metadata);
-    if (oomKilled && isActive(pod))
-      report({ kind: 'memory', subject, text: 'is killed for lack of memory', atMs: nowMs() }, [causes.of(pod)?.last]);
+    const isEvicted = exitCode > 128 && shortageAt(cluster, pod) === 'memory' && !causes.faultOn(pod.spec.nodeName);
+    if ((oomKilled || isEvicted) && isActive(pod))
+      report(
+        { kind: 'memory', subject, text: `is ${oomKilled ? 'killed' : 'evicted'} for lack of memory`, atMs: nowMs() },
+        [causes.of(pod)?.last],
+      );
   });
   events.on('reachability', followAll);
   events.on('fault', (_nodes, phase, _action, willEnd) => {

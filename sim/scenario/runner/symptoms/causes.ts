@@ -8,10 +8,12 @@ import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
+import { describeDegradation } from '../../degradation.ts';
 import { scenarioLimits } from '../../limits.ts';
 import { applicationId, applicationOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
+import { shortageAt } from '../memory.ts';
 import { displayName } from '../result.ts';
 import { createNotes } from './story.ts';
 import type { Happening, Note } from './story.ts';
@@ -153,14 +155,19 @@ export function traceCauses(cluster: Cluster): Causes {
     const history = pods.get(pod.metadata.uid),
       spec = pod.spec.containers.find((each) => each.name === name);
     if (history === undefined || !isActive(pod) || (exitCode === 0 && spec === undefined)) return;
-    const { blow = faultOn(pod.spec.nodeName) } = history;
+    const { blow = cluster.offline.has(pod.spec.nodeName ?? '') ? faultOn(pod.spec.nodeName) : undefined } = history;
     const subject = pod.spec.containers.length === 1 && spec !== undefined ? nameOf(pod) : `${name} in ${nameOf(pod)}`;
     history.blow = undefined;
     if (blow?.kind === 'fault') return befall(pod, `${subject} stops`, [blow], 'victim');
     if (oomKilled) return befall(pod, `${subject} is killed for lack of memory`, [blow ?? history.last], 'loss');
+    // The kubelet stops a pod's containers before it reports the eviction.
+    const node = pod.spec.nodeName ?? '';
+    const shortage = shortageAt(cluster, pod);
+    if (exitCode > 128 && shortage !== undefined)
+      return befall(pod, `${subject} is stopped while ${node} is short of ${shortage}`, [nodeCause(node)], 'loss');
     const isProbed = exitCode > 128 && (spec?.livenessProbe ?? spec?.startupProbe) !== undefined;
     const what = isProbed ? 'is stopped after failing its probe' : `exits with code ${exitCode}`;
-    befall(pod, `${subject} ${what}`, [history.last, isProbed ? lastTrigger : undefined], 'loss');
+    befall(pod, `${subject} ${what}`, [history.last, isProbed ? lastTrigger : faultOn(pod.spec.nodeName)], 'loss');
   }
 
   function nodeChanged(node: Node, before: Node): void {
@@ -169,7 +176,7 @@ export function traceCauses(cluster: Cluster): Causes {
     if (isReadyNode(before) && !isReadyNode(node))
       nodeNews.set(name, note(`${name} is marked NotReady`, [faultOn(name)]));
     else if (!isShort(before) && isShort(node))
-      nodeNews.set(name, note(`${name} reports MemoryPressure`, [nodeNews.get(name)]));
+      nodeNews.set(name, note(`${name} reports MemoryPressure`, [nodeCause(name)]));
   }
 
   /** A workload that the scenario didn't write was changed by an autoscaler or by a user's controller. */
@@ -193,8 +200,9 @@ export function traceCauses(cluster: Cluster): Causes {
     writes.set(idOf(object), lastTrigger);
     asked.add(idOf(object));
   });
-  events.on('fault', (nodes, phase, action) => {
-    const fault = note(`fault: ${action} ${nodes.join(', ')}`, [], 'fault');
+  events.on('fault', (nodes, phase, action, _willEnd, detail) => {
+    const target = detail ? `${detail.target} (${describeDegradation(detail.by)})` : nodes.join(', ');
+    const fault = note(`fault: ${action} ${target}`, [], 'fault');
     if (phase === 'begin') lastTrigger = fault;
     for (const node of nodes) {
       const others = faults.get(node) ?? [];

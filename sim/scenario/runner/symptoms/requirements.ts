@@ -114,7 +114,7 @@ const affinity: Rule = (cluster, _, pods) => {
     for (const term of pod.spec.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []) {
       if (term.namespaces !== undefined || term.namespaceSelector !== undefined) continue;
       const domains = byDomain(cluster, pod, term.topologyKey, term.labelSelector);
-      const own = cluster.spec.nodes.find(({ name }) => name === pod.spec.nodeName)?.labels[term.topologyKey] ?? '';
+      const own = cluster.nodes.get(pod.spec.nodeName ?? '')?.labels[term.topologyKey] ?? '';
       if (domains.get(own)?.length !== 0) continue;
       const text = `runs in ${own} without the pods that its affinity requires there`;
       return { kind: 'affinity', text, pods: [pod, ...[...domains.values()].flat()] };

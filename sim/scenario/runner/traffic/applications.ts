@@ -1,5 +1,6 @@
 // Gives each running container that serves requests a place in the traffic model.
 
+import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
@@ -28,6 +29,7 @@ export interface Instance {
   readonly application: LoadedApplication;
   readonly ip: string;
   readonly podUid: string;
+  readonly podKey: ObjectKey;
 }
 
 export interface LoadedApplications {
@@ -94,7 +96,7 @@ export function loadApplications(
     const servesFromMs = cluster.programs.servesFromMs(container) - originMs;
     // What ran before the traffic began is warm.
     const server = new Server(application.spec.program, node, servesFromMs <= 0 ? -Infinity : servesFromMs);
-    const instance = { server, application, ip, podUid: container.pod.uid };
+    const instance = { server, application, ip, podUid: container.pod.uid, podKey: keyOf(resources.pods, pod) };
     const forLoad = failing.delete(instance.podUid);
     if (container.attempt > 0 && servesFromMs > 0) application.restarts.push({ atMs: elapsedMs(), forLoad });
     application.servers.add(server);

@@ -1,8 +1,10 @@
 // Runs the traffic model beside the cluster. The model follows containers and Service rules, and the cluster sees its
 // CPU use and its slow probes.
 
+import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { ProbeRequest } from '../../../../cluster/ports/probes.ts';
 import { createRandom, hash32, hashText } from '../../../../cluster/random.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import { Caller } from '../../../world/traffic/caller.ts';
 import type { Spread } from '../../../world/traffic/caller.ts';
@@ -14,7 +16,7 @@ import type { CallSpec, ClientSpec, Traffic } from '../../traffic.ts';
 import { isNamed, listApplications } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
 import { loadApplications } from './applications.ts';
-import type { LoadedApplication } from './applications.ts';
+import type { Instance, LoadedApplication } from './applications.ts';
 import { waysTo } from './routing.ts';
 import type { Ways } from './routing.ts';
 
@@ -41,7 +43,9 @@ export function startFlow(cluster: Cluster, traffic: Traffic, onStep: (ms: numbe
   const { world, events, spec } = cluster;
   const originMs = cluster.nowMs();
   const random = createRandom(hash32(spec.seed, hashText('traffic')));
-  const cores = new Map(spec.nodes.map(({ name, capacity }) => [name, capacity.cpuMilli / 1000]));
+  const cores = new Map(
+    [...spec.nodes, ...(spec.laterNodes ?? [])].map(({ name, capacity }) => [name, capacity.cpuMilli / 1000]),
+  );
   const links: { readonly call: CallSpec; readonly caller: Caller; readonly ways: Ways }[] = [];
   const entrances = new Map<ClientSpec, () => void>();
   const changedNodes = new Set<string>(cores.keys());
@@ -83,8 +87,16 @@ export function startFlow(cluster: Cluster, traffic: Traffic, onStep: (ms: numbe
     onStep(ms, elapsedMs);
   }
 
+  function degrade({ server, podKey }: Instance): void {
+    const pod = cluster.degraded.size === 0 ? null : get<Pod>(cluster.state(), podKey);
+    const faults = [...cluster.degraded].filter(({ matches }) => pod !== null && matches(pod));
+    server.slowdown = faults.reduce((product, { slowdown }) => product * slowdown, 1);
+    server.success = faults.reduce((product, { errors }) => product * (1 - errors), 1);
+  }
+
   function refresh(): void {
     const ended = [...changedNodes].flatMap((node) => applications.refresh(node));
+    for (const instance of applications.instances.values()) degrade(instance);
     const cutOff = [...applications.instances.values()].flatMap(({ server }) =>
       cluster.offline.has(server.node) ? server : [],
     );

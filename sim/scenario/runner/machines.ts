@@ -1,0 +1,68 @@
+// Adds machines to a running cluster, and removes them, by the peers' own joining and leaving.
+
+import { objectKey } from '../../../cluster/ids.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
+import type { ScenarioNode } from '../nodes.ts';
+import { retrying } from './apply.ts';
+import type { Cluster } from './cluster.ts';
+import { podsToDrain } from './drain.ts';
+import { createInjector } from './inject.ts';
+import { configureNodes } from './setup.ts';
+
+/** Resolves once `reason` gives null. */
+type WaitWhile = (reason: () => string | null) => Promise<unknown>;
+
+const nodeNamed = (cluster: Cluster, name: string): Node | null =>
+  get(cluster.state(), objectKey(resources.nodes, '', name));
+
+export async function addNodes(cluster: Cluster, nodes: readonly ScenarioNode[], waitWhile: WaitWhile): Promise<null> {
+  for (const node of nodes) {
+    const machine = cluster.machine(node.name);
+    cluster.nodes.set(node.name, node);
+    machine.holds -= 1;
+    cluster.world.start(machine.number);
+  }
+  for (const { name } of nodes) {
+    await waitWhile(() => {
+      const node = nodeNamed(cluster, name);
+      return node !== null && isReadyNode(node) ? null : `${name} has not joined`;
+    });
+  }
+  await configureNodes(cluster, nodes);
+  return null;
+}
+
+/** One after the other, each is drained, leaves and is switched off. Resolves to why that failed, or to null. */
+export async function removeNodes(
+  cluster: Cluster,
+  names: readonly string[],
+  waitWhile: WaitWhile,
+): Promise<string | null> {
+  if (names.length === 0) return 'the cluster had no such node';
+  for (const name of names) {
+    const machine = cluster.machine(name);
+    createInjector(cluster)('drain', [name]);
+    await waitWhile(() => {
+      const [pod] = podsToDrain(cluster, name);
+      if (pod !== undefined) return `${pod.metadata.name} is still on ${name}`;
+      const node = nodeNamed(cluster, name);
+      return node === null || node.spec?.unschedulable ? null : `${name} is not cordoned`;
+    });
+    machine.leaves = true;
+    try {
+      await retrying(cluster, () => cluster.client.request('POST', '/shoal/v1/leave', { name })).catch(nullIfMissing);
+    } catch (error) {
+      if (error instanceof ApiError) return error.message;
+      throw error;
+    }
+    await waitWhile(() => (nodeNamed(cluster, name) === null ? null : `${name} has not left`));
+    cluster.nodes.delete(name);
+    machine.holds += 1;
+    cluster.world.crash(machine.number, true);
+  }
+  return null;
+}

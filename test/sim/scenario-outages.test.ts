@@ -1,0 +1,126 @@
+// What real outages need of a scenario: partial faults, faults that follow from a state, pressure, and changing machines.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runScenario } from '../../sim/index.ts';
+import { budget, on, workload } from './manifests.ts';
+
+const run = (scenario) =>
+  runScenario({ duration: '30s', nodes: [{ count: 3 }], manifests: [workload('web', 2)], ...scenario });
+const pods = { apiVersion: 'v1', kind: 'Pod' };
+const service = {
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata: { name: 'web' },
+  spec: { selector: { app: 'web' }, ports: [{ port: 80 }] },
+};
+const stories = ({ symptoms, expectations }) =>
+  [...symptoms, ...expectations].flatMap(({ story = [] }) => story.map(({ text }) => text)).join('\n');
+
+test('degraded pods are slow or fail, until the fault ends', async () => {
+  const { traffic } = await run({
+    nodes: [{}],
+    manifests: [service, workload('web', 2)],
+    traffic: {
+      clients: [{ service: 'web', rate: 10, timeout: '1s' }],
+      applications: [{ app: 'web', time: '10ms', cpuTime: '1ms' }],
+    },
+    faults: [
+      { at: '5s', degrade: 'pod app=web', by: { errors: '30%' }, for: '5s' },
+      { at: '15s', degrade: 'all', by: { slowdown: 100 }, for: '5s' },
+    ],
+  });
+  const succeeded = (second) => Math.round(traffic.clients[0].timeline.find(({ at }) => at === second).succeeded);
+  // A mean of one second meets a timeout of one second with the probability 1 - 1/e.
+  assert.equal([3, 8, 13, 18, 28].map(succeeded), [10, 7, 10, 6, 10]);
+});
+
+test('each fault of a host shows in the cluster, and is over when it ends', async () => {
+  const node = (goal) => ({ apiVersion: 'v1', kind: 'Node', name: 'node-3', for: goal });
+  const pod = (goal) => ({ ...pods, for: goal });
+  for (const [by, sign] of [
+    [{ loss: '100%' }, node('condition=Ready=Unknown')],
+    [{ latency: '25s' }, node('condition=Ready=Unknown')],
+    [{ engine: 'down' }, node('condition=Ready=False')],
+    [{ failedPulls: '100%' }, pod('jsonpath={.status.containerStatuses[0].state.waiting.reason}=ErrImagePull')],
+  ]) {
+    const result = await run({
+      duration: '60s',
+      manifests: [],
+      changes: [
+        { fault: { degrade: 'node node-3', by, for: '20s' } },
+        { apply: [workload('web', 1, on('node-3'))] },
+        { wait: sign, timeout: '20s' },
+        { wait: pod('condition=Ready') },
+      ],
+    });
+    assert.equal([result.expectations, result.warnings], [[], []], JSON.stringify(by));
+  }
+});
+
+test('a fault waits for its state, and one that never begins is reported', async () => {
+  const { faults, warnings } = await run({
+    changes: [{ at: '10s', apply: [workload('web', 3)] }],
+    faults: [
+      { when: { ...pods, any: true, for: 'jsonpath={.status.phase}=Pending' }, kill: 'leader', for: '5s' },
+      { when: { ...pods, name: 'other', for: 'create' }, kill: 'all' },
+    ],
+  });
+  assert.equal(
+    faults.map(({ from, to }) => [Math.round(from), Math.round(to)]),
+    [[10, 15]],
+  );
+  assert.equal(warnings, ['the fault "kill all" never began: there is no such Pod']);
+});
+
+test('the kubelet evicts a pod that fills its node', async () => {
+  const result = await run({
+    nodes: [{ memory: '1Gi' }],
+    manifests: [workload('web', 1)],
+    images: [{ memory: { start: '900Mi', perMinute: '200Mi' } }],
+    expect: [{ app: 'web', minReady: 1 }],
+  });
+  assert.is(result.symptoms[0].message, 'web is evicted for lack of memory');
+  assert.match(
+    stories(result),
+    /node runs out of memory: web-.*has no limit\n(.*\n)?web-.* is stopped while node is short of memory/,
+  );
+});
+
+test('new machines take over the pods and the votes of removed ones', async () => {
+  const result = await run({
+    duration: '90s',
+    manifests: [
+      workload('web', 4, {}, { container: { readinessProbe: { tcpSocket: { port: 80 }, periodSeconds: 1 } } }),
+      budget('web', { maxUnavailable: 1 }),
+    ],
+    changes: [
+      { addNodes: { name: 'new', count: 3 } },
+      { addNodes: { name: 'hand', workers: true } },
+      { removeNodes: ['group node', 'node hand'] },
+    ],
+    expect: [
+      { app: 'web', minReady: 3 },
+      { objects: { apiVersion: 'v1', kind: 'Node' }, finally: 3 },
+      { maxTimeWithoutQuorum: '2s' },
+    ],
+  });
+  assert.equal([result.expectations.filter(({ passed }) => !passed), result.warnings, result.symptoms], [[], [], []]);
+  assert.equal(
+    Object.values(result.placements).map((node) => node.split('-')[0]),
+    Array(4).fill('new'),
+  );
+});
+
+test('mistakes are named', async () => {
+  for (const [step, message] of [
+    [{ apply: [{ apiVersion: 'v1', kind: 'Node', metadata: { name: 'x' } }] }, 'use "addNodes"'],
+    [{ addNodes: { count: 1 } }, 'two nodes are named node-1'],
+    [{ removeNodes: 'node x' }, 'there is no node "x"'],
+    [{ fault: { degrade: 'all' } }, '"degrade" and "by" go together'],
+    [{ fault: { degrade: 'pod web', by: { loss: 1 } } }, 'a pod can only be'],
+  ])
+    assert.match(await run({ changes: [step] }).catch(String), message);
+});
+
+test.run();
