@@ -5,7 +5,8 @@ import { stringify } from 'yaml';
 import { z } from 'zod';
 import { BadInput } from '../world/artefact.ts';
 import { loadExperiment } from '../lab/experiment/load.ts';
-import type { Experiment } from '../lab/experiment/load.ts';
+import { loadStudy } from '../lab/experiment/study.ts';
+import type { Study } from '../lab/experiment/study.ts';
 import { jobFor } from '../lab/job.ts';
 import type { JobOptions } from '../lab/job.ts';
 import { experimentSchema } from '../lab/model/schema.ts';
@@ -27,10 +28,10 @@ interface Flags {
 const interruptedStatus = 130,
   redrawMs = 1_000;
 
-const outOf = ({ name }: Experiment, { out }: Flags): string => out ?? `${name}-results`;
+const outOf = ({ name }: Study, { out }: Flags): string => out ?? `${name}-results`;
 
 export async function run(file: string, flags: Flags): Promise<void> {
-  const experiment = loadExperiment(file, flags.data);
+  const experiment = await loadStudy(file, flags.data);
   console.log(describeInputs(experiment));
   await executeMissing(experiment, experiment.runs, flags);
   report(experiment, outOf(experiment, flags));
@@ -54,7 +55,7 @@ export async function verify(file: string, flags: Flags & { readonly seeds: numb
   if (!agree) process.exitCode = 1;
 }
 
-async function executeMissing(experiment: Experiment, runs: readonly Run[], flags: Flags): Promise<void> {
+async function executeMissing(experiment: Study, runs: readonly Run[], flags: Flags): Promise<void> {
   const dir = outOf(experiment, flags);
   if (flags.fresh === true) for (const each of runs) forgetResult(dir, each);
   const missing = runs.filter((each) => savedResult(dir, each) === null),
@@ -93,14 +94,14 @@ export function job(file: string, flags: Flags & JobOptions): void {
 
 export async function shard(file: string, flags: Flags & { index: number; shards: number }): Promise<void> {
   if (flags.index >= flags.shards) throw new BadInput('--index counts from 0, so it must be less than --shards');
-  const experiment = loadExperiment(file, flags.data);
+  const experiment = await loadStudy(file, flags.data);
   const share = experiment.runs.filter((_, at) => at % flags.shards === flags.index);
   await executeAll(experiment, share, flags.workers, (result) => console.log(JSON.stringify(result)));
 }
 
 export async function collect(file: string, flags: Flags): Promise<void> {
   if (process.stdin.isTTY) throw new BadInput('pipe the output of the shards into this command');
-  const experiment = loadExperiment(file, flags.data),
+  const experiment = await loadStudy(file, flags.data),
     dir = outOf(experiment, flags);
   const runs = new Map(experiment.runs.map((each) => [each.id, each]));
   console.log(describeInputs(experiment));
@@ -119,7 +120,7 @@ export function schema(): void {
   console.log(JSON.stringify(z.toJSONSchema(experimentSchema, { io: 'input', target: 'draft-7' }), null, 2));
 }
 
-function report(experiment: Experiment, dir: string): void {
+function report(experiment: Study, dir: string): void {
   const { runs } = experiment,
     results = runs.flatMap((each) => savedResult(dir, each) ?? []);
   if (results.length < runs.length) {

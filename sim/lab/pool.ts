@@ -2,13 +2,13 @@
 
 import { BadInput } from '../world/artefact.ts';
 import { threadsFor } from '../world/threads.ts';
-import type { Experiment } from './experiment/load.ts';
+import type { Study } from './experiment/study.ts';
 import { caseTitle } from './results/compare.ts';
 import type { Run, RunResult } from './results/compare.ts';
 
 /** Reports results as they come. The first failure stops all workers. */
 export async function executeAll(
-  experiment: Experiment,
+  experiment: Study,
   runs: readonly Run[],
   workerCount: number,
   onResult: (result: RunResult) => void,

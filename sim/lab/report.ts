@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { plural, printable } from '../scenario/output/table.ts';
 import { syntheticDomainsNote } from './experiment/failures.ts';
-import type { Experiment } from './experiment/load.ts';
+import type { Study } from './experiment/study.ts';
 import type { MetricName } from './model/metrics.ts';
 import { version } from './model/version.ts';
 import { caseName, caseTitle, compare } from './results/compare.ts';
@@ -15,7 +15,7 @@ import { sweepPlot, tradeoffPlot } from './results/sweep-plots.ts';
 import { comparisonText, csvFiles, tradeoffText } from './results/text.ts';
 
 /** Returns the summary for the terminal. */
-export function writeReport(experiment: Experiment, results: readonly RunResult[], dir: string): string {
+export function writeReport(experiment: Study, results: readonly RunResult[], dir: string): string {
   const { name, source, spec, traces, notes, points } = experiment,
     comparisons = compare(results);
   const write = (file: string, text: string): void => writeWhole(join(dir, file), text);
@@ -35,7 +35,7 @@ export function writeReport(experiment: Experiment, results: readonly RunResult[
   const sections: string[] = [];
   for (const [prefix, runs] of Map.groupBy(results, caseName)) {
     const first = runs[0] as RunResult,
-      fill = experiment.workloads.get(first.workload)?.fill;
+      fill = 'scenarios' in experiment ? undefined : experiment.workloads.get(first.workload)?.fill;
     const caveats = spec.failures[first.failures]?.trace === undefined ? [] : [syntheticDomainsNote];
     const find = (metric: MetricName): Comparison | undefined =>
       comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
@@ -62,7 +62,7 @@ export function writeReport(experiment: Experiment, results: readonly RunResult[
     if (across !== undefined && up !== undefined && across.policies.length > 1) {
       sections.push(tradeoffText(across, up));
       write(`${prefix}_tradeoff.svg`, tradeoffPlot(across, up, points, [...caveats, ...warningsOf(axes)]));
-    } else if (spec.sweep !== undefined) {
+    } else if (spec.sweep?.tradeoff !== undefined) {
       sections.push(`No trade-off between ${axes.join(' and ')} applies here; name two metrics in sweep.tradeoff.`);
     }
     sections.push(...warningsOf([...shown, ...axes]));
@@ -79,7 +79,7 @@ function usualMetrics(runs: readonly RunResult[]): MetricName[] {
 }
 
 /** What was read, and what was left out. */
-export function describeInputs({ name, runs, traces, notes }: Experiment): string {
+export function describeInputs({ name, runs, traces, notes }: Study): string {
   return [
     `${name}: ${plural(runs.length, 'run')}`,
     ...traces.flatMap(({ file, sha256, rowsUsed, leftOut }) => [

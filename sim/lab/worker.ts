@@ -2,13 +2,15 @@
 
 import { workerData } from 'node:worker_threads';
 import { serveJobs } from '../world/threads.ts';
-import type { Experiment } from './experiment/load.ts';
+import type { Study } from './experiment/study.ts';
 import type { Run, RunResult } from './results/compare.ts';
 import { executeRun } from './run.ts';
 
 export type WorkerReply = RunResult | { readonly badInput: string };
 
 serveJobs(async (run: Run): Promise<RunResult> => {
+  const study = workerData as Study;
+  if ('scenarios' in study) return (await import('./scenario-run.ts')).playRun(study, run);
   const execute = run.full === true ? (await import('./verify/simulate.ts')).simulateRun : executeRun;
-  return execute(workerData as Experiment, run);
+  return execute(study, run);
 });

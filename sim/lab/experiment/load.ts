@@ -73,10 +73,13 @@ export function partsOf(whole: Experiment, run: Run): RunParts {
   return { spec, nodes, workload, failures, settings };
 }
 
+export const namesScenario = (raw: unknown): boolean => typeof raw === 'object' && raw !== null && 'scenario' in raw;
+
 /** Traces are looked for in `dataDir`, and all other files beside the experiment. Throws `BadInput`. */
 export function loadExperiment(file: string, dataDir = dirname(file)): Experiment {
-  const { value: raw, locate } = readChecked(file, z.unknown()),
-    spec = check(raw, experimentSchema, locate);
+  const { value: raw, locate } = readChecked(file, z.unknown());
+  if (namesScenario(raw)) throw new BadInput(`${locate(['scenario'])}: this command takes no study of a scenario`);
+  const spec = check(raw, experimentSchema, locate);
   const loaded = new Map<string, unknown>(),
     base = build(spec, file, dataDir, locate, loaded),
     { sweep } = spec;
@@ -172,7 +175,7 @@ function build(
 }
 
 /** The policy's module, or those arguments of its program that name files beside the experiment. */
-export function policyFiles({ scheduler }: PolicySpec, baseDir: string): string[] {
+export function policyFiles({ scheduler }: Pick<PolicySpec, 'scheduler'>, baseDir: string): string[] {
   if (typeof scheduler === 'string') return [];
   const { module, program = [] } = scheduler;
   const words = module === undefined ? program.filter((word) => !isAbsolute(word)) : [module];

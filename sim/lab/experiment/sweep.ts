@@ -29,7 +29,7 @@ export function sweptSpec(
     ]);
     return { ...spec, policies: Object.fromEntries(policies) };
   }
-  const path = setting.replaceAll(/\[(\d+|\*)\]/g, '.$1');
+  const path = dotted(setting);
   if (!sweepable.includes(path.split('.')[0] ?? '')) {
     throw new BadInput(`cannot sweep ${setting}; name ${timingNames.join(', ')}, or a path in ${sweepable.join(', ')}`);
   }
@@ -40,8 +40,10 @@ export function sweptSpec(
   return swept;
 }
 
+export const dotted = (setting: string): string => setting.replaceAll(/\[(\d+|\*)\]/g, '.$1');
+
 /** Copies instead of changing, because YAML anchors share objects. Keys may contain dots. */
-function withValue(parent: unknown, path: string, value: unknown): unknown {
+export function withValue(parent: unknown, path: string, value: unknown): unknown {
   if (path === '') return value;
   if (typeof parent !== 'object' || parent === null) {
     throw new BadInput(`cannot set ${path} in ${JSON.stringify(parent)}; write that value as a mapping`);

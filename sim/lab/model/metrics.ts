@@ -11,6 +11,9 @@ export const metrics = {
   needlessEvictions: { title: 'Needless evictions', unit: 'pods', better: 'lower' },
   preemptions: { title: 'Pods preempted', unit: 'pods', better: 'lower' },
   priorityDowntime: { title: 'Downtime per service of the highest priority', unit: 's', better: 'lower' },
+  failedRequests: { title: 'Requests that failed', unit: '%', better: 'lower' },
+  latency: { title: '99th percentile of latency', unit: 'ms', better: 'lower' },
+  symptoms: { title: 'Symptoms', unit: 'per run', better: 'lower' },
 } as const;
 
 export type MetricName = keyof typeof metrics;

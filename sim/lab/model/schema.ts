@@ -170,6 +170,21 @@ const sweep = z.strictObject({
   tradeoff: z.tuple([metric, metric]).default(['needlessEvictions', 'downtime']).describe('The axes of the plot.'),
 });
 
+const variants = named(
+  z.record(z.string(), z.unknown()).describe('New values by their paths in the scenario.'),
+).prefault({ default: {} });
+
+export const scenarioStudySchema = z.strictObject({
+  scenario: file.describe('Each run plays this scenario in the full simulator.'),
+  clusters: variants,
+  workloads: variants,
+  failures: variants,
+  policies: variants,
+  seeds: seeds.prefault(10),
+  sweep: sweep.extend({ tradeoff: z.tuple([metric, metric]).optional() }).optional(),
+  metrics: z.array(metric).min(1).optional(),
+});
+
 export const experimentSchema = z.strictObject({
   clusters: named(cluster),
   workloads: named(workload),
