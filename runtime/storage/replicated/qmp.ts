@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 
 export interface Monitor {
@@ -22,13 +23,28 @@ interface Message {
   readonly data?: unknown;
 }
 
+const busyRetryMs = 20;
+
 /** QEMU serves one client at a time, so close each connection before opening the next. */
 export async function openMonitor(path: string): Promise<Monitor> {
-  const socket = connect(path);
-  await once(socket, 'connect');
-  const monitor = monitorOn(socket);
+  const monitor = monitorOn(await connectInTurn(path));
   await monitor.execute('qmp_capabilities');
   return monitor;
+}
+
+/** QEMU lets only two clients wait for their turn. The kernel refuses further ones, with no event when there is room. */
+async function connectInTurn(path: string): Promise<Socket> {
+  for (let waitedMs = 0; ; waitedMs += busyRetryMs) {
+    const socket = connect(path);
+    try {
+      await once(socket, 'connect');
+      return socket;
+    } catch (error) {
+      const isBusy = (error as NodeJS.ErrnoException).code === 'EAGAIN';
+      if (!isBusy || waitedMs >= volumeEngineLimits.commandTimeoutMs) throw error;
+      await sleep(busyRetryMs);
+    }
+  }
 }
 
 function monitorOn(socket: Socket): Monitor {
