@@ -35,6 +35,8 @@ export interface StoredBackup {
   readonly nodes: readonly string[];
   /** How many claims could not be saved by any backup. */
   readonly skipped: number;
+  /** How many claims were empty, and so have no snapshot. */
+  readonly empty: number;
   /** It was complete when it was taken, and still has every snapshot. */
   readonly isComplete: boolean;
   readonly isPruned: boolean;
@@ -69,11 +71,13 @@ export function storeBackup(
   signal: AbortSignal,
 ): Promise<void> {
   const parts = [...claims, ...images].flatMap(({ snapshot }) => snapshot?.id.slice(0, 8) ?? []);
+  const empty = claims.filter(({ snapshot }) => snapshot === null).length;
   const own = [
     `shoal-state=${missing.length === 0 ? 'complete' : 'incomplete'}`,
     `shoal-parts=${parts.length}`,
     `shoal-snapshots=${parts.join('+')}`,
     ...(skipped.length > 0 ? [`shoal-skipped=${skipped.length}`] : []),
+    ...(empty > 0 ? [`shoal-empty=${empty}`] : []),
   ];
   return saveFile(repository, path, fileName, [...tags, ...own].join(), signal);
 }
@@ -118,6 +122,7 @@ function backupOf(key: string, parts: readonly ListedSnapshot[]): StoredBackup {
     cluster: id === undefined ? null : { id, ancestors },
     nodes: tagOf(state, 'shoal-nodes')?.split('+') ?? [],
     skipped: Number(tagOf(state, 'shoal-skipped') ?? 0),
+    empty: Number(tagOf(state, 'shoal-empty') ?? 0),
     isComplete: tagOf(state, 'shoal-state') === 'complete' && !isPruned,
     isPruned,
   };

@@ -133,10 +133,10 @@ export async function listStored(flags: KeyFlags & RepositoryFlags): Promise<voi
   const repository = repositoryAt(location, null, flags, key);
   const backups = (await listBackups(repository)).filter(({ state }) => state !== null);
   const rows = (await identify(repository, backups, key)).map(
-    ({ name, schedule, isComplete, isPruned, claims, skipped, cluster, nodes }) => [
+    ({ name, schedule, isComplete, isPruned, claims, empty, skipped, cluster, nodes }) => [
       name,
       isComplete ? (skipped > 0 ? 'partial' : 'complete') : isPruned ? 'partly removed' : 'incomplete',
-      String(claims.size),
+      String(claims.size + empty),
       schedule,
       cluster.id,
       nodes.join(),
