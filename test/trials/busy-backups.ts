@@ -37,6 +37,7 @@ const { peers, router } = cluster;
 const first = cluster.peer(1);
 const key = join(router.dir, 'key');
 const shoal = (...args) => first.ok([...shoalCommand, ...args, '--key-file', key, '--kubeconfig', first.kubeconfig]);
+const project = projectFolder(first, first.kubeconfig, 'shop');
 const writers = [];
 
 try {
@@ -48,6 +49,11 @@ try {
     console.log(
       `${name}: the longest pause was ${Math.max(...during)} ms in a backup, and ${Math.max(...between)} ms between them.`,
     );
+  await shoal('backup', 'schedule', '--repository', join(router.dir, 'repository'), '--at', '@yearly', '--now');
+  assert.match(
+    await first.ok([...shoalCommand, 'backup', 'drill', '--kubeconfig', first.kubeconfig]),
+    'its command succeeded',
+  );
 } catch (error) {
   printLogs(peers);
   console.log(await first.kubectl('get', 'pods,events', '-A').catch(String));
@@ -63,7 +69,6 @@ try {
 
 async function deploy() {
   await Promise.all(peers.map((peer) => peer.ok(['sh', join(import.meta.dirname, 'guestbook', 'make-postgres.sh')])));
-  const project = projectFolder(first, first.kubeconfig, 'shop');
   const byClass = (make) => Object.fromEntries(classes.map((name) => [name, make(name)]));
   const services = byClass((name) => ({
     image: 'postgres',
@@ -77,7 +82,12 @@ async function deploy() {
     },
   }));
   project.write({
-    'compose.yaml': { services, volumes: byClass((name) => ({ 'x-shoal': { size: '256Mi', class: name } })) },
+    'compose.yaml': {
+      services,
+      volumes: byClass((name) => ({
+        'x-shoal': { size: '256Mi', class: name, drill: '[ $$POSTGRES_PASSWORD = example ]' },
+      })),
+    },
   });
   await project.shoal.ok('up', '--yes');
   await first.ok([...shoalCommand, 'backup', 'keygen', key]);
@@ -165,6 +175,7 @@ async function backUpAndRestore(round) {
       for (let id = 1; id <= counts.get(writer); id++) assert.ok(found.has(id), `${writer.name}: ${id} is missing`);
     }
   }
+  if (round === 1) assert.match(await project.shoal.ok('-p', copy, 'ps'), classes[0]);
   const volumes = await first.kubectl('-n', copy, 'get', 'pvc', '-o', 'jsonpath={.items[*].spec.volumeName}');
   await first.kubectl(
     'patch',
