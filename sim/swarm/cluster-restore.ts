@@ -29,14 +29,12 @@ import type { World } from '../world/world.ts';
 import { createUserClient } from './users/client.ts';
 import type { UserClient } from './users/client.ts';
 import { insist, patch, post } from './users/project.ts';
-import { blocksOn, readerOf, until } from './users/read-back.ts';
+import { blockNamespaces, blocksOn, readerOf, until } from './users/read-back.ts';
 
 const oracle = 'cluster-restores';
 const powerCutMs = 5_000;
 const healMs = 20_000;
 const restoreMsMax = 240_000;
-/** Those of `keeper` and `archivist`. Other users' claims and pods are not meant to work at every moment. */
-const namespaces = ['replicated', 'archived'];
 
 export function judgeClusterRestore(world: World): void {
   const tasks = world.equipment.volumeTasks;
@@ -94,7 +92,7 @@ function* readAll(world: World, client: UserClient, backup: ClusterBackup, tasks
 
   for (const { namespace, name, uid, snapshot } of backup.claims) {
     const claim = saved.get(storage.claims, namespace, name);
-    if (!namespaces.includes(namespace) || claim?.metadata.uid !== uid || isDeleting(claim)) continue;
+    if (!blockNamespaces.includes(namespace) || claim?.metadata.uid !== uid || isDeleting(claim)) continue;
     const pods = (): Pod[] =>
       view
         .list<Pod>(resources.pods, namespace)
@@ -108,7 +106,7 @@ function* readAll(world: World, client: UserClient, backup: ClusterBackup, tasks
   }
 
   for (const resource of [workloads.statefulSets, resources.deployments]) {
-    for (const { kind, metadata, spec } of namespaces.flatMap((each) => saved.list<Deployment>(resource, each))) {
+    for (const { kind, metadata, spec } of blockNamespaces.flatMap((each) => saved.list<Deployment>(resource, each))) {
       const found = view.get<Deployment>(resource, metadata.namespace, metadata.name);
       if (found === null || canonicalText(found.spec) !== canonicalText(spec))
         world.report(oracle, `${kind} ${metadata.name} is not as it was in the backup`);

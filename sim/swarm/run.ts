@@ -8,7 +8,7 @@ import { digestOf } from '../../cluster/state/digest.ts';
 import { excusesAtRest, unsettled } from '../world/check/convergence.ts';
 import type { ConvergenceView, Unsettled } from '../world/check/convergence.ts';
 import type { FaultPlan } from '../world/faults/plan.ts';
-import { startAudits } from '../world/audits.ts';
+import { clocksOf, startAudits } from '../world/audits.ts';
 import { startRounds } from '../world/rounds.ts';
 import { judgeTwin } from '../world/twin.ts';
 import { scheduleCore } from '../world/injection/core.ts';
@@ -17,6 +17,8 @@ import type { SimRequest } from '../world/ports/clients.ts';
 import { createWorld } from '../world/world.ts';
 import type { World, WorldOptions } from '../world/world.ts';
 import { judgeClusterRestore } from './cluster-restore.ts';
+import { judgeRecovery } from './recovery.ts';
+import { followPlainClaims } from './users/plain-claims.ts';
 import { startUsers } from './users/workload.ts';
 import { toleratingPods } from '../world/check/controllers/tolerating.ts';
 import { fencedPodAnnotation } from '../../cluster/objects/records/fencing.ts';
@@ -63,7 +65,8 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   injectFaults(world);
   scheduleCore(world);
   startRounds(world);
-  const audited = startAudits(world), users = startUsers(world);
+  const claims = followPlainClaims(world);
+  const audited = startAudits(world, claims), users = startUsers(world, claims.isRead);
   const { untilMs = plan.healMs } = options;
   world.run(Math.min(untilMs, plan.healMs));
   const settledMs = untilMs < plan.healMs ? null : heal(world, audited);
@@ -71,6 +74,7 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   const { twin = plan.seed % twinEvery === 0 } = options;
   if (twin && isWell) judgeTwin(world, awaitDesired);
   if (settledMs !== null && world.violation() === null) judgeClusterRestore(world);
+  if (settledMs !== null && world.violation() === null && plan.users?.includes('keeper')) judgeRecovery(world);
   return {
     plan, violation: world.violation(), hash: world.hash(), events: world.events(), simulatedMs: heap.nowMs(),
     settledAfterMs: settledMs === null ? null : settledMs - plan.healMs, entries: checker.history.applied(),
@@ -206,10 +210,11 @@ export function checkAnswered({ machines, heap, report }: World): void {
 
 const lineOf = ({ method, path }: SimRequest): string => `${method} ${path}`;
 
-export function viewOf({ machines, checker: { history, containers } }: World): ConvergenceView {
+export function viewOf({ plan, machines, checker: { history, containers } }: World): ConvergenceView {
   return {
     history, containers, lost: machines.filter(({ lost }) => lost).map(({ name }) => name),
-    leaderWallMs: machines.find(({ life }) => life?.peer.log().role === 'leader')?.life?.clock.wallMs(),
+    leaderWallMs: clocksOf(plan).hasTrueClocks ? undefined
+      : machines.find(({ life }) => life?.peer.log().role === 'leader')?.life?.clock.wallMs(),
     workers: new Set(machines.filter(({ isWorker }) => isWorker).map(({ name }) => name)),
     machines: machines.filter(({ lost }) => !lost).map(({ name, address, hostIP, life, traffic, host }) => {
       const caughtUp = life !== null && life.peer.phase() === 'running';

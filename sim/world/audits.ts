@@ -1,7 +1,7 @@
 // Connects the audits to a world. They only look: a run with them and the same run without them have one hash.
 
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Audit, AuditContext, Commit, Edit, Finding, SimNode } from './check/audits/audit.ts';
+import type { Audit, AuditContext, Commit, Drift, Edit, Finding, SimNode } from './check/audits/audit.ts';
 import { auditFactories } from './check/audits/list.ts';
 import { pastViews, viewOfState } from './check/facts/view.ts';
 import type { Committed } from './check/checker.ts';
@@ -13,7 +13,7 @@ import type { World } from './world.ts';
 import { stallsAgents } from './faults/throws.ts';
 
 /** Returns a function that names what the audits still miss after the faults. */
-export function startAudits(world: World): () => Finding | null {
+export function startAudits(world: World, ...more: readonly Audit[]): () => Finding | null {
   const { heap, plan, report, checker } = world,
     { history } = checker,
     { nowMs } = heap;
@@ -35,7 +35,7 @@ export function startAudits(world: World): () => Finding | null {
     nodes: () => world.machines.map(nodeOf),
     ...clocksOf(plan),
   };
-  const audits = auditFactories.map((create) => create(context)),
+  const audits = [...auditFactories.map((create) => create(context)), ...more],
     appends = createAppends(nowMs);
   const each = (tell: (audit: Audit) => void): void => audits.forEach(tell);
 
@@ -82,8 +82,8 @@ export function startAudits(world: World): () => Finding | null {
     if (commit.changes.length > 0) each((audit) => audit.committed?.(commit));
   });
 
-  /** By machine and audit: the present finding, since when it has been the same, and since when its agents have run. */
-  let drifts = new Map<string, { readonly what: string; readonly sinceMs: number; readonly tendedMs: number }>();
+  /** By machine and audit: the present finding, since when it has been the same, and since when it has had no excuse. */
+  let drifts = new Map<string, Drift & { readonly sinceMs: number; readonly tendedMs: number }>();
   function round(): void {
     each((audit) => audit.everySecond?.());
     const before = drifts;
@@ -100,11 +100,13 @@ export function startAudits(world: World): () => Finding | null {
         const isStalled = plan.faults.some(
           (fault) => fault.kind === 'throws' && stallsAgents(fault, audit.agents ?? [], machine.number, nowMs()),
         );
-        const tendedMs = isStalled ? nowMs() + 1_000 : Math.max(sinceMs, last?.tendedMs ?? 0);
-        drifts.set(key, { what: drift.what, sinceMs, tendedMs });
+        const excuse = isStalled ? 'agent-restarting' : drift.excuse;
+        const lastExcuse = excuse || (last?.excuse ?? false);
+        const tendedMs = excuse ? nowMs() + 1_000 : Math.max(sinceMs, last?.tendedMs ?? 0);
+        drifts.set(key, { ...drift, excuse: lastExcuse, sinceMs, tendedMs });
         if (nowMs() - tendedMs > drift.toleratedMs) {
           report(drift.oracle, `on ${name}, for ${Math.round(nowMs() - sinceMs)} ms: ${drift.what}`);
-        } else if (nowMs() - sinceMs > drift.toleratedMs) world.excuse('agent-restarting');
+        } else if (lastExcuse && nowMs() - sinceMs > drift.toleratedMs) world.excuse(lastExcuse);
       });
     }
     heap.at(nowMs() + 1_000, round);
@@ -118,7 +120,7 @@ export function startAudits(world: World): () => Finding | null {
     );
 }
 
-function clocksOf({ clocks, faults }: FaultPlan): Pick<AuditContext, 'drift' | 'hasTrueClocks'> {
+export function clocksOf({ clocks, faults }: FaultPlan): Pick<AuditContext, 'drift' | 'hasTrueClocks'> {
   const rates = [...clocks, ...faults.filter((fault) => fault.kind === 'clock-rate')].map(
     ({ driftPpm }) => Math.abs(driftPpm) / 1e6,
   );

@@ -31,7 +31,7 @@ interface Home {
   readonly replaced: boolean;
 }
 
-export interface SimReplication extends Pick<ReplicationCheck, 'synced'>, Pick<Disks, 'filesOf'> {
+export interface SimReplication extends Pick<ReplicationCheck, 'synced' | 'isDisputed'>, Pick<Disks, 'filesOf'> {
   /** For how long no fault has hindered the peers. Without it, no copy counts as having been within reach. */
   calmMs: () => number;
   /** The engine of a new machine, which replaces any of the same name. */
@@ -41,6 +41,8 @@ export interface SimReplication extends Pick<ReplicationCheck, 'synced'>, Pick<D
   acknowledged(volume: string): number;
   /** Tells the checks that a user has forced the deletion of the volume's last copy. */
   givenUp(volume: string): void;
+  /** Likewise that a user has given up the writes that the node's copy lacks. */
+  accepted(node: string, volume: string): void;
   /** Whether the node's copy lacks a synced write, other than by a rollback of its disk. */
   isBehind(node: string, volume: string): boolean;
   committed(changes: readonly Change[]): void;
@@ -155,27 +157,29 @@ export function createReplication({
 
   const checkedRecords = (): readonly VolumeRecord[] => list<VolumeRecord>(state(), volumeRecords).filter(isChecked);
 
-  /** Only where a majority can tell: among three equal copies, in a block that none has seen written lately. */
+  /** Strikes a block in which the working copies agree, and that none has seen written lately. */
   function damage(engine: SimEngine): void {
     for (const record of checkedRecords()) {
       const { name } = record.metadata;
       const file = engine.stores.get(name)?.file;
-      if (file === undefined || !isOpen(record) || record.copies.length < 3) continue;
+      const working = record.copies.filter(({ inSync, role }) => inSync && role === 'member');
+      if (file === undefined || !isOpen(record) || !working.some(({ node }) => node === engine.name)) continue;
+      const hasMajority = working.length >= 3;
+      // Damage without a majority excuses later votes, so a degraded volume is often spared.
+      if (!hasMajority && record.copies.length >= 3 && random.chance(1, 2)) continue;
       const isGood = (copy: Copy, block: number): boolean =>
-        copy.inSync &&
-        copy.role === 'member' &&
         [fileOf(name, copy)?.durable[block], fileOf(name, copy)?.blocks[block]].every(
           (each) => each === file.blocks[block],
         ) &&
         [...(fabric.host(copy.node)?.stores.get(name)?.marks.values() ?? [])].every((blocks) => !blocks.has(block));
       const quiet = [...dataBlocks, coldBlock].filter(
-        (block) => (file.blocks[block] ?? 0) > 0 && record.copies.every((copy) => isGood(copy, block)),
+        (block) => (file.blocks[block] ?? 0) > 0 && working.every((copy) => isGood(copy, block)),
       );
       const block = quiet[random.below(Math.max(1, quiet.length))];
       if (block === undefined) continue;
       damages += 1;
       file.blocks[block] = file.durable[block] = -damages;
-      check.damaged(name, block);
+      check.damaged(name, block, hasMajority);
     }
   }
 
@@ -220,6 +224,8 @@ export function createReplication({
     synced: check.synced,
     acknowledged: check.acknowledged,
     givenUp: check.givenUp,
+    isDisputed: check.isDisputed,
+    accepted: (node, volume) => check.accepted(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     isBehind: (node, volume) => check.isBehind(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     writeUntil(untilMs) {
       writeUntilMs = untilMs;

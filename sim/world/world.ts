@@ -157,8 +157,8 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   let spoiled = options.canary !== 'spoil-state';
 
   const { excuse, counts: excused } = countExcuses();
-  const report: Report = (oracle, message) => {
-    const waiver = waiverOf(oracle, plan, heap.nowMs());
+  const report: Report = (oracle, message, given) => {
+    const waiver = given || waiverOf(oracle, plan, heap.nowMs());
     if (waiver !== null) return excuse(waiver);
     violation ??= { oracle, message, atMs: heap.nowMs(), event: events };
   };

@@ -1,7 +1,7 @@
 // A simulated member and worker, which throw as soon as one of them fails, spins or hands nonsense to its host.
 
 import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
-import { observer } from '../../sim/scenario/runner/cluster.ts';
+import { observer } from '../../sim/world/check/no-checks.ts';
 import { scalePlan } from '../../sim/swarm/scale.ts';
 import { createWorld } from '../../sim/world/world.ts';
 import { timingsConfigMap } from '../../cluster/state/timings.ts';

@@ -14,8 +14,8 @@ import { changesSince } from '../../../cluster/state/watch.ts';
 import { createClient } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { sleep } from '../../../sdk/environment.ts';
-import { createChecker } from '../../world/check/checker.ts';
-import type { Checker, Observed } from '../../world/check/checker.ts';
+import { observer } from '../../world/check/no-checks.ts';
+import type { Observed } from '../../world/check/checker.ts';
 import { loadPolicy } from '../../world/policy/load.ts';
 import { worldEpochMs } from '../../world/ports/clock.ts';
 import { quietPlan } from '../../world/quiet-plan.ts';
@@ -202,14 +202,4 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
     sleep: (ms) => sleep(loop, ms),
     machine: (node) => present(byName.get(node), `node ${node}`),
   };
-}
-
-/** A checker that checks nothing, and shows each peer to `after` once it has handled an event. */
-export function observer(after: (peer: Observed) => void): Checker {
-  const ignore = (): void => {};
-  const silenced = Object.entries(createChecker(ignore, [])).map(([name, member]) => [
-    name,
-    typeof member === 'function' ? ignore : member,
-  ]);
-  return { ...Object.fromEntries(silenced), after };
 }

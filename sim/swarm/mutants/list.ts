@@ -3,6 +3,7 @@
 import { apiMutants } from './api.ts';
 import { controllerMutants } from './controllers.ts';
 import { equipmentMutants } from './equipment.ts';
+import { excuseMutants } from './excuses.ts';
 import { gossipMutants } from './gossip.ts';
 import { guaranteeMutants } from './guarantees.ts';
 import type { Mutant } from './mutant.ts';
@@ -19,7 +20,7 @@ import { upgradeMutants } from './upgrade.ts';
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
   ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
-  ...equipmentMutants, ...outcomeMutants, ...reserveMutants,
+  ...equipmentMutants, ...outcomeMutants, ...reserveMutants, ...excuseMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

@@ -71,7 +71,13 @@ export function startAttacher(client: UserClient, world: World, csi: SimCsi, opt
 function runAttacher(client: UserClient, world: World, csi: SimCsi): void {
   const known = new WeakSet<Machine>();
   // Removing a machine from the cluster frees its disks, even if it still runs.
-  const mayDetachEarly = world.plan.faults.some(({ kind }) => kind === 'leave' || kind === 'replace');
+  const namesRemoved = (text: string): boolean =>
+    world.plan.faults.some(
+      (fault) =>
+        (fault.kind === 'leave' || fault.kind === 'replace') &&
+        fault.atMs <= world.heap.nowMs() &&
+        text.includes(`peer-${fault.peer}`),
+    );
 
   function nextStep({ metadata, spec: { nodeName, source }, status }: VolumeAttachment): Call | null {
     const path = `${storageApi}/volumeattachments/${metadata.name}`;
@@ -99,11 +105,12 @@ function runAttacher(client: UserClient, world: World, csi: SimCsi): void {
     }
     const attachments = list<VolumeAttachment>(world.checker.history.state, csiResources.attachments);
     for (const call of attachments.flatMap((each) => nextStep(each) ?? [])) client.call(call, () => {});
-    const twice = disks.find(
-      (disk) => attachments.filter(({ spec }) => spec.source.persistentVolumeName === disk).length > 1,
-    );
-    const violation = twice === undefined ? csi.violations[0] : `${twice} has two VolumeAttachments`;
-    if (violation !== undefined && !mayDetachEarly) world.report('attached-while-mounted', violation);
+    const twice = disks.flatMap((disk) => {
+      const nodes = attachments.flatMap(({ spec }) => (spec.source.persistentVolumeName === disk ? spec.nodeName : []));
+      return nodes.length > 1 ? `${disk} has VolumeAttachments on ${nodes.join(' and ')}` : [];
+    });
+    for (const violation of [...twice, ...csi.violations])
+      world.report('attached-while-mounted', violation, namesRemoved(violation) && 'node-given-up');
     client.later(client.random.between(200, 2_000), round);
   }
 

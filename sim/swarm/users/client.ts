@@ -63,6 +63,8 @@ export interface UserOptions {
   /** When it goes home. */
   readonly untilMs: number;
   readonly nowMs: () => number;
+  /** Whether the claims of a namespace have been read back, so that it may be deleted. */
+  readonly isRead?: (namespace: string) => boolean;
 }
 
 /** … and one who runs pods: how what it makes is named, and what each pod asks for. */

@@ -12,6 +12,30 @@ import { inProject, patch, post, remove } from './project.ts';
 import type { Project } from './project.ts';
 import { readBack } from './read-back.ts';
 
+const claimOf = (storageClassName: string): object => ({
+  storageClassName,
+  accessModes: ['ReadWriteOnce'],
+  resources: { requests: { storage: '1Gi' } },
+});
+
+const workload = (app: string, volumes: readonly object[]): object => ({
+  replicas: 1,
+  selector: { matchLabels: { app } },
+  template: {
+    metadata: { labels: { app } },
+    spec: {
+      terminationGracePeriodSeconds: 2,
+      volumes,
+      containers: [{ name: app, image: 'shoal/keeper:1', volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
+    },
+  },
+});
+
+export const databaseOf = (className: string): object => ({
+  metadata: { name: 'db' },
+  spec: { ...workload('db', []), volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimOf(className) }] },
+});
+
 export function startKeeper(client: UserClient, world: World, options: UserOptions): void {
   const { random } = client,
     { plan } = world;
@@ -24,27 +48,6 @@ export function startKeeper(client: UserClient, world: World, options: UserOptio
     allowVolumeExpansion: true,
     reclaimPolicy: 'Retain',
     parameters: { copies: `${copies}` },
-  };
-  const claim = {
-    storageClassName: className,
-    accessModes: ['ReadWriteOnce'],
-    resources: { requests: { storage: '1Gi' } },
-  };
-  const workload = (app: string, volumes: readonly object[]): object => ({
-    replicas: 1,
-    selector: { matchLabels: { app } },
-    template: {
-      metadata: { labels: { app } },
-      spec: {
-        terminationGracePeriodSeconds: 2,
-        volumes,
-        containers: [{ name: app, image: 'shoal/keeper:1', volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
-      },
-    },
-  });
-  const set = {
-    metadata: { name: 'db' },
-    spec: { ...workload('db', []), volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] },
   };
   const deployment = {
     metadata: { name: 'files' },
@@ -60,10 +63,10 @@ export function startKeeper(client: UserClient, world: World, options: UserOptio
 
   function start({ path, attempt, repeat }: Project): void {
     attempt(post('/apis/storage.k8s.io/v1/storageclasses', kind), () =>
-      attempt(post(path('statefulsets', 'apps/v1'), set), () => {}),
+      attempt(post(path('statefulsets', 'apps/v1'), databaseOf(className)), () => {}),
     );
     if (random.chance(1, 2)) {
-      attempt(post(path('persistentvolumeclaims'), { metadata: { name: 'files' }, spec: claim }), () =>
+      attempt(post(path('persistentvolumeclaims'), { metadata: { name: 'files' }, spec: claimOf(className) }), () =>
         attempt(post(path('deployments', 'apps/v1'), deployment), () => {}),
       );
     }

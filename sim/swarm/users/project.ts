@@ -25,7 +25,7 @@ export function inProject(
   lifetime: 'kept' | 'scratch',
   start: (project: Project) => void,
   /** A scratch namespace stays until this holds. */
-  isDone = (): boolean => true,
+  isDone = (): boolean => options.isRead?.(name) ?? true,
 ): void {
   const attempt = attempting(client, options),
     own = `/api/v1/namespaces/${name}`;

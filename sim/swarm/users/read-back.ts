@@ -10,6 +10,7 @@ import { isFinished, taskLabel } from '../../../cluster/objects/records/volume-t
 import { featureLevels } from '../../../cluster/release.ts';
 import { leftoversOf } from '../../../cluster/state/leftovers.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
+import { allVolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { claimNamesOf } from '../../world/check/audits/claims.ts';
@@ -24,6 +25,8 @@ import type { Call, UserClient } from './client.ts';
 import { insist, post, remove } from './project.ts';
 
 const oracle = 'data-reads-back';
+/** Those of `keeper` and `archivist`, whose pods write blocks. */
+export const blockNamespaces: readonly string[] = ['replicated', 'archived'];
 
 export interface Restore {
   readonly claim: string;
@@ -40,10 +43,14 @@ export function readBack(
 ): () => boolean {
   const { replication, equipment, plan } = world;
   const view = viewOfState(world.checker.history.state);
+  const hasLevel = (): boolean => levelOf(world.checker.history.state) >= featureLevels.release04;
+  const mayStayOld = (): boolean =>
+    world.machines.some(
+      ({ release, lost }) => release !== undefined && (lost || release.maxLevel < featureLevels.release04),
+    );
   /** A run with upgrades may end below the feature level of restores, votes and retained volumes. */
   function isCurrent(): boolean {
-    const isUpgrading = plan.faults.some(({ kind }) => kind === 'upgrade');
-    if (!isUpgrading || levelOf(world.checker.history.state) >= featureLevels.checkedCopies) return true;
+    if (!mayStayOld() || hasLevel()) return true;
     world.excuse('old-feature-level');
     return false;
   }
@@ -93,17 +100,30 @@ export function readBack(
     client.mark('retained-volume-recreated');
   }
 
-  /** Has the copies compared, if a majority of them can repair a damaged block. */
+  /** Has damaged copies compared. A majority must repair them, and without one the user must be told. */
   function* repair(volume: string): Generator<string> {
-    const isRepairable = (): boolean => {
-      const files = world.machines.flatMap(({ engine, lost }) => (!lost && engine.stores.get(volume)?.file) || []);
-      const counts = allBlocks.map((block) => files.filter(({ blocks }) => isDamage(blocks[block])).length);
-      return files.length >= 3 && Math.max(...counts) === 1;
-    };
-    if (!isRepairable() || !isCurrent()) return;
+    const files = (): readonly (readonly number[])[] =>
+      world.machines
+        .flatMap(({ engine, lost }) => (!lost && engine.stores.get(volume)?.file) || [])
+        .map(({ blocks }) => blocks);
+    /** For each block that is damaged on some copies but not on all, on how many. */
+    const counts = (): number[] =>
+      allBlocks
+        .map((block) => files().filter((blocks) => isDamage(blocks[block])).length)
+        .filter((count) => count > 0 && count < files().length);
+    const hasMajority = (): boolean =>
+      files().length >= 3 && Math.max(...counts()) === 1 && !replication.isDisputed(volume);
+    const isReported = (): boolean =>
+      allVolumeHealth(world.checker.history.state).some(
+        ({ name, copies }) => name === volume && copies.some(({ state }) => state === 'Suspect'),
+      );
+    if (counts().length === 0 || !isCurrent()) return;
     if (replication.filesOf(volume).some(({ isGone }) => isGone)) return world.excuse('copy-on-lost-node');
     yield* answered(post(`${volumesPath}/compare`, { volume }));
-    yield* until(() => (isRepairable() ? `a comparison has not repaired the damage to volume ${volume}` : undefined));
+    while (counts().length > 0) {
+      if (!hasMajority() && isReported()) return world.excuse('damage-without-majority');
+      yield `a comparison has not ${hasMajority() ? 'repaired' : 'reported'} the damage to volume ${volume}`;
+    }
     client.mark('damage-repaired');
   }
 
@@ -128,6 +148,9 @@ export function readBack(
     const unwell = (): string[] =>
       podsWithData().flatMap((pod) => (isWell(pod) ? [] : `pod ${pod.metadata.name} has not come back`));
     yield* until(() => [...unfinished(), ...unwell()][0]);
+    yield* until(() =>
+      hasLevel() || mayStayOld() ? undefined : 'all peers are upgraded, but the feature level is old',
+    );
 
     for (const workload of ['statefulsets/db', 'deployments/files'])
       insist(client, remove(`/apis/apps/v1/namespaces/${namespace}/${workload}`));

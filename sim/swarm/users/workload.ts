@@ -99,7 +99,7 @@ const watched: readonly Omit<WatcherOptions, 'oracle'>[] = [
 ];
 
 /** Starts the users that the world's plan names, all if it names none, and says which. */
-export function startUsers(world: World): readonly string[] {
+export function startUsers(world: World, isRead = (_namespace: string): boolean => true): readonly string[] {
   const { plan, heap, checker } = world;
   const started: string[] = [], wanted = plan.users ?? (plan.setup === undefined ? earlierUserNames : userNames);
   // Each draws from a generator of its own, so that leaving one out moves no other.
@@ -109,7 +109,7 @@ export function startUsers(world: World): readonly string[] {
     started.push(name);
     start(createUserClient(world, name, createRandom(hash32(plan.seed, hashText(name)))));
   };
-  const during = { untilMs: plan.healMs, nowMs: heap.nowMs };
+  const during = { untilMs: plan.healMs, nowMs: heap.nowMs, isRead };
   // What is left in the end must hold it all.
   const peers = plan.core?.length ?? plan.peers;
   const share = Math.floor(peers * machineCapacity.cpuMilli * applicationsPercent / 100 / deployers);

@@ -1,6 +1,8 @@
 // The oracles: every claim that the simulator judges a run by, each with the name that a report prints.
 // What always holds: an oracle only looks; a run's first violation ends it.
 
+import type { ExcuseName } from './excuses.ts';
+
 /** Name → what it claims. */
 export const oracles = {
   'no-crash': 'no peer stops by itself, unless its disk has failed',
@@ -121,6 +123,7 @@ export const oracles = {
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
   'healthy-takes-writes': 'a replicated volume on which a request keeps waiting is neither Healthy nor Degraded',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
+  'volumes-recover': 'after `shoal recover`, a volume loses only the writes that its owner gives up, and works again',
   'cluster-restores': 'a new cluster that is restored from a backup has its workloads and the data of its claims',
   'data-reads-back': 'after the faults, each claim mounts and each backup restores, with what was written',
   'data-moves-whole': 'a backup is of one instant, and no pod runs on a volume that a restore or a move has half filled',
@@ -160,7 +163,8 @@ export const oracles = {
 
 export type OracleName = keyof typeof oracles;
 
-export type Report = (oracle: OracleName, message: string) => void;
+/** With an `excuse`, the finding is only counted. */
+export type Report = (oracle: OracleName, message: string, excuse?: ExcuseName | false) => void;
 
 /** What broke, and where in the run. */
 export interface Violation {

@@ -17,6 +17,7 @@ export interface SimCsi {
   /** For the attacher. */
   attach(handle: string, node: string): void;
   detach(handle: string, node: string): void;
+  isAttached(handle: string, node: string): boolean;
   /** Each call that reached a driver, with its node. */
   readonly calls: readonly (CsiCall & { readonly node: string })[];
   /** Whatever a real storage system might have answered with corrupt data. */
@@ -64,6 +65,7 @@ export function createSimCsi(): SimCsi {
     violations,
     open: (name, schedule, deliver) => node(name).open(schedule, deliver),
     attach: (handle, name) => void attached.add(`${handle} ${name}`),
+    isAttached: (handle, name) => attached.has(`${handle} ${name}`),
     detach(handle, name) {
       const isMounted = node(name)
         .mounts()

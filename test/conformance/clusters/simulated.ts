@@ -12,7 +12,7 @@ const excused = /one-writer-per-field|no-foreign-deletion|makes-room-in-need/;
 export function simulatedCluster(): Cluster {
   const scene = createScene(calmPlan(1, 3, { setup: { authority: 'fresh' } }), {
     createChecker: (report, ...rest) =>
-      createChecker((oracle, message) => excused.test(oracle) || report(oracle, message), ...rest),
+      createChecker((oracle, ...finding) => excused.test(oracle) || report(oracle, ...finding), ...rest),
   });
   scene.form();
   const { world } = scene;

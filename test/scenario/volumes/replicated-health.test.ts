@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { volumeProblems } from '../../../actors/member/status/volume-problems.ts';
 import { volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
-import { observer } from '../../../sim/scenario/runner/cluster.ts';
+import { observer } from '../../../sim/world/check/no-checks.ts';
 import { database, sets } from './replicated.ts';
 import { accepted } from '../world.ts';
 

@@ -21,7 +21,7 @@ import type { SimImageStore } from '../../ports/image-store.ts';
 import type { SimVolumeTasks } from '../../ports/volume-tasks.ts';
 import type { SimPressure } from '../../ports/pressure.ts';
 import type { SimStorage } from '../../ports/volumes.ts';
-import type { Excuse } from '../excuses.ts';
+import type { Excuse, ExcuseName } from '../excuses.ts';
 import type { History } from '../facts/history.ts';
 import type { OracleName, Report } from '../oracle.ts';
 import type { View } from '../facts/view.ts';
@@ -51,6 +51,8 @@ export interface Finding {
 export interface Drift extends Finding {
   /** How long the same finding may last. */
   readonly toleratedMs: number;
+  /** The time starts anew once this no longer applies. */
+  readonly excuse: ExcuseName | false;
 }
 
 export interface AuditContext {
@@ -151,8 +153,8 @@ export function firstFinding<T>(
   return null;
 }
 
-export const lasting = (toleratedMs: number, finding: Finding | null): Drift | null =>
-  finding && { ...finding, toleratedMs };
+export const lasting = (toleratedMs: number, finding: Finding | null, excuse: Drift['excuse'] = false): Drift | null =>
+  finding && { ...finding, toleratedMs, excuse };
 
 /** Skips a look at a node while its inputs are the very objects in which the last look found nothing. */
 export function skipUnchanged(): (

@@ -31,7 +31,7 @@ interface Life {
 const stalls = ['pause', 'hung-engine'] as const;
 
 export function auditContainerLives(context: AuditContext): Audit {
-  const { report, nowMs, drift, hasTrueClocks, history, plan } = context;
+  const { report, excuse, nowMs, drift, hasTrueClocks, history, plan } = context;
   /** By container id, and the latest by pod uid and container name. */
   const lives = new Map<string, Life>(),
     latest = new Map<string, Life>();
@@ -60,8 +60,9 @@ export function auditContainerLives(context: AuditContext): Audit {
     if (kind !== 'startupProbe' && container.startupProbe && !life.streaks.get('startupProbe')?.hasPassed) {
       return 'before its startup probe has passed';
     }
-    if (hasTrueClocks && ageMs < initialDelaySeconds * 1_000 * (1 - drift) - 50) {
-      return `${Math.round(ageMs)} ms after its start; expected a delay of ${initialDelaySeconds} s`;
+    if (ageMs < initialDelaySeconds * 1_000 * (1 - drift) - 50) {
+      if (hasTrueClocks) return `${Math.round(ageMs)} ms after its start; expected a delay of ${initialDelaySeconds} s`;
+      excuse('wrong-clock');
     }
     const isEager = kind === 'readinessProbe' && streak.failures > 0 && !streak.hasPassed;
     if (
@@ -107,9 +108,7 @@ export function auditContainerLives(context: AuditContext): Audit {
       { activeDeadlineSeconds, restartPolicy } = pod.spec;
     const own = sandboxes.filter((each) => each.pod.uid === pod.metadata.uid);
     if (!isActive(pod) || !own.some(({ id, running }) => id === life.fact.sandbox && running)) return null;
-    // Its volume may have been mounted anew.
-    if (usesReplicatedClaim(context.history.state, pod)) return null;
-    if (node.suffered(['shutdown', ...stalls], life.startedMs) || isOutdated(life, pod)) return null;
+    if (node.suffered(['shutdown'], life.startedMs) || isOutdated(life, pod)) return null;
     if (
       (['startupProbe', 'livenessProbe', 'postStart'] as const).some(
         (kind) => (life.streaks.get(kind)?.failedMs ?? null) !== null,
@@ -118,10 +117,7 @@ export function auditContainerLives(context: AuditContext): Audit {
       return null;
     }
     const ageMs = nowMs() - (firstSeenMs.get(pod.metadata.uid) ?? 0);
-    if (
-      activeDeadlineSeconds !== undefined &&
-      (!hasTrueClocks || ageMs >= activeDeadlineSeconds * 1_000 * (1 - drift) - 1_000)
-    ) {
+    if (activeDeadlineSeconds !== undefined && ageMs >= activeDeadlineSeconds * 1_000 * (1 - drift) - 1_000) {
       return null;
     }
     const isHelper = container.restartPolicy === 'Always' || pod.spec.ephemeralContainers?.includes(container);
@@ -192,18 +188,14 @@ export function auditContainerLives(context: AuditContext): Audit {
       latest.set(key, life);
       const waitedMs = nowMs() - (last?.endedMs ?? 0),
         dueMs = Math.min(300_000, 10_000 * 2 ** (restarts - 2));
-      if (
-        restarts < 2 ||
-        !hasTrueClocks ||
-        specOf(node, fact)[0]?.metadata.generation !== 1 ||
-        waitedMs >= dueMs / (1 + drift) - 1_000
-      ) {
+      if (restarts < 2 || specOf(node, fact)[0]?.metadata.generation !== 1 || waitedMs >= dueMs / (1 + drift) - 1_000) {
         return;
       }
       report(
         'backs-off',
         `${fact.id} is restart ${restarts} in a row and waited ${Math.round(waitedMs)} ms; expected a back-off of ` +
           `${dueMs} ms`,
+        !hasTrueClocks && 'wrong-clock',
       );
     },
     probed(node, request, result) {
@@ -225,9 +217,14 @@ export function auditContainerLives(context: AuditContext): Audit {
       }
       life.streaks.set(kind, streak);
       if (result !== null) return record(streak, kind, probe, result, nowMs());
-      const isJudged = kind.endsWith('Probe') && life.endedMs === null && !node.suffered(stalls, life.startedMs);
+      const isJudged = kind.endsWith('Probe') && life.endedMs === null;
       const wrong = isJudged ? mistimedProbe(node, life, container, kind, streak) : null;
-      if (wrong !== null) report('probes-as-told', `${node.name} ran the ${kind} of ${life.fact.id} ${wrong}`);
+      if (wrong !== null)
+        report(
+          'probes-as-told',
+          `${node.name} ran the ${kind} of ${life.fact.id} ${wrong}`,
+          node.suffered(stalls, life.startedMs) && 'node-stalled',
+        );
       streak.lastMs = nowMs();
     },
     runtimeCall(node, call) {
@@ -236,7 +233,14 @@ export function auditContainerLives(context: AuditContext): Audit {
       life.isStopping = true;
       const [pod, container] = specOf(node, life.fact),
         wrong = pod && container && unjustifiedStop(node, life, pod, container);
-      if (wrong) report('stopped-for-cause', `${node.name} stopped ${life.fact.id} of ${nameOf(pod)}, but ${wrong}`);
+      if (!wrong) return;
+      report(
+        'stopped-for-cause',
+        `${node.name} stopped ${life.fact.id} of ${nameOf(pod)}, but ${wrong}`,
+        (usesReplicatedClaim(history.state, pod) && 'volume-mounted-again') ||
+          (node.suffered(stalls, life.startedMs) && 'node-stalled') ||
+          (pod.spec.activeDeadlineSeconds !== undefined && !hasTrueClocks && 'wrong-clock'),
+      );
     },
     agents: ['kubelet'],
     drift(node, view) {

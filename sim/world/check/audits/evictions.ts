@@ -49,10 +49,11 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
           ? `pod ${nameOf(user)} uses it`
           : !wasShort(node, 'images', nowMs() - 120_000) && !wasShort(node, 'disk', nowMs() - 120_000)
             ? 'its disk has room'
-            : hasTrueClocks && worldEpochMs + nowMs() - image.usedAtMs < 120_000 * (1 - drift)
-              ? 'it was used in the last 2 minutes'
-              : null;
-      if (why !== null) report(oracle, `${node.name} removed image ${image.names[0]}, but ${why}`);
+            : null;
+      const removal = `${node.name} removed image ${image.names[0]}`;
+      if (why !== null) report(oracle, `${removal}, but ${why}`);
+      else if (worldEpochMs + nowMs() - image.usedAtMs < 120_000 * (1 - drift))
+        report(oracle, `${removal}, but it was used in the last 2 minutes`, !hasTrueClocks && 'wrong-clock');
     },
     agents: ['kubelet'],
     drift(node, view) {
@@ -104,7 +105,7 @@ function isOverLimit(node: SimNode, pod: Pod): boolean {
 }
 
 /** Why the node may not evict this pod now, or null if it may. */
-export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod): string | null {
+export function wrongEviction({ nowMs, excuse }: AuditContext, node: SimNode, pod: Pod): string | null {
   const sinceMs = nowMs() - decisionMs - (pod.spec.terminationGracePeriodSeconds ?? 0) * 1_000;
   const shortages = (['memory', 'disk', 'pids'] as const).filter((short) =>
     wasShort(node, short, node.suffered(['runtime', 'runtime-down'], 0) ? 0 : sinceMs),
@@ -113,7 +114,8 @@ export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod):
   if (!isCritical(pod) && hasLimit && (isOverLimit(node, pod) || allContainers(pod).length > 1)) return null;
   if (shortages.length === 0) return 'the node was short of nothing, and the pod is within its limits';
   if (isCritical(pod)) return 'the pod is critical';
-  if (shortages.join() !== 'memory' || node.suffered(['runtime', 'runtime-down'], sinceMs)) return null;
+  if (!shortages.some((short) => wasShort(node, short, sinceMs))) excuse('node-stalled');
+  if (shortages.join() !== 'memory') return null;
   // The order is judged only between pods of one container that have been running for a while.
   const rankOf = (each: Pod): readonly number[] | null => {
     const [only] = containersOf(node, each);
@@ -135,7 +137,9 @@ export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod):
     const other = podOf(node.view(), identity),
       rank = other !== null && isActive(other) && !isCritical(other) ? rankOf(other) : null;
     const lead = rank?.map((value, at) => value - (own?.[at] ?? 0)).find((difference) => difference !== 0) ?? 0;
-    if (lead < 0) return `${identity.name} should have been evicted first`;
+    if (lead >= 0) continue;
+    if (!node.suffered(['runtime', 'runtime-down'], sinceMs)) return `${identity.name} should have been evicted first`;
+    excuse('node-stalled');
   }
   return null;
 }

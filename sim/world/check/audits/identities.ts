@@ -27,8 +27,12 @@ export function auditIdentities({ plan, report, hasTrueClocks, nowMs }: AuditCon
   return {
     committed(commit) {
       for (const { type, object: request, before } of commit.of<CertificateSigningRequest>(resources.signingRequests)) {
-        if (type === 'DELETED' && commit.byLeader && hasTrueClocks && nowMs() < 3_600_000) {
-          report(oracle, `signing request ${nameOf(request)} was removed; expected it to be kept for an hour`);
+        if (type === 'DELETED' && commit.byLeader && nowMs() < 3_600_000) {
+          report(
+            oracle,
+            `signing request ${nameOf(request)} was removed; expected it to be kept for an hour`,
+            !hasTrueClocks && 'wrong-clock',
+          );
         }
         if (!request.status?.certificate || before?.status?.certificate) continue;
         const certificate = new X509Certificate(Buffer.from(request.status.certificate, 'base64'));

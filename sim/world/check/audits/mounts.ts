@@ -49,15 +49,18 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
       const view = node.view(),
         pod = podOf(view, call.container.pod);
       if (view === null || pod === null || !isActive(pod)) return;
-      const hasEtcFiles = plan.setup?.etcFiles && !node.suffered(['runtime'], nowMs() - retryMs);
-      const wrong =
-        wrongMounts(view, node, pod, call.container) ??
-        (hasEtcFiles ? wrongEtcFiles(view, node, pod, call.container) : null);
+      const wrong = wrongMounts(view, node, pod, call.container);
       if (wrong !== null) report(oracle, `on ${node.name}, ${wrong}`);
+      const wrongFile = plan.setup?.etcFiles && wrongEtcFiles(view, node, pod, call.container);
+      if (wrongFile)
+        report(
+          oracle,
+          `on ${node.name}, ${wrongFile}`,
+          node.suffered(['runtime'], nowMs() - retryMs) && 'node-stalled',
+        );
     },
     agents: ['kubelet'],
     drift(node, view) {
-      if (node.suffered(['runtime', 'hung-volume'], nowMs() - retryMs)) return null;
       const running = new Set(
         node.host
           .inspect()
@@ -67,12 +70,11 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
       const pods = view.list<Pod>(resources.pods).filter((pod) => running.has(pod.metadata.uid) && isActive(pod));
       // A restarted peer takes over its pods only once the engine answers.
       const isWaiting = node.suffered(['runtime-down', 'hung-engine'], nowMs() - 4 * retryMs);
-      return isWaiting
-        ? null
-        : lasting(
-            5_000,
-            firstFinding(oracle, pods, (pod) => staleFiles(view, pod)),
-          );
+      return lasting(
+        5_000,
+        firstFinding(oracle, pods, (pod) => staleFiles(view, pod)),
+        (isWaiting || node.suffered(['runtime', 'hung-volume'], nowMs() - retryMs)) && 'node-stalled',
+      );
     },
     unsettled: (view) =>
       firstFinding(

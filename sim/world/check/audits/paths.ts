@@ -4,16 +4,15 @@ import { isReady } from '../facts/phases.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
 import { firstFinding, lasting } from './audit.ts';
 import type { Audit, AuditContext } from './audit.ts';
 
 /** These can make peers take each other for dead, and then they don't probe the path. */
 const gossipFaults = ['flap', 'links', 'clog', 'swizzle', 'cut-leader', 'cut-elected', 'ring', 'partition'];
 
-export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
-  // Probes start with a feature level, which a run that begins on an older release may not reach.
-  const isUpgrading = plan.faults.some(({ kind }) => kind === 'upgrade');
-  if (isUpgrading && (plan.setup?.previousLevel ?? 1) < featureLevels.nodeHealth) return {};
+export function auditPaths({ nodes, plan, drift, nowMs, history }: AuditContext): Audit {
+  const startsOld = plan.faults.some(({ kind }) => kind === 'upgrade');
   return {
     unsettled() {
       const live = nodes().filter(({ lost }) => !lost);
@@ -24,16 +23,11 @@ export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
     },
     agents: ['paths', 'services'],
     drift(node, view) {
-      if (
-        plan.faults.some(
-          ({ kind, atMs, forMs }) => gossipFaults.includes(kind) && atMs <= nowMs() && nowMs() < atMs + forMs + 30_000,
-        )
-      )
-        return null;
+      const isGossipHit = plan.faults.some(
+        ({ kind, atMs, forMs }) => gossipFaults.includes(kind) && atMs <= nowMs() && nowMs() < atMs + forMs + 30_000,
+      );
       const broken = nodes().filter((other) => other !== node && other.isRunning() && !node.reaches(other.name));
       const silent = nodes().filter((other) => broken.includes(other) || !other.isRunning());
-      // A node that fails to reach most others suspects itself.
-      if (broken.length === 0 || 2 * silent.length >= nodes().length - 1) return null;
       return lasting(
         20_000 / (1 - drift),
         firstFinding('avoids-broken-paths', broken, ({ name, run }) => {
@@ -45,6 +39,9 @@ export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
             ? null
             : `the node still routes ${route.name} to ${name} (run ${run}), although its pods can't reach that node`;
         }),
+        (startsOld && levelOf(history.state) < featureLevels.nodeHealth && 'no-path-probes-yet') ||
+          (isGossipHit && 'peer-seems-dead') ||
+          (2 * silent.length >= nodes().length - 1 && 'most-paths-broken'),
       );
     },
   };

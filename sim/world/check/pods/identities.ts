@@ -32,11 +32,11 @@ export function withIdentityCheck(containers: ContainersOracle, report: Report, 
     } of containers.live()) {
       if (other.namespace !== pod.namespace || other.name !== pod.name || other.uid === pod.uid) continue;
       const isExcused = (node: string, uid: string): boolean => wasRemoved(node, uid) && !wasFailedOver(uid);
-      if (isExcused(elsewhere, other.uid) || isExcused(machine, pod.uid)) continue;
       report(
         'one-pod-per-ordinal',
         `${pod.name} (${pod.uid}) started on ${machine} while another pod of that name (${other.uid}) was running on ` +
           `${elsewhere}`,
+        (isExcused(elsewhere, other.uid) || isExcused(machine, pod.uid)) && 'node-given-up',
       );
     }
   }

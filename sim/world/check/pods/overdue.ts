@@ -41,6 +41,8 @@ export function createOverdueOracle(
   excuse: Excuse = () => {},
 ): OverdueOracle {
   const due = new Map<string, Due>();
+  /** The deadlines that faults have put off. */
+  const excusedFromMs = new Map<string, number>();
 
   /** The last time that something kept this machine, or everybody, from doing its work. */
   function disturbed(number: number): boolean {
@@ -63,8 +65,13 @@ export function createOverdueOracle(
         const home = tended.get(machine);
         if (home === undefined) continue;
         const late = lateness(home.state, home.name, container.pod);
-        if (late === null || disturbed(home.number)) continue;
+        if (late === null) continue;
         const id = `${machine}/${container.id}`, known = due.get(id);
+        if (now > (excusedFromMs.get(id) ?? Infinity)) excuse('node-stalled');
+        if (disturbed(home.number)) {
+          if (!excusedFromMs.has(id)) excusedFromMs.set(id, known?.untilMs ?? now + late.withinMs);
+          continue;
+        }
         seen.add(id);
         const untilMs = now + late.withinMs;
         if (known === undefined || known.why !== late.why) due.set(id, { sinceMs: now, untilMs, ...late });

@@ -25,7 +25,11 @@ export interface ReplicationCheck {
   /** A user has forced the deletion of the volume's last copy. That excuses one such deletion. */
   givenUp(volume: string): void;
   /** A fault has just damaged this block of one copy. */
-  damaged(volume: string, block: number): void;
+  damaged(volume: string, block: number, hasMajority: boolean): void;
+  /** Whether damage has struck while too few copies were there to outvote it. */
+  isDisputed(volume: string): boolean;
+  /** The owner has given up the writes that this copy lacks. */
+  accepted(volume: string, file: CopyFile | undefined): void;
   /** By block, the last write that was synced or read. */
   synced(volume: string): readonly number[];
   overwrites(state: State, volume: string, file: CopyFile, block: number, value: number): void;
@@ -71,6 +75,7 @@ export function createReplicationCheck(
   const ledgers = new Map<string, Ledger>();
   /** The copies whose files have existed. Only a fault can take one away unreported. */
   const created = new Set<string>();
+  const disputed = new Set<string>();
   const forced = new Set<string>();
   /** Epochs whose opening was under way when a rollback cut the power. The next one is judged in their place. */
   const overtaken = new Set<string>();
@@ -281,7 +286,12 @@ export function createReplicationCheck(
     acknowledged: (volume) => ledgerOf(volume).acknowledged,
     isBehind: (volume, file) => file !== undefined && !file.isRolledBack && !isWhole(volume, file),
     synced: (volume) => [...ledgerOf(volume).floor],
-    damaged: (volume, block) => void ledgerOf(volume).rewritten.delete(block),
+    damaged(volume, block, hasMajority) {
+      ledgerOf(volume).rewritten.delete(block);
+      if (!hasMajority) disputed.add(volume);
+    },
+    isDisputed: (volume) => disputed.has(volume),
+    accepted: (volume, file) => giveUpWrites(volume, file, 'salvaged-stale-copy'),
     givenUp: (volume) => void forced.add(volume),
     rolledBack({ metadata: { name: volume }, phase, epoch }, isShort) {
       ledgerOf(volume).wasShort ||= isShort;
@@ -311,6 +321,7 @@ export function createReplicationCheck(
       report(
         'good-copies-win',
         `damage to block ${block} of volume ${volume} reached a good copy, although the one on ${seconder.node} agreed with that`,
+        disputed.has(volume) && 'damage-without-majority',
       );
     },
     committed(changes) {
