@@ -184,6 +184,8 @@ export function createReplicationCheck(
   function giveUpWrites(volume: string, source: CopyFile | undefined, why: Parameters<Excuse>[0]): void {
     if (source === undefined) return;
     if (!isWhole(volume, source)) excuse(why);
+    // The copy may also hold unflushed writes of an earlier mount.
+    source.blocks.forEach((value, block) => ledgerOf(volume).written[block]?.add(value));
     // What a damaged block should hold is no longer known, so any earlier write may come back to it.
     ledgerOf(volume).floor.splice(
       0,
