@@ -114,7 +114,19 @@ export function createReplication({
     },
   };
 
-  function strike(engine: SimEngine, { harm }: StorageFault): () => void {
+  function strike(engine: SimEngine, fault: StorageFault): () => void {
+    const { harm } = fault;
+    // These would be wasted on a node none of whose volumes takes writes, so they wait for one.
+    if ((harm === 'damage' || harm.startsWith('rollback')) && !takesWrites(engine)) {
+      let isOver = false;
+      const look = (): void => {
+        if (isOver) return;
+        if (takesWrites(engine)) strike(engine, fault);
+        else fabric.later(1_000, look);
+      };
+      look();
+      return () => void (isOver = true);
+    }
     if (!harm.startsWith('rollback')) harmedMs = scheduler.nowMs();
     switch (harm) {
       case 'store':
@@ -156,6 +168,11 @@ export function createReplication({
   }
 
   const checkedRecords = (): readonly VolumeRecord[] => list<VolumeRecord>(state(), volumeRecords).filter(isChecked);
+
+  const takesWrites = ({ stores }: SimEngine): boolean =>
+    checkedRecords().some(
+      (record) => stores.has(record.metadata.name) && isOpen(record) && record.attachment?.report?.state === 'mounted',
+    );
 
   /** Strikes a block in which the working copies agree, and that none has seen written lately. */
   function damage(engine: SimEngine): void {

@@ -70,7 +70,8 @@ export function readBack(
     const files = replication.filesOf(volume.metadata.name);
     const needed = Number(volume.metadata.annotations?.[minCopiesAnnotation]);
     const gone = files.filter((file) => file.isGone).length;
-    return gone > 0 && (gone >= needed || files.length - gone < needed) ? 'too-few-copies-left' : null;
+    const harmed = files.filter(({ isGone, file }) => isGone || file.isRolledBack).length;
+    return gone > 0 && (harmed >= needed || files.length - gone < needed) ? 'too-few-copies-left' : null;
   }
 
   const hasVolume = (claim: string): boolean => volumeOf(claim) !== null && lossOf(claim) === null;
