@@ -205,6 +205,8 @@ export function createReplication({
     const snapshots = checkedRecords().flatMap(({ metadata, copies }) =>
       copies
         .flatMap((copy) => (isChosen(copy.node) && fileOf(metadata.name, copy)) || [])
+        // From before its format, a volume would rightly never mount again.
+        .filter(({ durable }) => durable[0] !== 0)
         .map((file) => ({ file, old: { ...file, blocks: [...file.durable], durable: [...file.durable] } })),
     );
     fabric.later(isShort ? random.between(500, 4_000) : rollbackMs, () => {

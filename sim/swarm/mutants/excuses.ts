@@ -42,7 +42,7 @@ const byExcuse: Partial<Record<ExcuseName, Omit<Mutant, 'area'>>> = {
   'short-rollback': {
     name: 'odd-copy-wins',
     oracle: 'promotes-in-sync-only',
-    draw: { classes: ['replicas'], users: ['keeper'], chaosOnly: true },
+    draw: { peers: 3, classes: ['replicas'], users: ['keeper'], chaosOnly: true },
     what: 'a copy that was rolled back by a moment wins the vote against the majority',
     edits: [
       {
