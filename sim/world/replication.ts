@@ -148,7 +148,8 @@ export function createReplication({
         break;
       case 'damage':
         damage(engine);
-        // Damage spreads only when copies are resynced, so that follows soon.
+        // Damage spreads only when copies are resynced, so that mostly follows soon. The rest is left for a comparison.
+        if (random.chance(1, 3)) break;
         for (const node of nodes.values()) if (random.chance(2, 3)) fabric.later(1_000, node.engine.powerOff);
         break;
       case 'rollback':
