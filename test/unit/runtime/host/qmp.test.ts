@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openMonitor } from '../runtime/storage/replicated/qmp.ts';
+import { openMonitor } from '../../../../runtime/storage/replicated/qmp.ts';
 
 test('clients beyond the backlog wait for their turn, and a missing daemon is an error', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-qmp-'));
