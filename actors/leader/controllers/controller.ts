@@ -157,7 +157,7 @@ interface ControllerContext extends ControllerInput {
   fenced: boolean;
 }
 
-interface Pending { readonly steps: readonly Step[]; open: number; failed: boolean; restMs?: number }
+interface Pending { readonly steps: readonly Step[]; open: number; failed: boolean; restMs?: number; batches?: { won?: true; lost?: true } }
 
 export function createController(
   services: PeerServices, term: Term, recorder: Recorder, definition: ControllerDefinition,
@@ -392,11 +392,15 @@ function createWorker(
     if ('restMs' in outcome) {
       if (step.about === undefined) Object.assign(pending, outcome, { failed: true });
       else culprits.failed(step.about);
-    } else if (outcome.ok) for (const note of step.notes ?? []) say(note);
-    else refuse(context, key, pending, step, outcome);
+    } else if (outcome.ok) {
+      if (step.independent) (pending.batches ??= {}).won = true;
+      for (const note of step.notes ?? []) say(note);
+    } else refuse(context, key, pending, step, outcome);
     if (pending.open > 0) return;
     delete context.pending[key];
     context.inFlight -= 1;
+    // Of many batches, one usually loses a race. Backing off for that would stall work that is getting on.
+    if (pending.batches?.lost && !pending.batches.won) pending.failed = true;
     if (!pending.failed) delete context.refusals[key];
     const result = pending.failed ? 'failed' : 'written';
     done(context.queue, key, { result, requeueAfterMs: null, restMs: pending.restMs }, services.nowMs());
@@ -409,9 +413,10 @@ function createWorker(
     step: Step,
     { refusal }: SubmitOutcome & { ok: false },
   ): void {
-    if (step.about === undefined) pending.failed = true;
-    else culprits.failed(step.about);
     const { reason, message } = refusal;
+    if (step.about !== undefined) culprits.failed(step.about);
+    else if (step.independent && (reason === 'Conflict' || reason === 'NotFound')) (pending.batches ??= {}).lost = true;
+    else pending.failed = true;
     if (reason === 'Fenced') context.fenced = true;
     // A lost race says nothing of the object; what is forbidden or invalid does.
     else if (reason === 'Forbidden' || reason === 'Invalid') {

@@ -166,4 +166,28 @@ test('a failure to apply an entry names it, and is never contained', () => {
   );
 });
 
+test("a batch that loses a race doesn't slow down the others, and backs off once it is alone", () => {
+  const { world, put } = supervisedWorld();
+  const names = Array.from({ length: 30 }, (_, at) => `c${at}`);
+  for (const name of [...names, 'busy']) put('core/configmaps', 'ConfigMap', name, {});
+  const batch = (name, expect) => ({
+    independent: true,
+    ops: [{ op: 'delete', key: `core/configmaps/default/${name}`, expect }],
+  });
+  let rounds = 0;
+  function reconcile() {
+    rounds += 1;
+    return { steps: [batch('busy', { revision: 1 }), ...names.splice(0, 1).map((name) => batch(name))] };
+  }
+  createController(world.services, 1, createRecorder(world.services, 'test'), {
+    name: 'test',
+    keysOf: () => [],
+    allKeys: () => ['all'],
+    reconcile,
+  });
+  world.run(10_000);
+  assert.equal(names, []);
+  assert.ok(rounds < 45, `${rounds} rounds`);
+});
+
 test.run();
