@@ -3,6 +3,7 @@
 import { stoppedReplicasAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { findIn } from './installed.ts';
 import { sourceAnnotation } from './translate/context.ts';
@@ -20,13 +21,18 @@ export interface Step {
   readonly details: readonly string[];
 }
 
-export function stepOf(situation: Situation, { workload, node }: Unit, stopping: ReadonlySet<KubeObject>): Step {
+export function stepOf(
+  situation: Situation,
+  { workload, node, network }: Unit,
+  stopping: ReadonlySet<KubeObject>,
+): Step {
   const live = liveOf(situation, workload),
     { name } = workload.metadata;
   const inContainer = situation.inContainers.filter((each) => each.workload === name && each.mayHoldData);
   const isOld = live !== undefined && workload.kind === 'Deployment' && notesOf(workload) === undefined;
   const details = [
     ...dataMountsOf(workload).flatMap((mount) => mountLines(situation, mount)),
+    ...domainLines(situation, name, network),
     ...(node === undefined ? [] : [`it is tied to the node ${node}, and won't fail over`]),
     ...(isOld ? inContainer.map(({ path }) => `${path}: only in its container, so a restart would empty it`) : []),
     ...(isOld ? ['its pods are as release 0.4.0 makes them, until it changes or you pass --force-recreate'] : []),
@@ -55,6 +61,19 @@ function actionOf(workload: Manifest, live: KubeObject | undefined, restarts: bo
   if (wanted === 0) return had === 0 ? 'has no replicas' : 'stops';
   const scaling = wanted === had ? [] : [`goes from ${had} to ${wanted} ${wanted === 1 ? 'replica' : 'replicas'}`];
   return [...(restarts || stops ? ['restarts'] : []), ...scaling].join(' and ') || 'is unchanged';
+}
+
+function domainLines({ installed }: Situation, name: string, network: readonly Manifest[]): string[] {
+  const hostsIn = (objects: readonly (KubeObject | Manifest)[]): string[] =>
+    objects
+      .filter((each) => each.kind === 'Ingress' && each.metadata.name === name)
+      .flatMap((each) => hostsOf(each as KubeObject));
+  const before = hostsIn(installed);
+  const after = hostsIn(network);
+  return [
+    ...after.filter((host) => !before.includes(host)).map((host) => `it starts serving ${host}`),
+    ...before.filter((host) => !after.includes(host)).map((host) => `it stops serving ${host}`),
+  ];
 }
 
 function imageChange(from: string, to: string): string {

@@ -73,6 +73,12 @@ test('ordinary changes ask nothing', async () => {
   assert.equal([third.actions, third.risks], [['web restarts and goes from 2 to 1 replica', 'db is removed'], []]);
 });
 
+test('the plan names a change of domain', async () => {
+  const site = (domain) => ({ my_web: { ...service('plain'), 'x-shoal': { domain, port: 80 } } });
+  const { steps } = await deploy(site('b.example.com'), await deploy(site('a.example.com')));
+  assert.equal(steps[0].details, ['it starts serving b.example.com', 'it stops serving a.example.com']);
+});
+
 test("an image's volume is kept, by each replica for itself, unless it is scratch space", async () => {
   const first = await deploy({ db: { ...service('db', named('parent', '/')), scale: 2 } });
   assert.equal(first.claims, ['parent', 'db-data', 'parent', 'db-replica-2-data']);
