@@ -7,7 +7,7 @@ import { brokenNow } from '../data/problems.ts';
 import { risksOf } from '../data/risks.ts';
 import type { Risk } from '../data/risks.ts';
 import type { Marked, PageProps, ShownApplication, Tone, View } from '../data/view.ts';
-import { NeedsAttention, SinglePoints } from '../parts/attention.tsx';
+import { NeedsAttention, SinglePoints, fullNameOf } from '../parts/attention.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { History } from '../parts/history.tsx';
 import { Card, Facts, Heading } from '../parts/layout.tsx';
@@ -184,7 +184,7 @@ function outlookOf(view: View, survives: number, risks: readonly Risk[]): Verdic
 }
 
 function namesOf(applications: readonly ShownApplication[]): string {
-  const names = applications.map(({ name }) => name);
+  const names = applications.map(fullNameOf);
   return new Intl.ListFormat('en').format(
     names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names,
   );

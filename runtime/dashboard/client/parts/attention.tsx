@@ -68,8 +68,11 @@ export function SinglePoints({ risks }: { risks: readonly Risk[] }): VNode {
   return <Notes title="Single points of failure" items={items} />;
 }
 
+export const fullNameOf = ({ namespace, name }: Pick<ShownApplication, 'namespace' | 'name'>): string =>
+  namespace === 'default' ? name : `${namespace}/${name}`;
+
 const linkTo = ({ namespace, kind, name }: ShownApplication): VNode => (
-  <a href={href(['applications', namespace, kind, name])}>{name}</a>
+  <a href={href(['applications', namespace, kind, name])}>{fullNameOf({ namespace, name })}</a>
 );
 
 function Notes({ title, items }: { title: string; items: readonly VNode[] }): VNode | null {
