@@ -10,7 +10,8 @@ export interface AcmePort {
 
 export type AcmeCall = CheckCall | LookupCall | SignCall | OrderCall;
 
-export type DnsQuestion = `${'A' | 'AAAA' | 'CNAME' | 'TXT'} ${string}`;
+/** The answer to `NS` is the name of the subzone that holds this name, if that is delegated. */
+export type DnsQuestion = `${'A' | 'AAAA' | 'CNAME' | 'NS' | 'TXT'} ${string}`;
 /** A name without such records has an empty list, and an unanswered question has no entry. */
 export type DnsAnswers = Readonly<Record<DnsQuestion, readonly string[]>>;
 

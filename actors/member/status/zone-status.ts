@@ -6,6 +6,7 @@ import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isInZone, publicAddressAnnotation, zoneNames } from '../../../cluster/objects/network/zone.ts';
 import type { Verdict, ZoneRecord, ZoneSettings } from '../../../cluster/objects/network/zone.ts';
+import { domainOwners } from '../../../cluster/state/domain-owners.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { activeZone, verdictOn, zoneRecordKey, zoneSettingsKey, zoneSettingsOf } from '../../../cluster/state/zone.ts';
@@ -40,7 +41,7 @@ export function zoneProblems(state: State, nowWallMs: number): readonly Problem[
   const wrong = verdicts.find(({ fault }) => fault === 'stale' || fault === 'unreadable');
   if (wrong !== undefined) problems.push({ reason: 'DnsNotUpdated', subject, message: explain(wrong, settings) });
   for (const { host, detail } of verdicts.filter(({ fault }) => fault === 'blocked')) {
-    const message = `DNS for ${host} does not follow the nodes. ${detail}`;
+    const message = `DNS for ${host} (namespace ${domainOwners(state).get(host) ?? 'deleted'}) does not follow the nodes. ${detail}`;
     problems.push({ reason: 'DnsBlocked', subject: `domain/${host}`, message });
   }
   for (const { metadata } of list(state, resources.nodes)) {

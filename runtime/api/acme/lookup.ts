@@ -1,9 +1,14 @@
 // Reads records from a zone's own name servers, so that no cache is in between.
 
+import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
+import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
+import packet from 'dns-packet';
 import { acmeLimits } from '../../../cluster/limits/acme.ts';
 import { zoneLimits } from '../../../cluster/limits/zone.ts';
+import { isInZone } from '../../../cluster/objects/network/zone.ts';
 import type { AcmeReply, DnsQuestion, LookupCall } from '../../../cluster/ports/acme.ts';
 
 export async function lookup(call: LookupCall): Promise<AcmeReply> {
@@ -15,6 +20,11 @@ export async function lookup(call: LookupCall): Promise<AcmeReply> {
     call.questions.map(async (question) => {
       const [type = '', name = ''] = question.split(' ');
       try {
+        if (type === 'NS') {
+          const ask = (server = ''): Promise<string[]> => subzonesAt(server, name, call.zone.zone);
+          answers[question] = await ask(servers[0]).catch(() => ask(servers.at(-1)));
+          return;
+        }
         // A TXT record comes in pieces.
         answers[question] = ((await resolver.resolve(name, type)) as string[] | string[][]).map((each) =>
           [each].flat().join(''),
@@ -25,6 +35,23 @@ export async function lookup(call: LookupCall): Promise<AcmeReply> {
     }),
   );
   return { type: 'records', answers };
+}
+
+/** Node's resolver takes a referral for an empty answer. */
+async function subzonesAt(server: string, name: string, zone: string): Promise<string[]> {
+  const [address, port] = server.split(':');
+  const socket = createSocket('udp4');
+  const query = packet.encode({ id: randomInt(2 ** 16), questions: [{ type: 'NS', name }] });
+  try {
+    socket.once('connect', () => socket.send(query)).connect(Number(port), address);
+    const [reply] = (await once(socket, 'message', { signal: AbortSignal.timeout(acmeLimits.checkMs) })) as [Buffer];
+    const { answers = [], authorities = [] } = packet.decode(reply);
+    return [...answers, ...authorities]
+      .flatMap((record) => (record.type === 'NS' ? record.name.toLowerCase() : []))
+      .filter((owner) => owner.endsWith(`.${zone}`) && isInZone(name, owner));
+  } finally {
+    socket.close();
+  }
 }
 
 async function nameServers({ zone: { zone, server }, resolver }: LookupCall): Promise<string[]> {

@@ -9,7 +9,7 @@ import { ownershipName, publicAddressAnnotation, writesDns } from '../../../clus
 import { acmeAccountKey } from '../../../cluster/state/acme.ts';
 import { readyProxies } from '../../../cluster/state/ingress.ts';
 import { everything, get, list } from '../../../cluster/state/query.ts';
-import { dnsEndpointKey, entrancesIn } from '../../../cluster/state/zone.ts';
+import { dnsEndpointKey, entrancesIn, verdictOn } from '../../../cluster/state/zone.ts';
 import { zoneProblems } from '../../../actors/member/status/zone-status.ts';
 import { namespaceObjects } from '../../../runtime/admin/backup/namespace-objects.ts';
 import { restoredState } from '../../../runtime/admin/backup/restored-state.ts';
@@ -127,11 +127,14 @@ test("someone else's name is neither published nor proved through DNS, and a dom
   acme.zone.set('A mail.example.com', ['192.0.2.25']);
   acme.dns.set('mail.example.com', '192.0.2.25');
   serve('mail', 'mail.example.com', { [tlsAcmeAnnotation]: 'true' });
+  acme.zone.set('CNAME www.example.com', ['example.com']);
+  serve('www', 'www.example.com');
   serve('outside', 'notexample.com');
   serve('apex', 'example.com');
   within(30, () => /CertificateNotIssued/.test(problems()));
   assert.match(problems(), /DnsBlocked: DNS for mail.example.com .* an A record that Shoal didn't make/);
   assert.equal([targets('mail.example.com'), targets('notexample.com'), list(state(), resources.jobs)], [[], [], []]);
+  assert.equal([verdictOn(state(), 'www.example.com'), targets('www.example.com')], [{ host: 'www.example.com' }, []]);
   accepted(call('DELETE', `${ingresses}/apex`), 200);
   acme.zone.delete('A mail.example.com');
   assert.ok(within(70, () => targets().length === 0) >= 55);

@@ -126,7 +126,8 @@ export function createZoneController(services: PeerServices): ControllerDefiniti
     if (!domainsIn(state).has(host)) return undefined;
     const last = verdictOn(state, host);
     if (reading === undefined) return last;
-    const found = judgeReading(host, reading, targets);
+    const isOurAlias = targets.length === 0 && (watches.get(reading?.alias ?? '')?.targets.length ?? 0) > 0;
+    const found: Verdict = isOurAlias ? { host } : judgeReading(host, reading, targets);
     const isCertain = found.fault === undefined || (found.fault === 'blocked' && targets.length === 0);
     if (isCertain || activeZone(state) === null) {
       watch.wrongSinceMs = null;
@@ -147,10 +148,12 @@ export function createZoneController(services: PeerServices): ControllerDefiniti
       .slice(0, hostsPerReadMax);
     if (due.length === 0 || conversation.waitMs() > 0) return;
     const questions = [...new Set(due.flatMap(({ host }) => questionsAbout(host, settings)))];
+    const { advertised = [] } = get<ZoneRecord>(state, zoneRecordKey) ?? {};
+    const ours = [...advertised, ...entrancesIn(state).map(({ address }) => address)];
     conversation.call({ type: 'lookup', zone: settings, resolver: acmeSettingsOf(state)?.resolver, questions }, () => {
       const { reply } = conversation;
       for (const watch of due) {
-        watch.reading = readingOf(watch.host, settings, reply?.type === 'records' ? reply.answers : {});
+        watch.reading = readingOf(watch.host, settings, reply?.type === 'records' ? reply.answers : {}, ours);
         watch.readAtMs = services.nowMs();
       }
       context.wake?.();

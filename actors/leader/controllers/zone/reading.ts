@@ -9,6 +9,8 @@ export interface Reading {
   readonly addresses: readonly string[];
   /** Someone else's record that is in the way, such as "a CNAME record". */
   readonly foreign: string | null;
+  /** Where its CNAME record leads. */
+  readonly alias?: string;
 }
 
 const types = ['CNAME', 'A', 'AAAA'] as const;
@@ -24,28 +26,43 @@ function neighbours(host: string, zone: string): readonly string[] {
 
 export const questionsAbout = (host: string, { zone }: ZoneSettings): readonly DnsQuestion[] => [
   `TXT ${ownershipName(host)}`,
+  `NS ${sample(host)}`,
   ...[sample(host), ...neighbours(host, zone)].flatMap((name) => types.map((type) => `${type} ${name}` as const)),
 ];
 
-/** Null if a question went unanswered. */
-export function readingOf(host: string, settings: ZoneSettings, answers: DnsAnswers): Reading | null {
+/** Null if a question went unanswered. `ours` are the cluster's addresses. */
+export function readingOf(
+  host: string,
+  settings: ZoneSettings,
+  answers: DnsAnswers,
+  ours: readonly string[],
+): Reading | null {
   if (questionsAbout(host, settings).some((question) => answers[question] === undefined)) return null;
   const values = (question: DnsQuestion): readonly string[] => answers[question]?.toSorted() ?? [];
+  const [subzone] = values(`NS ${sample(host)}`);
+  if (subzone !== undefined) return { addresses: [], foreign: `other name servers, by the NS record of ${subzone}` };
   const [, owner] = /external-dns\/owner=([^,"]*)/.exec(values(`TXT ${ownershipName(host)}`).join()) ?? [];
   const isOwn = owner === settings.owner;
   if (owner !== undefined && !isOwn) {
     return { addresses: [], foreign: `another cluster's records, marked by the TXT record ${ownershipName(host)}` };
   }
+  const addresses = values(`A ${sample(host)}`);
+  const isInherited = (type: (typeof types)[number]): boolean =>
+    neighbours(host, settings.zone).some(
+      (name) => values(`${type} ${name}`).join() === values(`${type} ${sample(host)}`).join(),
+    );
+  // A name under someone's wildcard may be in use. Only administrators can ask for a wildcard of their own.
+  const mayOverride = host.startsWith('*') || addresses.some((address) => ours.includes(address));
   const type = types.find((each) => {
-    const found = values(`${each} ${sample(host)}`).join();
-    if (found === '') return false;
-    return isOwn
-      ? each !== 'A'
-      : neighbours(host, settings.zone).every((name) => values(`${each} ${name}`).join() !== found);
+    if (values(`${each} ${sample(host)}`).length === 0) return false;
+    return isOwn ? each !== 'A' : !(mayOverride && isInherited(each));
   });
+  const article = type && isInherited(type) ? 'a wildcard' : type === 'CNAME' ? 'a' : 'an';
+  const [alias] = values(`CNAME ${sample(host)}`);
   return {
-    addresses: isOwn ? values(`A ${sample(host)}`) : [],
-    foreign: type === undefined ? null : `${type === 'CNAME' ? 'a' : 'an'} ${type} record that Shoal didn't make`,
+    addresses: isOwn ? addresses : [],
+    foreign: type === undefined ? null : `${article} ${type} record that Shoal didn't make`,
+    ...(type && alias && { alias: alias.toLowerCase() }),
   };
 }
 
@@ -53,7 +70,11 @@ export function judgeReading(host: string, reading: Reading | null, wanted: read
   if (reading === null) return { host, fault: 'unreadable' };
   const { addresses, foreign } = reading;
   if (foreign !== null) {
-    return { host, fault: 'blocked', detail: `It has ${foreign}. Delete that at the provider, or use another domain.` };
+    return {
+      host,
+      fault: 'blocked',
+      detail: `It has ${foreign}. Use another domain or, if nothing else needs that record, delete it at the provider.`,
+    };
   }
   if (wanted.length > 0 && addresses.join() === wanted.join()) return { host };
   const detail = `${host} has ${addresses.join(', ') || "no address of Shoal's"} instead of ${wanted.join(', ') || "a ready node's"}`;

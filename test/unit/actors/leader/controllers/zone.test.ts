@@ -47,14 +47,21 @@ test('a node that keeps failing soon stays out', () => {
 test("a wildcard's answer is not in the way, and any other foreign record is", () => {
   const settings = { zone: 'z.test', owner: 'us' };
   const read = (host, records) =>
-    readingOf(host, settings, {
-      ...Object.fromEntries(questionsAbout(host, settings).map((each) => [each, []])),
-      ...records,
-    });
+    readingOf(
+      host,
+      settings,
+      { ...Object.fromEntries(questionsAbout(host, settings).map((each) => [each, []])), ...records },
+      ['1'],
+    );
   const wildcard = { 'A _shoal-check.z.test': ['1'], 'A a.z.test': ['1'] };
   const markOf = (owner) => ({ 'TXT _shoal-a.a.z.test': [`heritage=external-dns,external-dns/owner=${owner},more`] });
   assert.equal(read('a.z.test', wildcard), { addresses: [], foreign: null });
   assert.equal(read('a.z.test', { ...wildcard, ...markOf('us') }), { addresses: ['1'], foreign: null });
+  assert.match(
+    read('a.z.test', { 'A _shoal-check.z.test': ['2'], 'A a.z.test': ['2'] }).foreign,
+    'a wildcard A record',
+  );
+  assert.match(read('a.b.z.test', { 'NS a.b.z.test': ['b.z.test'] }).foreign, 'the NS record of b.z.test');
   assert.match(read('*.z.test', wildcard).foreign, 'an A record');
   assert.match(read('a.z.test', { ...wildcard, 'A a.z.test': ['2'] }).foreign, 'an A record');
   assert.match(read('a.z.test', { 'CNAME a.z.test': ['b'] }).foreign, 'a CNAME record');
