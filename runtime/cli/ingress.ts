@@ -7,9 +7,10 @@ import { stringify } from 'yaml';
 import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
 import { isPrivate } from '../../cluster/objects/values/ipv4.ts';
 import { publicAddressAnnotation } from '../../cluster/objects/network/zone.ts';
-import { createClient } from '../../sdk/client.ts';
+import { ApiError, createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
 import { describeDomain, listDomains } from '../client/domains.ts';
+import { chooseContext } from '../client/kubeconfig-choice.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import { createHttpTransport } from '../client/transport.ts';
 import { duration, WrongCall } from './terminal/arguments.ts';
@@ -18,7 +19,7 @@ import { acmeSettings, addAcmeFlags } from './ingress/acme-flags.ts';
 import type { AcmeFlags } from './ingress/acme-flags.ts';
 import { addDnsFlags, dnsRequest } from './ingress/dns-flags.ts';
 import type { DnsFlags } from './ingress/dns-flags.ts';
-import { dnsProgramObstacle, installDns, planDns, uninstallDns } from './ingress/dns-installation.ts';
+import { awaitDnsProgram, CrashLoop, installDns, planDns, uninstallDns } from './ingress/dns-installation.ts';
 import { addressesOf, install, installedAcme, obstacleOf, uninstall } from './ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
 import { releaseDomain } from './ingress/release.ts';
@@ -66,6 +67,7 @@ export function addIngress(program: Command): readonly Command[] {
     .action(async (domain: string, flags: ClientFlags) => {
       const host = domain.toLowerCase();
       console.log(`${host} no longer belongs to namespace ${await releaseDomain(clientFor(flags), host)}.`);
+      console.log('A certificate that it has for the domain stays valid until it expires.');
     });
   return ingress.commands;
 }
@@ -76,7 +78,11 @@ function namespaceName(text: string): string {
 }
 
 async function showDomains(flags: ClientFlags & { readonly namespace?: string }): Promise<void> {
-  const domains = await listDomains(clientFor(flags), flags.namespace);
+  const client = clientFor(flags);
+  const domains = await listDomains(client, flags.namespace).catch((error: unknown) => {
+    if (flags.namespace !== undefined || !(error instanceof ApiError) || error.code !== 403) throw error;
+    return listDomains(client, chooseContext(flags).context.namespace || 'default');
+  });
   console.log(domains.map(describeDomain).join('\n') || 'No domain is served.');
 }
 
@@ -99,14 +105,17 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );
   if (acme) console.log(`Ingresses annotated with ${tlsAcmeAnnotation}=true get certificates from ${acme.directory}.`);
-  if (dns) await installDns(client, dns, (look, done) => waitFor(flags, look, done));
+  else if (await asksForCertificates(client))
+    console.log('Warning: some Ingresses ask for certificates, but none is ordered or renewed without --acme EMAIL.');
+  const wait = waitFor.bind(null, flags);
+  if (dns) await installDns(client, dns, wait);
   if (dns === null) await stopDns(client);
   if (!flags.wait) return;
   await waitFor(flags, () => obstacleOf(client), 'Traefik is ready.');
   const addresses = await addressesOf(client);
   console.log(`Ingresses are served on ports 80 and 443 of ${addresses.join(', ')}.`);
   if (!dns) return;
-  await waitFor(flags, () => dnsProgramObstacle(client), 'external-dns is running.');
+  await awaitDnsProgram(client, dns, wait);
   console.log(
     `The credential is not checked until a record in ${dns.settings.zone} changes; see \`shoal ingress domains\`.`,
   );
@@ -117,14 +126,25 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
   }
 }
 
+async function asksForCertificates(client: Client): Promise<boolean> {
+  const { items } = await client.list({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' });
+  return items.some(({ metadata }) => metadata.annotations?.[tlsAcmeAnnotation] === 'true');
+}
+
 async function stopDns(client: Client): Promise<void> {
-  if (await uninstallDns(client)) console.log('Shoal no longer writes to DNS. Its records stay as they are.');
+  if (await uninstallDns(client))
+    console.log(
+      'Shoal no longer writes to DNS. Its records stay as they are, and wildcard certificates are not renewed.',
+    );
 }
 
 async function disable(flags: WaitFlags): Promise<void> {
   const client = clientFor(flags);
   await stopDns(client);
+  const acme = await installedAcme(client);
   if (!(await uninstall(client))) return console.log('Ingress is not enabled.');
+  if (acme)
+    console.log(`Certificates are no longer renewed. To resume, enable the ingress with --acme ${acme.email} again.`);
   if (!flags.wait) return console.log('Removing Traefik.');
   const obstacle = async (): Promise<string | null> =>
     (await client.get(ingressNamespace)) === null ? null : 'the pods have not stopped yet';
@@ -136,7 +156,10 @@ const clientFor = (flags: ClientFlags): Client => createClient(createHttpTranspo
 async function waitFor({ timeout }: WaitFlags, look: () => Promise<string | null>, done: string): Promise<void> {
   const progress = createProgress();
   for (const deadlineMs = performance.now() + timeout; ; await sleep(pollMs)) {
-    const obstacle = await look().catch((error: Error) => error.message);
+    const obstacle = await look().catch((error: Error) => {
+      if (error instanceof CrashLoop) throw error;
+      return error.message;
+    });
     if (obstacle === null) return progress.done(done);
     if (performance.now() >= deadlineMs) {
       throw new Error(`timed out: ${obstacle}; see \`kubectl -n ${ingressNamespace.metadata.name} describe all\``);

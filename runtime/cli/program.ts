@@ -233,6 +233,8 @@ addCompletion(program);
 
 // Not awaited here, because the bundle can have no top-level await.
 export const finished: Promise<unknown> = program.parseAsync().catch((error: unknown) => {
-  process.stderr.write(`shoal: ${error instanceof Error ? error.message : String(error)}\n`);
+  const message = error instanceof Error ? error.message : String(error);
+  const hint = message === 'Unauthorized' ? ': this kubeconfig has expired or was revoked' : '';
+  process.stderr.write(`shoal: ${message}${hint}\n`);
   process.exit(error instanceof WrongCall ? 2 : 1);
 });

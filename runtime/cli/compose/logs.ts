@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pc from 'picocolors';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { ApiError } from '../../../sdk/client.ts';
 import { containerOf, openProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
@@ -68,7 +69,10 @@ export async function logs(names: readonly string[], flags: LogsFlags): Promise<
     }
     if (flags.follow !== true) return;
     await sleep(pollMs);
-    services = await servicesOf(project, names).catch(() => services);
+    services = await servicesOf(project, names).catch((error: unknown) => {
+      if (error instanceof ApiError && (error.code === 401 || error.code === 403)) throw error;
+      return services;
+    });
     const present = new Set(services.flatMap(({ pods }) => pods.map(({ metadata }) => metadata.uid)));
     for (const uid of cursors.keys()) if (!present.has(uid)) cursors.delete(uid);
     const isOver =

@@ -16,7 +16,14 @@ export interface DnsPlan {
   readonly settings: ZoneSettings;
   readonly image: string;
   readonly credential: Credential;
+  /** What runs now, if it is ready. */
+  readonly previous?: DnsPlan;
 }
+
+/** Waiting won't help. */
+export class CrashLoop extends Error {}
+
+const restartsMax = 2;
 
 /** Resolves once `look` finds no obstacle. */
 type Wait = (look: () => Promise<string | null>, done: string) => Promise<void>;
@@ -26,7 +33,8 @@ const converted = (values: Credential, convert: (text: string) => string): Crede
 
 /** Changes nothing. */
 export async function planDns(client: Client, { image, ...request }: DnsRequest): Promise<DnsPlan> {
-  const { zone = request.zone, owner } = (await client.get<ConfigMap>(dnsConfigMap))?.data ?? {};
+  const installed = (await client.get<ConfigMap>(dnsConfigMap))?.data as ZoneSettings | undefined;
+  const { zone = request.zone, owner } = installed ?? {};
   // The running external-dns would delete the old zone's records.
   if (zone !== request.zone)
     throw new Error(`this cluster keeps the zone ${zone}; run \`shoal ingress enable --no-dns\` first`);
@@ -39,7 +47,10 @@ export async function planDns(client: Client, { image, ...request }: DnsRequest)
     owner: owner ?? `shoal-${system?.metadata.uid}`,
     server: credential['RFC2136_NAMESERVER'],
   };
-  return { settings, image, credential };
+  const program = await client.get<Deployment>(dnsDeployment);
+  const runningImage = program?.status?.readyReplicas && program.spec.template.spec.containers[0]?.image;
+  const previous = installed && runningImage && { settings: installed, image: runningImage, credential: stored };
+  return { settings, image, credential, ...(previous && { previous }) };
 }
 
 export async function installDns(client: Client, { settings, image, credential }: DnsPlan, wait: Wait): Promise<void> {
@@ -47,26 +58,42 @@ export async function installDns(client: Client, { settings, image, credential }
   const secret = await client.apply({ ...dnsSecret, data: converted(credential, btoa) });
   await client.apply({ ...dnsConfigMap, data: settings });
   // Without the DNSEndpoint, external-dns would delete the records of an earlier installation.
-  const unread = `the leader has not read the zone ${settings.zone}, which needs its name servers and feature level 5`;
+  const unread = `the leader is reading ${settings.zone} from its name servers (all members must run 0.5.0 or newer)`;
   await wait(async () => ((await client.get(dnsEndpoint)) === null ? unread : null), 'Saved the DNS settings.');
   for (const object of [...dnsAccess, dnsProgram(settings, image, secret.metadata.resourceVersion)])
     await client.apply(object);
 }
 
+/** If external-dns doesn't start, the settings that worked are put back, because renewals use them too. */
+export async function awaitDnsProgram(client: Client, { previous }: DnsPlan, wait: Wait): Promise<void> {
+  try {
+    await wait(() => dnsProgramObstacle(client), 'external-dns is running.');
+  } catch (error) {
+    if (previous === undefined) throw error;
+    await installDns(client, previous, () => Promise.resolve());
+    throw new Error(`${(error as Error).message}. The previous DNS settings and credential are back in place`);
+  }
+}
+
 /** Why external-dns is not running yet, or null. */
-export async function dnsProgramObstacle(client: Client): Promise<string | null> {
+async function dnsProgramObstacle(client: Client): Promise<string | null> {
   const { metadata, status } = (await client.get<Deployment>(dnsDeployment)) ?? {};
   const selection = {
     namespace: dnsDeployment.metadata.namespace,
     labelSelector: `${dnsWriterLabel}=${zoneNames.program}`,
   };
   const { items } = await client.list<Pod>({ apiVersion: 'v1', kind: 'Pod' }, selection);
+  const isUpdated = status?.observedGeneration === metadata?.generation && status?.updatedReplicas === 1;
   const unready = items.find((pod) => !isTerminating(pod) && !isReady(pod));
   if (unready !== undefined) {
-    const lastLine = unready.status?.containerStatuses?.[0]?.lastState?.terminated?.message?.trim().split('\n').at(-1);
-    return `external-dns is not ready: ${brief(lastLine?.replace(/^time=.*? msg=/, '') || reasonOf(unready))}`;
+    const { lastState, restartCount = 0 } = unready.status?.containerStatuses?.[0] ?? {};
+    const lastLine = lastState?.terminated?.message?.trim().split('\n').at(-1);
+    const cause = brief(lastLine?.replace(/^time=.*? msg=/, '') || reasonOf(unready));
+    const isNewest =
+      isUpdated && items.every((pod) => pod.metadata.creationTimestamp <= unready.metadata.creationTimestamp);
+    if (isNewest && restartCount >= restartsMax) throw new CrashLoop(`external-dns keeps failing: ${cause}`);
+    return `external-dns is not ready: ${cause}`;
   }
-  const isUpdated = status?.observedGeneration === metadata?.generation && status?.updatedReplicas === 1;
   return isUpdated ? null : 'external-dns is being updated';
 }
 

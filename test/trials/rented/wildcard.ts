@@ -35,6 +35,14 @@ export async function wildcard({
     `kubectl -n guestbook create ingress apps --rule '*.apps.${zone}/*=${service}:80' --annotation shoal.dev/tls-acme=true`,
   );
   await type(`kubectl -n guestbook create ingress mail --rule 'mail.${zone}/*=${service}:80'`);
+  await bind.update(`add *.corp.${zone} 30 A 10.88.0.254`);
+  await bind.update(`add team.${zone} 30 NS ns.${zone}.`);
+  for (const name of ['corp', 'team'])
+    await type(`kubectl -n guestbook create ingress ${name} --rule 'a.${name}.${zone}/*=${service}:80'`);
+  await reported(/a\.corp.* a wildcard A record/);
+  await reported(/a\.team.* the NS record of team/);
+  const mistyped = `RFC2136_TSIG_SECRET=d3Jvbmc= shoal ingress enable --dns rfc2136 --zone ${zone}`;
+  assert.match(await type(`! ${mistyped}`), /keeps failing.* back in place/);
   await reported(/mail.* an A record that Shoal didn't make/);
   await reported(/_acme-challenge.apps.* won't replace/);
   assert.match(await bind.all(), 'in-the-way');
