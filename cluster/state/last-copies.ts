@@ -5,8 +5,8 @@ import type { Op } from '../objects/commands.ts';
 import { isReadyNode } from '../objects/conditions.ts';
 import { resources, updateOp } from '../objects/objects.ts';
 import { isHandingOver, minCopiesAnnotation } from '../objects/kinds/replicated-class.ts';
-import { storageNodeKey } from '../objects/records/replicated-volume.ts';
-import type { StorageNode } from '../objects/records/replicated-volume.ts';
+import { storageNodeKey, volumeRecords } from '../objects/records/replicated-volume.ts';
+import type { StorageNode, VolumeRecord } from '../objects/records/replicated-volume.ts';
 import type { Node } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import { allVolumeHealth, volumesRelyingOn } from './replicated-volumes.ts';
@@ -17,11 +17,31 @@ import { dnsObstacle } from './zone.ts';
 export const volumeText = ({ claim, name }: VolumeHealth): string =>
   claim === null ? `volume ${name}` : `claim ${claim}`;
 
+/** The volumes without a PersistentVolume of which this node has a good copy. */
+const retainedOn = (state: State, name: string): readonly VolumeRecord[] =>
+  list<VolumeRecord>(state, volumeRecords).filter(({ retained }) =>
+    retained?.some(({ node, inSync }) => inSync && node === name),
+  );
+
+/** Those of them that have no good copy on a node that stays. Nothing rebuilds their copies. */
+function lastRetainedOn(state: State, name: string): readonly string[] {
+  const stays = (other: string): boolean => {
+    const node = get<Node>(state, objectKey(resources.nodes, '', other));
+    return other !== name && node !== null && isReadyNode(node) && !isHandingOver(node);
+  };
+  return retainedOn(state, name)
+    .filter(({ retained }) => !retained?.some(({ node, inSync }) => inSync && stays(node)))
+    .map(({ metadata }) => `the retained volume ${metadata.name}`);
+}
+
 /** Says which volumes have no good copy but the one on this node; null if there are none. */
 export function lastCopyProblem(state: State, node: string): string | null {
-  const [first, ...others] = volumesRelyingOn(state, node, () => 1);
+  const [first, ...others] = [
+    ...volumesRelyingOn(state, node, () => 1).map(volumeText),
+    ...lastRetainedOn(state, node),
+  ];
   if (first === undefined) return null;
-  return `node ${node} holds the last good copy of ${volumeText(first)}${others.length === 0 ? '' : ` and of ${others.length} more`}`;
+  return `node ${node} holds the last good copy of ${first}${others.length === 0 ? '' : ` and of ${others.length} more`}`;
 }
 
 /**
@@ -99,6 +119,11 @@ export function leaveObstacle(state: State, name: string): LeaveObstacle | null 
       : `${volumeText(volume)} would have too few good copies for writes`;
     return [{ message, passes: isUp && own.state === 'InSync' && canTakeCopy(state, volume, name) }];
   });
+  for (const volume of lastRetainedOn(state, name))
+    obstacles.push({
+      message: `it holds the last good copy of ${volume}, which moves only once its PersistentVolume is created again`,
+      passes: false,
+    });
   const inDns = dnsObstacle(state, name);
   if (inDns !== null) obstacles.push({ message: inDns, passes: true });
   return obstacles.find(({ passes }) => !passes) ?? obstacles[0] ?? null;
@@ -108,7 +133,8 @@ export function leaveObstacle(state: State, name: string): LeaveObstacle | null 
 export function cordonBeforeLeaving(state: State, name: string): Op | null {
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node === null || isHandingOver(node)) return null;
-  if (volumesRelyingOn(state, name, () => Infinity).length === 0 && dnsObstacle(state, name) === null) return null;
+  const copies = volumesRelyingOn(state, name, () => Infinity).length + retainedOn(state, name).length;
+  if (copies === 0 && dnsObstacle(state, name) === null) return null;
   return updateOp(resources.nodes, node, { ...node, spec: { ...node.spec, unschedulable: true } });
 }
 

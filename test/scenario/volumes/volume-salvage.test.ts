@@ -133,6 +133,24 @@ test('prune keeps the last copy of a volume unless it is forced, also on a worke
   assert.equal(scene.files(), [0, 0, 0]);
 });
 
+test('a node with the last copy of a retained volume leaves only by force', () => {
+  const scene = withVolume();
+  deleteRetained(scene);
+  accepted(
+    scene.prune(
+      scene
+        .leftovers()
+        .filter(({ node }) => node !== 'peer-3')
+        .map(leftoverName),
+    ),
+    200,
+  );
+  const leave = (force) => scene.call(1, 'POST', '/shoal/v1/leave', { name: 'peer-3', force });
+  for (const { object } of [leave(false), scene.call(1, 'DELETE', '/api/v1/nodes/peer-3')])
+    assert.match(object.message, `last good copy of the retained volume ${scene.volume}`);
+  accepted(leave(true), 202);
+});
+
 test('a volume that the state has forgotten is salvaged from its files, and its claim is never called expendable', () => {
   const scene = withVolume(),
     { engine } = scene.world.machine(3),
