@@ -117,7 +117,7 @@ export function createReplication({
   function strike(engine: SimEngine, fault: StorageFault): () => void {
     const { harm } = fault;
     // These would be wasted on a node none of whose volumes takes writes, so they wait for one.
-    if ((harm === 'damage' || harm.startsWith('rollback')) && !takesWrites(engine)) {
+    if ((harm === 'damage' || harm === 'torn-write' || harm.startsWith('rollback')) && !takesWrites(engine)) {
       let isOver = false;
       const look = (): void => {
         if (isOver) return;
@@ -139,6 +139,9 @@ export function createReplication({
         break;
       case 'reset-all':
         for (const node of nodes.values()) node.engine.powerOff();
+        break;
+      case 'torn-write':
+        for (const node of nodes.values()) node.engine.tearWrites();
         break;
       case 'file-system':
         engine.damage('slightly');

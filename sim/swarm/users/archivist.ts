@@ -24,6 +24,9 @@ import { readBack } from './read-back.ts';
 const namespace = 'archived';
 const tasks = `${volumesPath}/tasks`;
 const repository = { location: 'rest:https://backups.example/', password: 'secret', environment: {}, id: 'f00' };
+const hooks = Object.fromEntries(
+  ['pre', 'post'].map((when) => [`${when}.hook.backup.shoal.dev/command`, `["backup-hook", "${when}"]`]),
+);
 
 export function startArchivist(client: UserClient, world: World, port: SimVolumeTasks, options: UserOptions): void {
   const { random } = client;
@@ -69,7 +72,7 @@ export function startArchivist(client: UserClient, world: World, port: SimVolume
     podManagementPolicy: 'Parallel',
     selector: { matchLabels: labels },
     template: {
-      metadata: { labels },
+      metadata: { labels, ...maybe(random, { annotations: hooks }) },
       spec: {
         terminationGracePeriodSeconds: 2,
         ...maybe(random, { securityContext: { fsGroup: 2_000 } }),

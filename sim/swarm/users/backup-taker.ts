@@ -86,7 +86,9 @@ export function startBackupTaker(
   function prune({ state, claims }: ClusterBackup, isComplete: boolean): void {
     const parts = claims.flatMap(({ snapshot }) => snapshot?.id ?? []);
     const volumes = new Map(parts.map((id) => [port.repository.get(id)?.volume ?? '', id]));
-    stored.unshift({ state: `state-${state.revision}`, parts, volumes, isComplete });
+    const own = `state-${state.revision}-${stored.length}`;
+    port.repository.set(own, { volume: '', blocks: [] });
+    stored.unshift({ state: own, parts: [own, ...parts], volumes, isComplete });
     for (const id of expiredSnapshots(stored, 1, [])) if (port.repository.delete(id)) client.mark('backup-pruned');
     const newest = new Map(stored.toReversed().flatMap((backup) => [...backup.volumes]));
     const needed = [...newest.values(), ...(stored.find((backup) => backup.isComplete)?.parts ?? [])];

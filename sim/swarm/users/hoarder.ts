@@ -4,7 +4,7 @@
 
 import { resources } from '../../../cluster/objects/objects.ts';
 import { featureLevels } from '../../../cluster/release.ts';
-import { stateLimit } from '../../../cluster/state/capacity.ts';
+import { stateBytes, stateLimit } from '../../../cluster/state/capacity.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { timeCalm } from '../../world/calm.ts';
@@ -20,6 +20,8 @@ const replicas = 2;
 const replacementMsMax = 15_000;
 /** The hoard stays for 30 s after the faults, and the checks for a little less. */
 const judgedAfterMs = 28_000;
+/** More than other users' writes under way can take. */
+const slackBytes = 2 ** 15;
 const leases = 'coordination.k8s.io/v1';
 
 const isFull = (result: Result | null): boolean => result?.status === 503 && messageOf(result).includes('full');
@@ -33,13 +35,40 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
       metadata.deletionTimestamp ? [] : metadata.name,
     );
   let count = 0;
+  let needlessRefusals = 0;
+  const refused = new Set<string>();
+  world.checker.onCommit(({ changes }) => {
+    const stored = changes.find(
+      ({ object: { metadata } }) => metadata.namespace === home && refused.has(metadata.name),
+    );
+    if (stored !== undefined) world.report('heals-when-full', `${stored.key} was refused for lack of room, but stored`);
+  });
+
+  function write(
+    make: (name: string, text: string) => Call,
+    bytes: number,
+    done?: (result: Result | null) => void,
+  ): void {
+    const name = `h${(count += 1)}`;
+    client.call({ ...make(name, 'x'.repeat(bytes)), as: 'hoarder' }, (result) => {
+      if (isFull(result)) refused.add(name);
+      done?.(result);
+    });
+  }
 
   /** Halves its writes at each refusal, and then keeps trying the smallest. */
   function grab(make: (name: string, text: string) => Call, bytes: number, then?: () => void): void {
     if (isOver()) return;
-    client.call({ ...make(`h${(count += 1)}`, 'x'.repeat(bytes)), as: 'hoarder' }, (result) => {
+    // The leader must also count writes that overlap.
+    if (bytes > slackBytes) write(make, bytes / 32);
+    write(make, bytes, (result) => {
       if (!isFull(result)) return client.later((result?.status ?? 500) < 300 ? 10 : 500, () => grab(make, bytes, then));
       if (bytes > 256) return grab(make, bytes / 2, then);
+      const room = (stateLimit(history.state) ?? 0) - stateBytes(history.state);
+      needlessRefusals = room > slackBytes ? needlessRefusals + 1 : 0;
+      if (needlessRefusals > 10)
+        world.report('heals-when-full', `small writes are refused, although ${room} bytes are free`);
+      if (room > slackBytes) return client.later(1_000, () => grab(make, bytes, then));
       then?.();
       client.later(3_000, () => grab(make, bytes * 4));
     });

@@ -2,7 +2,7 @@
 // backups, mounts every claim anew, and compares what it finds with what was written.
 
 import { resources } from '../../../cluster/objects/objects.ts';
-import { minCopiesAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { copiesAnnotation, minCopiesAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -128,6 +128,19 @@ export function readBack(
     client.mark('damage-repaired');
   }
 
+  /** Waits until other nodes have taken over the copies of those that are lost for good. */
+  function* rebuild(claim: string): Generator<string> {
+    const { name = '', annotations } = volumeOf(claim)?.metadata ?? {};
+    if (!world.machines.some(({ lost, engine }) => lost && engine.files.keys().some((path) => path.startsWith(name))))
+      return;
+    const live = world.machines.filter(({ lost }) => !lost);
+    const wanted = Math.min(live.length, Number(annotations?.[copiesAnnotation]));
+    const whole = (): number =>
+      live.filter((each) => each.engine.stores.has(name) && !replication.isBehind(each.name, name)).length;
+    while (hasVolume(claim) && whole() < wanted)
+      yield `volume ${name} has ${whole()} of ${wanted} copies on live nodes`;
+  }
+
   /** Returns the status of the first real answer. */
   function* answered(call: Call): Generator<string, number> {
     let status = null as number | null;
@@ -199,6 +212,8 @@ export function readBack(
         world.report(oracle, `claim ${claim} holds the blocks ${held}; expected ${contentsText(wanted)}`);
       client.mark(backup === null ? 'volume-read-back' : 'backup-read-back');
     }
+    for (const claim of expected.keys()) insist(client, remove(`${podsPath}/read-${claim}`));
+    for (const claim of expected.keys()) yield* rebuild(claim);
   }
 
   const remaining = steps();

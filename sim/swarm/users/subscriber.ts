@@ -21,11 +21,14 @@ const host = 'hooks.example';
 const messageMsMax = 160_000;
 /** A minute, the leader's next review, and a clock that is slow. */
 const heartbeatMsMax = 80_000;
+const diskLosses = ['wipe', 'restore', 'rot', 'misdirect', 'leave', 'replace'];
 
 export function startSubscriber(client: UserClient, world: World, { untilMs, nowMs }: UserOptions): void {
   const { random } = client;
   const { history } = world.checker;
   const open = new Set<string>();
+  /** The members that have reported the loss of the quorum, but not its return. */
+  const alarms = new Set<string>();
   const heard = new Set<string>();
   /** Since when the webhook has been wrong about each problem. */
   let wrongSinceMs = new Map<string, number>();
@@ -38,8 +41,11 @@ export function startSubscriber(client: UserClient, world: World, { untilMs, now
   const calmMs = timeCalm(world, ['notifier', 'status'], () => get(history.state, notifySecretKey) !== null);
 
   function receive(body: string): void {
-    // A member without a quorum keeps no record in the log.
-    const problems = (JSON.parse(body) as Message).problems.filter(({ reason }) => reason !== 'NoQuorum');
+    const all = (JSON.parse(body) as Message).problems;
+    // A member without a quorum keeps no record in the log, so it may repeat itself.
+    for (const { reason, subject, state } of all)
+      if (reason === 'NoQuorum') alarms[state === 'firing' ? 'add' : 'delete'](subject);
+    const problems = all.filter(({ reason }) => reason !== 'NoQuorum');
     if (problems.length === 0) return;
     if (heard.has(body)) {
       if ((repeats += 1) >= history.state.term) world.report(oracle, `repeated too often: ${body}`);
@@ -103,6 +109,15 @@ export function startSubscriber(client: UserClient, world: World, { untilMs, now
   world.awaited.toEnd.push(() => {
     const [id] = wrongSinceMs.keys();
     if (id !== undefined) return { oracle, what: unheard(id) };
+    for (const subject of alarms) {
+      const member = world.machines.find(({ name }) => subject === `node/${name}`);
+      const lostDisk = world.plan.faults.some(
+        (fault) => diskLosses.includes(fault.kind) && 'peer' in fault && fault.peer === member?.number,
+      );
+      if (member?.lost === false && !lostDisk)
+        return { oracle, what: `${subject} has not reported the end of NoQuorum` };
+      world.excuse('alarm-lost-with-disk');
+    }
     return beatMs > untilMs ? null : { oracle, what: 'there has been no heartbeat since the faults' };
   });
   const stringData = { webhook: `https://${host}/problems`, heartbeat: `https://${host}/alive` };

@@ -47,7 +47,7 @@ export interface Work {
 }
 
 const callMsMax = 6_000;
-const failsOneIn = 8;
+const failsOneIn = 5;
 
 /** The blocks of a local volume, which are one file in its directory. Null if the directory is missing. */
 export const readLocal = ({ files }: SimStorage, handle: string): readonly number[] | null =>

@@ -46,6 +46,10 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
   const filled = new Map<string, () => boolean>();
   /** Why a snapshot would not restore to one instant. */
   const flaws = new Map<string, string>();
+  /** By volume: how many pre hooks still await their post hook. */
+  const holds = new Map<string, number>();
+  /** The snapshots that were taken while none did. */
+  const unhooked = new Set<string>();
   const halfFilled = new Set<string>();
 
   const writersOf = (volume: string): ContainerFact[] =>
@@ -71,6 +75,7 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
 
   equipment.volumeTasks.witness = (work) => {
     const { call, target, node } = work;
+    if (call.call === 'capture' && !holds.get(call.source.handle)) unhooked.add(work.snapshot);
     if (call.call === 'capture') return capture(work, call);
     if (target === null) return () => {};
     const [writer] = writersOf(target);
@@ -97,11 +102,12 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
       report(oracle, `claim ${claim.name} was restored with the blocks ${found}; expected ${wanted}`);
   }
 
-  function flawOfBackup({ metadata, saved }: BackupTask): string | undefined {
+  function flawOfBackup({ metadata, saved, hasHooks }: BackupTask): string | undefined {
     const { volumes, hadData } = backups.get(metadata.uid) ?? {};
     if (!saved?.snapshot) return hadData ? 'it has no snapshot of the data' : undefined;
     const stored = repository.get(saved.snapshot.id);
     if (stored === undefined) return 'its snapshot is not in the repository';
+    if (hasHooks && unhooked.has(saved.snapshot.id)) return 'its snapshot was not taken between its hooks';
     return volumes?.has(stored.volume) ? flaws.get(saved.snapshot.id) : `it is of another volume, ${stored.volume}`;
   }
 
@@ -132,6 +138,12 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
       if (halfFilled.has(volume))
         report(oracle, `${node.name} started ${pod.name} on volume ${volume}, which is half filled`);
     },
+    probed(node, { container, action }, result) {
+      if (result !== null || action.type !== 'exec' || action.command[0] !== 'backup-hook') return;
+      const { pod } = node.host.inspect().containers.find(({ id }) => id === container) ?? {};
+      const volume = mounted.get(pod?.uid ?? '') ?? '';
+      holds.set(volume, Math.max(0, (holds.get(volume) ?? 0) + (action.command[1] === 'pre' ? 1 : -1)));
+    },
     committed({ of, view }) {
       for (const { object: task, before } of of<Task>(volumeTasks)) {
         const { uid } = task.metadata;
@@ -141,6 +153,11 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
           const begun = backups.get(uid) ?? { volumes: new Set(), hadData: contentsOf(volume) !== contentsText([]) };
           backups.set(uid, { ...begun, volumes: begun.volumes.add(volume) });
         }
+        if (task.action === 'restore' && task.phase === 'failed' && task.message.includes('input/output error'))
+          report(
+            oracle,
+            `the restore of ${task.claim.name} ended at an error of its download; expected another attempt`,
+          );
         if (task.phase !== 'done' || before?.phase === 'done') continue;
         if (task.action === 'move' || task.action === 'replace') judgeSwap(view, task);
         if (task.action === 'restore') judgeRestore(view, task);

@@ -25,6 +25,8 @@ export interface Writer {
   tick(done: (ok: boolean) => void): void;
   status(): WriterStatus;
   kill(): void;
+  /** The next write reaches only one store, and then `die` is called. */
+  tear(die: () => void): void;
 }
 
 export interface WriterOptions {
@@ -48,6 +50,7 @@ export function startWriter(
     writes = 0,
     ticks = 0;
   const ticking: ((ok: boolean) => void)[] = [];
+  let tearing: (() => void) | null = null;
 
   function submit(request: DiskRequest, done: (blocks: readonly number[]) => void): void {
     const token = {},
@@ -56,7 +59,9 @@ export function startWriter(
     if (failedNodes.size > 0) return;
     if (pending.size === 0) progressMs = fabric.nowMs();
     pending.add(token);
-    for (const target of targets) {
+    const die = request.type === 'write' ? tearing : null;
+    if (die !== null) fabric.later(0, () => isAlive && die());
+    for (const target of die === null ? targets : targets.slice(fabric.random.below(open)).slice(0, 1)) {
       sendRequest(fabric, {
         from,
         volume,
@@ -114,6 +119,7 @@ export function startWriter(
       tickMs: ticking.length === 0 ? 0 : Math.floor(fabric.nowMs() - tickSentMs),
       failedNodes: [...failedNodes].sort(),
     }),
+    tear: (die) => void (tearing = die),
     kill() {
       isAlive = false;
       for (const { done } of drains) done(false);

@@ -37,6 +37,8 @@ export interface SimEngine extends StorageHost {
   read(volume: string, done: (blocks: readonly number[] | null) => void): void;
   /** Kills that process of one volume, or of all. */
   kill(part: 'store' | 'writer' | 'front', volume?: string): void;
+  /** Each writer dies in the middle of its next write. */
+  tearWrites(): void;
   /** Damages the file systems that are mounted here, which notice at once. */
   damage(how: 'slightly' | 'badly'): void;
   /** The request that has waited longest, if a pod runs on this attachment. */
@@ -295,6 +297,9 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         else devices.get(volume)?.front.fail('its front has died');
         fabric.later(latencyMs, () => changed(volume));
       }
+    },
+    tearWrites() {
+      for (const [volume, writer] of writers) writer.tear(() => engine.kill('writer', volume));
     },
     damage(how) {
       for (const [volume, { front }] of devices) {
