@@ -82,6 +82,8 @@ export const budgetLimits = {
   reviewMs: 1_000,
   /** Refused commands that the leader remembers, so that it refuses their repeats too. */
   refusalsKept: 4_096,
+  /** Additions beyond the limit whose writers a snapshot names. */
+  debtsSaved: 10_000,
 
   streamBytes,
   connectionBytes,

@@ -1,8 +1,9 @@
 // Who has added what since the state went beyond its limit. Every member keeps count as it applies the log, so an
-// election doesn't renew anybody's share. Snapshots leave it out, and applying an entry never depends on it.
+// election doesn't renew anybody's share. Snapshots hold it from feature level 5. Applying an entry never depends on it.
 
 import { splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
+import { budgetLimits } from '../limits/budget.ts';
 import { Tree } from './tree.ts';
 
 export interface Overdraft {
@@ -51,3 +52,21 @@ export function overdraftAfter(
   }
   return { byKey: kept.length > 0 ? overdraft.byKey.with(key, kept) : overdraft.byKey.without(key), byParty };
 }
+
+export type WrittenDebt = readonly [key: ObjectKey, account: string | null, bytes: number];
+
+/** The largest debts, for a snapshot. */
+export const writtenDebts = ({ byKey }: Overdraft): readonly WrittenDebt[] =>
+  byKey
+    .keys()
+    .flatMap((key) =>
+      (byKey.get(key) ?? []).map(({ account = null, bytes }): WrittenDebt => [key as ObjectKey, account, bytes]),
+    )
+    .sort((a, b) => b[2] - a[2])
+    .slice(0, budgetLimits.debtsSaved);
+
+export const overdraftFrom = (debts: readonly WrittenDebt[]): Overdraft =>
+  debts.reduceRight(
+    (sum, [key, account, bytes]) => overdraftAfter(sum, key, account ?? undefined, bytes, Infinity),
+    noOverdraft,
+  );

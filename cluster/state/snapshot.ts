@@ -15,6 +15,8 @@ import { parseCidr } from './allocate.ts';
 import { Changes } from './changes.ts';
 import { place } from './indexes.ts';
 import type { Making } from './indexes.ts';
+import { overdraftFrom, writtenDebts } from './overdraft.ts';
+import type { WrittenDebt } from './overdraft.ts';
 import { everything, inTurn } from './query.ts';
 import type { Keyed } from './query.ts';
 import { contentsOf, emptyContents, stateOf } from './state.ts';
@@ -42,6 +44,8 @@ interface Head {
   readonly serviceCidr: string;
   /** Origins from the least to the most recently used; numbers seen beyond `through` are sorted. */
   readonly windows: readonly WrittenWindow[];
+  /** Only in a full cluster. These alone may differ between members, and applying an entry never reads them. */
+  readonly debts?: readonly WrittenDebt[];
   /** How many lines follow. */
   readonly objects: number;
 }
@@ -54,11 +58,12 @@ export const encodeState = (state: State): Uint8Array => joined([...encodeChunks
  * state as it is at this call, whatever is applied meanwhile.
  */
 export function encodeChunks(state: State, json = jsonOnce): Generator<Uint8Array, void, void> {
-  const { windows, digest, serviceCidr, level, levelIndex } = contentsOf(state);
+  const { windows, digest, serviceCidr, level, levelIndex, usage } = contentsOf(state);
+  const debts = level >= featureLevels.release05 ? writtenDebts(usage.overdraft) : [];
   const head: Head = {
     format: formatAt(level), ...level === featureLevels.initial ? {} : { level, levelIndex },
     revision: state.revision, term: state.term, digest, serviceCidr,
-    windows: inUse(windows).map(writtenFrom),
+    windows: inUse(windows).map(writtenFrom), ...debts.length > 0 && { debts },
     objects: state.objects.size,
   };
   return chunksOf(linesFrom(`${JSON.stringify(head)}\n`, inTurn(state), json));
@@ -173,6 +178,7 @@ function* readContents(bytes: Uint8Array, present?: State): Generator<void, Cont
       && line === `[${JSON.stringify(key)},${jsonOnce(held)}]`;
     place(made, key, isHeld ? held : object);
   }
+  if (head.debts !== undefined) made.usage = { ...made.usage, overdraft: overdraftFrom(head.debts) };
   if (made.objects.size === head.objects) return made;
   return { refusal: `not a whole snapshot: it holds ${made.objects.size} of ${head.objects} objects` };
 }

@@ -2,11 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { decodeState, encodeState } from '../../../../../cluster/state/snapshot.ts';
+import { contentsOf } from '../../../../../cluster/state/state.ts';
 import { memoryProblems } from '../../../../../actors/member/status/memory-problems.ts';
 import { codeOf } from '../../../../../cluster/protocol/not-appended.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { stateBytes } from '../../../../../cluster/state/capacity.ts';
-import { contentsOf } from '../../../../../cluster/state/state.ts';
 import { decodeMessage, encodeMessage } from '../../../../../cluster/wire.ts';
 import { create, createFullLeader, createLeader, mebibyte, secret, text } from './gated-leader.ts';
 
@@ -48,6 +49,14 @@ test("an account's statuses end at its share, also after an election, and leave 
   assert.is(leader.offer(append(), greedy), 'refused');
   assert.is(leader.offer(append(), { account: 'other' }), 'taken');
   assert.is(leader.offer(lease(), greedy), 'taken');
+});
+
+test('a snapshot keeps what each account has taken of its share', () => {
+  const leader = createFullLeader(5);
+  exhaust(leader, lease, { account: 'greedy' });
+  const takenIn = (state) => contentsOf(state).usage.overdraft.byParty.get('account greedy');
+  assert.ok(takenIn(leader.state) > 0.01 * mebibyte);
+  assert.is(takenIn(decodeState(encodeState(leader.state))), takenIn(leader.state));
 });
 
 test('writes in flight count against a share, and whoever deletes them gives it back', () => {
