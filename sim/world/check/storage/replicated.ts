@@ -117,6 +117,8 @@ export function createReplicationCheck(
           if (block === coldBlock) continue;
           if (isDamage(found)) excuse('damage-was-read');
           if (isDamage(found)) continue;
+          // A salvage may have picked a copy that was still empty.
+          if (block === 0 && floor === 0 && ledger.owner !== null) continue;
           if (block === 0 ? found > 0 : found === floor || (found > floor && ledger.written[block]?.has(found)))
             continue;
           report(
