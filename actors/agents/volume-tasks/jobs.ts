@@ -34,7 +34,11 @@ export function jobOf(state: State, task: Task, node: string): Job | null {
 
 /** Whether a backup that has no job will never get one. */
 export function hasLostCopy(state: State, task: Task, node: string): boolean {
-  if (task.action !== 'backup' || task.node !== node || task.phase !== 'running') return false;
+  if (task.action !== 'backup' || task.node !== node || !['running', 'uploading'].includes(task.phase)) return false;
+  // A restore in place may have given the claim a volume on another node.
+  const volume = boundVolumeOf(state, claimOfTask(state, task));
+  const local = volume && localVolumeOf(volume);
+  if (local !== null) return local.node !== node;
   const record = recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '');
   const copy = record && copyOn(record, node);
   return record !== null && (copy?.inSync !== true || Boolean(copy.suspect));

@@ -117,7 +117,7 @@ const chart = setup({
     noteCopied: assign({ change: () => steps.advanced('copied') }),
     noteRestored: assign({ change: () => steps.restored }),
     noteSaved: assign(({ event }) => (event.type === 'succeeded' ? { change: steps.saved(event.saved) } : {})),
-    noteLostCopy: assign({ change: () => steps.failed('the copy is no longer in sync') }),
+    noteLostCopy: assign({ change: () => steps.failed("its node no longer has the claim's current data; try again") }),
     noteUnreadable: assign({ change: () => steps.failed('the copy has not been fit to read; see `shoal volume`') }),
     noteLostSnapshot: assign({
       change: () => steps.failed('its snapshot was lost after the hooks had run; try again'),

@@ -132,8 +132,11 @@ function call({ host }: PeerServices, request: TaskCall, answer: Answer): void {
 
 const update = (task: Task, next: Task): Op[] => [updateOp(volumeTasks, task, next)];
 
-const claimed: Change = (task, { self }) =>
-  update(task, { ...task, phase: 'running', node: self.name, attempts: task.attempts + 1 });
+/** A backup with hooks keeps its phase, so that no later attempt takes a snapshot after the post hooks. */
+const claimed: Change = (task, { self }) => {
+  const phase = task.action === 'backup' && task.hasHooks === true ? task.phase : 'running';
+  return update(task, { ...task, phase, node: self.name, attempts: task.attempts + 1 });
+};
 
 export const advanced =
   (phase: TaskPhase): Change =>

@@ -151,6 +151,27 @@ for (const [where, options] of [
   });
 }
 
+test('a backup fails at once if a restore takes its claim to another node', () => {
+  const scene = withDatabases({ isPinned: false, annotations: hook('pre', 'sleep 25') });
+  scene.backUp('data-db-0');
+  accepted(scene.call(1, 'PATCH', '/api/v1/nodes/peer-2', { spec: { unschedulable: true } }), 200);
+  accepted(scene.restore(), 200);
+  scene.until('the end of the backup', () => hasEnded(taskOf(scene, 'backup')), 40_000);
+  assert.match(taskOf(scene, 'backup').message, "no longer has the claim's current data");
+});
+
+test('no snapshot is taken after the post hook, however often the peer restarts', () => {
+  const scene = withDatabases({ annotations: hook('post', 'exit 0') });
+  scene.backUp('data-db-0');
+  scene.until('the upload', () => scene.tools.calls.includes('upload'), 10_000);
+  const phases = new Set();
+  scene.world.checker.onCommit(() => phases.add(taskOf(scene, 'backup').phase));
+  scene.strike({ kind: 'crash', peers: [2], forMs: 100 });
+  scene.until('the end of the backup', () => hasEnded(taskOf(scene, 'backup')), 20_000);
+  assert.match(taskOf(scene, 'backup').message, 'its snapshot was lost');
+  assert.not.ok(phases.has('running'), 'a second restart would take a new snapshot');
+});
+
 test('a failed pre hook fails the backup, and the post hook still runs', () => {
   const scene = withDatabases({ annotations: { ...hook('pre', 'exit 1'), ...hook('post', 'exit 2') } });
   scene.backUp('data-db-0');
