@@ -10,7 +10,7 @@ import type { Audit, AuditContext } from './audit.ts';
 
 const minuteOf = (ms: number): number => Math.floor(ms / 60_000);
 
-export function auditScheduledBackups({ report }: AuditContext): Audit {
+export function auditScheduledBackups({ report, excuse, hasTrueClocks }: AuditContext): Audit {
   /** Whether the node of the present run has not been Ready at some time since it began. */
   let wasAway = false;
 
@@ -18,8 +18,11 @@ export function auditScheduledBackups({ report }: AuditContext): Audit {
     const { run: ended } = before;
     // The simulated schedule names every minute.
     const isRegular = ended === null && before.requestedAtMs === null && before.failuresInRow === 0;
-    if (isRegular && run !== null && minuteOf(run.startedAtMs) === minuteOf(before.last?.startedAtMs ?? 0))
-      return `${run.node} began a second backup for the same time of the schedule`;
+    if (isRegular && run !== null && minuteOf(run.startedAtMs) === minuteOf(before.last?.startedAtMs ?? 0)) {
+      // A backup that seems to be from the future doesn't postpone the next one.
+      if (!hasTrueClocks && run.startedAtMs < (before.last?.startedAtMs ?? 0)) excuse('wrong-clock');
+      else return `${run.node} began a second backup for the same time of the schedule`;
+    }
     if (ended === null || ended.id === run?.id)
       return last?.finishedAtMs === before.last?.finishedAtMs ? null : 'a result was recorded, but no run ended';
     if (last?.node !== ended.node || last.startedAtMs !== ended.startedAtMs)
