@@ -117,6 +117,8 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
           later(random.between(50, hasHealed() ? callMsMax / 6 : callMsMax), () => {
             if (pending !== op) return;
             const fails = !hasHealed() && random.chance(1, failsOneIn);
+            if (fails && call.call === 'upload' && random.chance(2, 3))
+              return reply(op, { ok: false, message: 'the snapshot was lost', isInterrupted: true });
             if (fails || targetOf(call) === undefined) return fail();
             if (source === undefined) finish(true);
             else write(machine, call, source, (ok) => later(0, () => finish(ok)));

@@ -153,9 +153,14 @@ for (const [where, options] of [
 
 test('a backup fails at once if a restore takes its claim to another node', () => {
   const scene = withDatabases({ isPinned: false, annotations: hook('pre', 'sleep 25') });
-  scene.backUp('data-db-0');
-  accepted(scene.call(1, 'PATCH', '/api/v1/nodes/peer-2', { spec: { unschedulable: true } }), 200);
+  // The restore begins elsewhere while the claim's node is away, and its second attempt ends during the hook.
+  scene.strike({ kind: 'crash', peers: [2], forMs: 12_000 });
+  scene.pass(10_000);
+  scene.tools.failure = 'the repository is busy';
   accepted(scene.restore(), 200);
+  scene.pass(20_000);
+  scene.tools.failure = null;
+  scene.backUp('data-db-0');
   scene.until('the end of the backup', () => hasEnded(taskOf(scene, 'backup')), 40_000);
   assert.match(taskOf(scene, 'backup').message, "no longer has the claim's current data");
 });
