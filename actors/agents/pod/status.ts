@@ -76,6 +76,7 @@ export function podStatus(view: PodView, stored: Pod, place: StatusPlace): PodSt
 function containerStatus(view: PodView, container: Container, pod: Pod, place: StatusPlace): ContainerStatus {
   const { facts } = view, { name, image } = container, allocatedResources = container.resources?.requests;
   const last = newest(facts, name), role = roleOf(facts.pod, name), stored = storedStatus(pod, name);
+  if (stored !== undefined && isStartingAgain(view.container(name), last, stored)) return stored;
   const attempts = nextAttempt(facts, name);
   const isForgotten = role === 'ephemeral' && last === null && attempts > 0;
   const state = isForgotten ? forgotten(stored?.state) : stateOf(view, name, last, place);
@@ -93,6 +94,11 @@ function containerStatus(view: PodView, container: Container, pod: Pod, place: S
     restartCount: Math.min(last?.fact.attempt ?? Math.max(0, attempts - 1), int32Max), state, lastState,
   };
 }
+
+/** As in Kubernetes, a restart is reported with the outcome of its start call, not when its container is created. */
+const isStartingAgain = (view: ContainerView, last: KnownContainer | null, stored: ContainerStatus): boolean =>
+  view.launching && view.trouble === null && stored.state?.running === undefined &&
+  last !== null && last.fact.attempt > stored.restartCount;
 
 /** Only for a container that asks for a recursive mount, whose owner needs to know whether it got one. */
 function mountStatuses({ volumeMounts: mounts = [] }: Container, recurses: boolean): Pick<ContainerStatus, 'volumeMounts'> {
