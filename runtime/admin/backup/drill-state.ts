@@ -31,6 +31,7 @@ export async function readForDrill(
   const lines: Buffer[] = [];
   let head: Summary | undefined;
   let kept: Making | undefined;
+  let last: Keyed | undefined;
   let [waitingBytes, loaded] = [0, 0];
 
   function loadSlice(): State {
@@ -39,7 +40,12 @@ export async function readForDrill(
     if ('refusal' in slice) throw new Error(`${path} can't be restored: ${slice.refusal}`);
     restoredState(slice, []);
     kept ??= { ...emptyContents(contentsOf(slice).serviceCidr) };
-    for (const { key, object } of everything(slice).filter(describesClaims)) place(kept, key, object);
+    const objects = everything(slice);
+    // A snapshot is sorted, so this finds a key that two slices have.
+    if (last !== undefined && objects[0] !== undefined && !isBefore(last, objects[0]))
+      throw new Error(`${path} can't be restored: ${objects[0].key} is in it twice, or out of order`);
+    last = objects.at(-1);
+    for (const { key, object } of objects.filter(describesClaims)) place(kept, key, object);
     if (stateBytes(kept) > keptBytesMax)
       throw new Error(
         `its claims and their workloads take over ${mebibytes(keptBytesMax)}; restart this member with more memory`,
@@ -59,6 +65,11 @@ export async function readForDrill(
   if (loaded !== head?.objects)
     throw new Error(`${path} can't be restored: it holds ${loaded} of ${head?.objects} objects`);
   return { ...details, state };
+}
+
+function isBefore(a: Keyed, b: Keyed): boolean {
+  const [first, second] = [splitKey(a.key).resource, splitKey(b.key).resource];
+  return first === second ? a.key < b.key : first < second;
 }
 
 function describesClaims({ key, object }: Keyed): boolean {

@@ -107,6 +107,8 @@ test('a drill checks every object, and keeps only those that describe claims', a
   assert.match(await refusal(readForDrill(path, secret, 100)), 'more memory');
   await writeBackup(path, secret, async () => [snapshot.with(snapshot.indexOf('big-5'), 0)]);
   assert.match(await refusal(readForDrill(path, secret)), "can't be restored");
+  await writeBackup(path, secret, async () => [Buffer.from(snapshot.toString().replaceAll('big-8', 'big-0'))]);
+  assert.match(await refusal(readForDrill(path, secret)), 'big-0 is in it twice');
 });
 
 test('a file written by release 0.2.0 still opens', async () => {
