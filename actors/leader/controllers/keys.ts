@@ -37,10 +37,12 @@ export function createKeyFinder(
     }, retryMs(count));
   }
 
-  // Every controller sees every change, so this allocates nothing where `attempt` would.
+  // Every controller sees every change, so this allocates nothing where `attempt` would, and looks nothing up.
+  const { keysOf: find } = definition;
+  const { state: currentState } = services;
   function keysOf(change: Change): readonly string[] {
     try {
-      const keys = definition.keysOf(services.state(), change);
+      const keys = find(currentState(), change);
       if (keys.length > 0) services.failures?.probe?.(unitOf(change));
       return keys;
     } catch (error) {
