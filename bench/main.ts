@@ -16,6 +16,7 @@ import { benchLarge } from './large.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
+import { benchMemory } from './memory.ts';
 import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchSeeds } from './seeds.ts';
 import { benchScale, benchSim } from './sim.ts';
@@ -51,7 +52,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: kills, kubernetes, seeds, startup, ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: kills, kubernetes, memory, seeds, startup, ${Object.keys(all).join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -75,6 +76,7 @@ if (first === '--role') {
 }
 else if (first === 'kubernetes') await benchKubernetes(process.argv.slice(3));
 else if (first === 'kills') await benchKills(process.argv.slice(3));
+else if (first === 'memory') await benchMemory(process.argv.slice(3));
 else if (first === 'seeds') await benchSeeds(process.argv.slice(3));
 else if (first === 'startup') await benchStartup(process.argv.slice(3));
 else await main(process.argv.slice(2));

@@ -41,3 +41,7 @@ function read(path: string): string | null {
     return null;
   }
 }
+
+export function childrenOf(pid: number): number[] {
+  return (read(`/proc/${pid}/task/${pid}/children`) ?? '').split(' ').filter(Boolean).map(Number);
+}

@@ -1,5 +1,7 @@
 // The systemd unit that `shoal install` writes, and where the service keeps its files.
 
+import { allocatorSettings } from '../host/allocator.ts';
+
 export const serviceName = 'shoal.service';
 
 export const servicePaths = {
@@ -48,6 +50,7 @@ X-DataDirectory=${dir}
 Type=exec
 ExecStart=${words.map(quoted).join(' ')}
 Environment=NODE_COMPILE_CACHE=${servicePaths.cache}
+Environment=GLIBC_TUNABLES=${allocatorSettings}
 EnvironmentFile=-${servicePaths.environment}
 CacheDirectory=shoal
 SyslogIdentifier=shoal

@@ -14,6 +14,7 @@ import { fileURLToPath } from 'node:url';
 import pc from 'picocolors';
 import { adminCertificate, readAuthority } from '../peer/authority.ts';
 import { writeKubeconfig } from '../api/http/kubeconfig.ts';
+import { peerEnvironment } from '../host/allocator.ts';
 import { nodeFlags } from '../host/node-flags.ts';
 import { refuseForeignDevFiles, resolveRuntime, trafficNotice } from '../admin/dev-host.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
@@ -238,7 +239,7 @@ function launch(session: Session, n: number): Promise<void> {
   return new Promise((done, fail) => {
     // Its own process group: Ctrl-C reaches `dev` alone, which then stops the peers in order.
     const child = spawn(process.execPath, [...nodeFlags, entry, 'start', '--dir', home],
-      { detached: true, stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
+      { detached: true, env: peerEnvironment(), stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
     children.set(name, child);
     let output = '';
     const keep = (data: Buffer): void => {

@@ -18,7 +18,8 @@ export interface MemorySample {
 
 /** Returns a function that stops it. */
 export function releaseMemoryWhenIdle(): () => void {
-  const isDue = createIdleDetector(readResidentBytes());
+  // Start-up counts as growth too.
+  const isDue = createIdleDetector(0);
   let before = performance.eventLoopUtilization();
   const timer = setInterval(() => {
     const { utilization } = performance.eventLoopUtilization(before),

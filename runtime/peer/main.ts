@@ -5,6 +5,7 @@
 
 import { flushCompileCache } from 'node:module';
 import type { Peer } from '../../actors/member/member.ts';
+import { withholdAllocatorSettings } from '../host/allocator.ts';
 import { atLevel } from '../host/logging.ts';
 import { releaseMemoryWhenIdle } from '../host/idle-memory.ts';
 import { countBuffersWithHeap, exposeCollector, releaseStartupMemory } from '../host/node-flags.ts';
@@ -39,6 +40,7 @@ export async function startPeer(dir: string, chosen: Settings,
   metrics = (): readonly Family[] => []): Promise<RunningPeer> {
   countBuffersWithHeap();
   exposeCollector();
+  withholdAllocatorSettings();
   protectFromOomKiller();
   const given: Settings = { ...chosen, lacksHairpin: await lacksHairpin(chosen) || undefined };
   const events = createInbox(), { deliver } = events;

@@ -14,6 +14,7 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { openClient } from '../../runtime/client/requests.ts';
 import { removePods } from '../../runtime/admin/remove-pods.ts';
 import { makeToken } from '../../runtime/cli/membership/token.ts';
+import { peerEnvironment } from '../../runtime/host/allocator.ts';
 import { nodeFlags } from '../../runtime/host/node-flags.ts';
 import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
 import { endWithUs, forget } from '../ending.ts';
@@ -261,7 +262,7 @@ function createPeerProcess(dir: string, name: string, hostIP: string, listen: st
   async function run(args: readonly string[]): Promise<void> {
     const file = openSync(output, 'a');
     const started = spawn(process.execPath, [...nodeFlags, shoal, ...args],
-      { stdio: ['ignore', file, file, 'ipc'] });
+      { env: peerEnvironment(), stdio: ['ignore', file, file, 'ipc'] });
     closeSync(file);
     child = started;
     started.on('exit', () => { if (child === started) child = null; });
