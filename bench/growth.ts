@@ -2,24 +2,21 @@
 // One peer does all the work. The cluster grows with the pods, and each application spreads over the zones.
 // `SHOAL_BENCH_PODS` sets the larger size.
 
-import { startCluster, until } from '../test/e2e/cluster.ts';
+import { startCluster } from '../test/e2e/cluster.ts';
 import type { TestPeer } from '../test/e2e/cluster.ts';
 import { count, median, printTable, sizeFrom, spread } from './figures.ts';
 import { openApi } from './kubernetes/api.ts';
 import type { Api } from './kubernetes/api.ts';
 import { withFakeNodes, zoneLabel } from './kubernetes/fake-nodes.ts';
-import { inParallel } from './kubernetes/workload.ts';
+import { createAndBind, listAll } from './pod-load.ts';
 import { cpuMs, residentBytes } from './process.ts';
 
 type Figures = Map<string, number>;
 
-const path = '/api/v1/namespaces/default/pods';
 const roundCount = 3,
   podsPerNode = 50,
   applications = 50,
-  clients = 128,
-  pageSize = 500,
-  bindTimeoutMs = 300_000;
+  clients = 128;
 
 export async function benchGrowth(): Promise<void> {
   const most = sizeFrom('SHOAL_BENCH_PODS', 100_000),
@@ -65,22 +62,15 @@ async function measure(api: Api, peer: TestPeer, pods: number): Promise<Figures>
     megabytes = (): number => (residentBytes(peer.pid()) ?? 0) / 2 ** 20;
   const emptyMegabytes = megabytes();
   for (const [name, work] of [
-    ['create and bind', createAndBind],
-    ['list', listAll],
+    ['create and bind', () => createAndBind(api, pods, clients, podOf)],
+    ['list', () => listAll(api, pods)],
   ] as const) {
     const startMs = performance.now(),
       startCpuMs = cpu();
-    await work(api, pods);
+    await work();
     figures.set(`${name}, ms`, performance.now() - startMs).set(`${name}, CPU ms`, cpu() - startCpuMs);
   }
   return figures.set('added resident MB', megabytes() - emptyMegabytes);
-}
-
-async function createAndBind(api: Api, pods: number): Promise<void> {
-  await inParallel(pods, clients, (n) => api.call('POST', path, podOf(n)));
-  const unbound = async (): Promise<number> =>
-    (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length;
-  await until('all pods bound', async () => (await unbound()) === 0, bindTimeoutMs);
 }
 
 function podOf(n: number): object {
@@ -98,25 +88,4 @@ function podOf(n: number): object {
     ],
   };
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `pod-${n}`, labels }, spec };
-}
-
-/** In pages, as kubectl does. */
-async function listAll(api: Api, pods: number): Promise<void> {
-  let listed = 0,
-    token = '';
-  do {
-    const page = await pageOf(api, `limit=${pageSize}&continue=${encodeURIComponent(token)}`);
-    listed += page.items.length;
-    token = page.metadata.continue ?? '';
-  } while (token !== '');
-  if (listed !== pods) throw new Error(`listed ${listed} of ${pods} pods`);
-}
-
-interface Page {
-  readonly items: readonly unknown[];
-  readonly metadata: { readonly continue?: string };
-}
-
-async function pageOf(api: Api, query: string): Promise<Page> {
-  return JSON.parse((await api.call('GET', `${path}?${query}`)).toString()) as Page;
 }

@@ -10,19 +10,17 @@ import { openApi } from './kubernetes/api.ts';
 import type { Api } from './kubernetes/api.ts';
 import { fakeNodeLabels, withFakeNodes } from './kubernetes/fake-nodes.ts';
 import { inParallel } from './kubernetes/workload.ts';
+import { createAndBind, listAll, podsPath } from './pod-load.ts';
 import { cpuMs, residentBytes } from './process.ts';
 
 const namespace = '/api/v1/namespaces/default',
-  pods = `${namespace}/pods`,
   configMaps = `${namespace}/configmaps`;
 const podsPerNode = 30,
   podsPerApplication = 250,
   applicationsPerService = 10;
 const clients = 64,
-  pageSize = 500,
   probeEveryMs = 50,
-  restMs = 10_000,
-  bindTimeoutMs = 300_000;
+  restMs = 10_000;
 
 export async function benchLarge(): Promise<void> {
   const total = sizeFrom('SHOAL_BENCH_PODS', 150_000),
@@ -46,10 +44,11 @@ export async function benchLarge(): Promise<void> {
       nodes,
       async () => {
         meter.endPhase(`register ${count(nodes)} nodes`);
-        await createAndBind(api, total);
+        await createServices(api, total);
+        await createAndBind(api, total, clients, podOf);
         meter.endPhase(`create and bind ${count(total)} pods`);
         await inParallel(total, clients, (n) =>
-          api.call('PATCH', `${pods}/pod-${n}/status`, { status: runningStatus(n) }),
+          api.call('PATCH', `${podsPath}/pod-${n}/status`, { status: runningStatus(n) }),
         );
         meter.endPhase('report them running');
         await listAll(api, total);
@@ -148,7 +147,7 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
   };
 }
 
-async function createAndBind(api: Api, total: number): Promise<void> {
+async function createServices(api: Api, total: number): Promise<void> {
   for (let app = 0; app * podsPerApplication < total; app += applicationsPerService) {
     const spec = { selector: { app: `app-${app}` }, ports: [{ port: 80 }] };
     await api.call('POST', `${namespace}/services`, {
@@ -158,12 +157,6 @@ async function createAndBind(api: Api, total: number): Promise<void> {
       spec,
     });
   }
-  await inParallel(total, clients, (n) => api.call('POST', pods, podOf(n)));
-  await until(
-    'all pods bound',
-    async () => (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length === 0,
-    bindTimeoutMs,
-  );
 }
 
 function podOf(n: number): object {
@@ -201,24 +194,4 @@ function runningStatus(n: number): object {
     conditions,
     containerStatuses: [container],
   };
-}
-
-async function listAll(api: Api, total: number): Promise<void> {
-  let listed = 0,
-    token = '';
-  do {
-    const page = await pageOf(api, `limit=${pageSize}&continue=${encodeURIComponent(token)}`);
-    listed += page.items.length;
-    token = page.metadata.continue ?? '';
-  } while (token !== '');
-  if (listed !== total) throw new Error(`listed ${listed} of ${total} pods`);
-}
-
-interface Page {
-  readonly items: readonly unknown[];
-  readonly metadata: { readonly continue?: string };
-}
-
-async function pageOf(api: Api, query: string): Promise<Page> {
-  return JSON.parse((await api.call('GET', `${pods}?${query}`)).toString()) as Page;
 }
