@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { messageOf } from '../../cluster/error-message.ts';
 import { isCanary } from './canary.ts';
 import type { Canary } from './canary.ts';
 import { oracles } from './check/oracle.ts';
@@ -191,5 +192,3 @@ function wrongWithRecord(value: Readonly<Record<string, unknown>>): string | nul
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,5 +1,6 @@
 // The schedule that one peer has from its flags. It follows the names of its files, so a restart keeps it.
 
+import { messageOf } from '../../../cluster/error-message.ts';
 import type { Family } from '../../../cluster/metrics.ts';
 import type { BackupOutcome } from '../../../cluster/objects/records/backup-record.ts';
 import { backupDirectory } from './directory.ts';
@@ -66,7 +67,7 @@ export function createSchedule(options: ScheduleOptions): Schedule {
         if (await run(nowMs)) report?.(nowMs, { outcome: 'complete', message: '' });
         lastError = '';
       } catch (error) {
-        const message = error instanceof Error ? error.message : String(error);
+        const message = messageOf(error);
         const outcome = error instanceof IncompleteBackup ? 'incomplete' : 'failed';
         const what = outcome === 'failed' ? 'failed and will be retried' : 'is incomplete';
         if (message !== lastError || outcome === 'incomplete') log(`warning: the scheduled backup ${what}: ${message}`);
