@@ -4,7 +4,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { volumeLimits } from '../../cluster/limits/volumes.ts';
@@ -12,6 +11,7 @@ import { createRandom } from '../../cluster/random.ts';
 import { createVolumes, removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { mountsWithin, unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
 import { createSimStorage } from '../../sim/world/ports/volumes.ts';
+import { until } from '../until.ts';
 import { clientOf, empty, files, volumesContract } from './volumes.ts';
 
 const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : null);
@@ -198,20 +198,18 @@ test('hung calls are reported, and hold up neither other pods nor the threads of
     fs.mkdirSync(join(dir, 'pods', pod, 'etc'), { recursive: true });
     fs.symlinkSync(pipe, join(dir, 'pods', pod, 'etc/.hosts.written'));
   }
-  const until = async (pod) => {
-    while (!(await write(pod)).ok) await sleep(20);
-  };
+  const responds = (pod: string): Promise<true> => until(`${pod} responds`, async () => (await write(pod)).ok);
   try {
     for (const reply of await Promise.all(pods.map(write))) assert.match(reply.message, 'has not responded');
     assert.match((await volumes.call({ call: 'tear-down', pod: pods[0] })).message, 'has not responded');
     await fs.promises.writeFile(join(dir, 'log'), 'entry');
-    await until('healthy');
+    await responds('healthy');
     assert.is(lines.filter((line) => /of pod pod-\d+ has not responded/.test(line)).length, pods.length);
   } finally {
     for (const pod of pods) fs.unlinkSync(join(dir, 'pods', pod, 'etc/.hosts.written'));
     fs.closeSync(fs.openSync(pipe, 'r+'));
   }
-  await Promise.all(pods.map(until));
+  await Promise.all(pods.map(responds));
   assert.ok(lines.includes('the directory of pod pod-0 responds again'));
 });
 
@@ -222,7 +220,7 @@ rootTest('no claim is created, used or deleted while its disk is not mounted', a
   const volumes = clientOf(open),
     onHost = { kind: 'host', path: join(hostPath, 'db'), type: 'DirectoryOrCreate', persistent: true };
   await volumes.setUp('data', onHost);
-  while (fs.readdirSync(join(dir, 'runtime/disks')).length < 2) await sleep(10);
+  await until('both disks are recorded', () => fs.readdirSync(join(dir, 'runtime/disks')).length >= 2);
   for (const point of [disk, hostPath]) execFileSync('umount', [point]);
   const create = { call: 'set-up', pod: 'b', name: 'data', source: { kind: 'local', handle: 'pvc-1' } };
   for (const call of [create, { call: 'delete-local', handle: 'pvc-1' }, { ...create, source: onHost }]) {
