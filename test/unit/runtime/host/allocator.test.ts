@@ -1,3 +1,5 @@
+// The settings of the allocator reach a peer however it is started, and none of its programs.
+
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
