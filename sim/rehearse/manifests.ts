@@ -6,9 +6,12 @@ import { conform } from '../../cluster/api/decoding/decode.ts';
 import { builtIn } from '../../cluster/api/routing/registry.ts';
 import { validateMetadata } from '../../cluster/api/write/metadata.ts';
 import { sameContent } from '../../cluster/canonical.ts';
-import { at, numberAt } from '../../cluster/objects/fields.ts';
+import { at, listAt, numberAt } from '../../cluster/objects/fields.ts';
+import { isActive } from '../../cluster/objects/kinds/pod-state.ts';
+import { quantityValue } from '../../cluster/objects/quantity.ts';
+import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type { Json } from '../../cluster/objects/values/json.ts';
-import type { KubeObject, Pod, PodTemplateSpec } from '../../cluster/objects/types.ts';
+import type { KubeObject, Pod, PodTemplateSpec, Service } from '../../cluster/objects/types.ts';
 import { badRequest, invalid, isProblem } from '../../cluster/protocol/status.ts';
 import type { Problem } from '../../cluster/protocol/status.ts';
 import { ApiError } from '../../sdk/client.ts';
@@ -35,6 +38,8 @@ export interface Loaded {
   readonly outdated: readonly KubeObject[];
   /** Whether manifests are applied to a dump of a running cluster. */
   readonly isChange: boolean;
+  /** The Services that selected running pods in the dump, and that a manifest gives a selector which matches nothing. */
+  readonly emptied: readonly KubeObject[];
 }
 
 /** `nodes` names the nodes of the rehearsal. Pods of a dump that ran on none of them are placed anew. */
@@ -42,15 +47,19 @@ export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet
   const byId = new Map<string, { object: KubeObject; isDumped: boolean }>();
   /** The workloads whose manifest has the template that their pods have already. */
   const unrolled = new Set<string>();
+  const services: [before: Service, after: Service][] = [];
   // A manifest replaces the dumped object, whichever file comes first.
   for (const [i, manifest] of manifests.toSorted((a, b) => Number(isDumped(b)) - Number(isDumped(a))).entries()) {
     let object = stored(manifest, `m${i}`);
     const id = `${object.apiVersion.split('/')[0]}/${applicationId(object)}`,
       live = byId.get(id);
     if (live?.isDumped && !isDumped(manifest) && workloadKinds.includes(object.kind)) {
+      checkImmutable(live.object, object, manifest);
       object = appliedTo(live.object as Workload, object as Workload, manifest);
       if (sameContent(templateOf(live.object), templateOf(object))) unrolled.add(applicationId(object));
     }
+    if (live?.isDumped && object.apiVersion === 'v1' && object.kind === 'Service')
+      services.push([live.object as Service, object as Service]);
     byId.set(id, { object, isDumped: isDumped(manifest) });
   }
   const entries = [...byId.values()],
@@ -96,7 +105,39 @@ export function loadManifests(manifests: readonly Manifest[], nodes: ReadonlySet
     if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return [];
     return [unplaced(dumped ? { ...object, spec } : (object as Pod))];
   });
-  return { objects, fresh, hasPlacements, outdated, isChange: hasPlacements && fresh.size > 0 };
+  const pods = ofKind<Pod>(all, 'Pod').filter(isActive);
+  const templates = ofKind<Workload>(all, ...workloadKinds).map((workload) => ({
+    ...workload,
+    metadata: { ...workload.metadata, labels: workload.spec.template?.metadata?.labels ?? {} },
+  }));
+  const emptied = services
+    .filter(([before, after]) => selectsAny(before, pods) && after.spec.selector !== undefined)
+    .flatMap(([, after]) => (selectsAny(after, [...pods, ...templates]) ? [] : after));
+  return { objects, fresh, hasPlacements, outdated, emptied, isChange: hasPlacements && fresh.size > 0 };
+}
+
+const selectsAny = ({ metadata: { namespace }, spec: { selector } }: Service, pods: readonly KubeObject[]): boolean =>
+  selector !== undefined &&
+  pods.some(
+    ({ metadata }) => metadata.namespace === namespace && matchesSelector({ matchLabels: selector }, metadata.labels),
+  );
+
+/** Only the fields that read the same in a manifest and in a dump from any version of Kubernetes. */
+function checkImmutable(live: KubeObject, given: KubeObject, { locate }: Manifest): void {
+  const claimsOf = (object: KubeObject): unknown =>
+    listAt(object, 'spec.volumeClaimTemplates').map((claim) => [
+      at(claim, 'metadata.name'),
+      at(claim, 'spec.storageClassName') ?? '',
+      quantityValue(String(at(claim, 'spec.resources.requests.storage'))),
+    ]);
+  const field =
+    ['selector', 'serviceName', 'podManagementPolicy'].find(
+      (name) => !sameContent(at(live, `spec.${name}`) || null, at(given, `spec.${name}`) || null),
+    ) ?? (sameContent(claimsOf(live), claimsOf(given)) ? undefined : 'volumeClaimTemplates');
+  if (field === undefined || (field === 'selector' && given.kind === 'ReplicationController')) return;
+  throw new BadInput(
+    `${locate(['spec', field])}: the cluster would refuse this change to ${given.kind} "${given.metadata.name}": the field is immutable`,
+  );
 }
 
 /** As with `kubectl apply`, a manifest without `replicas` leaves their number as it is. */

@@ -146,7 +146,10 @@ function membershipOf({ objects, members }: Inventory, { files, timingsChoice }:
     platform === 'kubernetes'
       ? controlPlaneOf(nodes, ofKind(objects, 'Pod'))
       : (members?.filter(({ voter }) => voter).map(({ name }) => name) ??
-        spreadVoters(up.toSorted((a, b) => isNamed(b) - isNamed(a))));
+        spreadVoters(
+          nodes.toSorted((a, b) => isNamed(b) - isNamed(a)),
+          down,
+        ));
   const isLeaderless = members?.every(({ leader }) => !leader) ?? false;
   if (
     isLeaderless ||

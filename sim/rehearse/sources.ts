@@ -1,12 +1,13 @@
 // The cluster to rehearse: a live one as it was read, a scenario, or files of manifests and dumped objects.
 
 import type { SchedulingPolicy } from '../../cluster/objects/records/scheduling-policy.ts';
-import type { KubeObject, Node } from '../../cluster/objects/types.ts';
+import type { Node } from '../../cluster/objects/types.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { BadInput } from '../world/artefact.ts';
 import { loadPolicy } from '../world/policy/load.ts';
 import type { SchedulerSpec } from '../world/policy/load.ts';
 import { applicationId } from '../scenario/runner/applications.ts';
+import { displayName } from '../scenario/runner/result.ts';
 import { check } from '../scenario/file.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { collectManifests } from '../scenario/manifests.ts';
@@ -21,6 +22,7 @@ import { platformOf } from './copy/membership.ts';
 import { ownersAmong } from './copy/owners.ts';
 import { ofKind } from './copy/types.ts';
 import { loadManifests } from './manifests.ts';
+import type { Loaded } from './manifests.ts';
 import { populate } from './model/populate.ts';
 import type { Populated } from './model/populate.ts';
 import { nodeGroupsOf, readNodeList } from './node-list.ts';
@@ -50,26 +52,21 @@ export function fromInventory(
   scheduler: SchedulerSpec | undefined,
   timingsChoice?: TimingsChoice,
 ): Promise<Subject> {
-  return subjectOf(inventory, { seed: 1, scheduler, baseDir: '.', timingsChoice }, new Set(), []);
+  return subjectOf(inventory, { seed: 1, scheduler, baseDir: '.', timingsChoice }, []);
 }
 
 export function fromScenario(scenario: Scenario, timingsChoice?: TimingsChoice): Promise<Subject> {
   const { nodes, voters, images, timings, manifests } = scenario;
   const unused = (['faults', 'changes', 'controllers', 'expect'] as const).filter((key) => scenario[key].length > 0);
-  const { objects, fresh, hasPlacements, outdated, isChange } = loadChecked(manifests, nodes);
+  const loaded = loadChecked(manifests, nodes),
+    { objects, hasPlacements } = loaded;
   const notes = [
     ...(hasPlacements ? [] : [placedAnew]),
     ...listing('These sections apply only to `shoal sim run`', unused),
     ...unusedImageRules(scenario, objects),
   ];
   const files = { nodes: nodes.map(withPlatformLabels), voters, images, timings };
-  return subjectOf(
-    { objects, members: null, timings: {} },
-    { ...scenario, timingsChoice, files },
-    fresh,
-    notes,
-    isChange ? outdated : null,
-  );
+  return subjectOf({ objects, members: null, timings: {} }, { ...scenario, timingsChoice, files }, notes, loaded);
 }
 
 export function fromFiles(
@@ -93,10 +90,8 @@ export function fromFiles(
   const nodes = expandNodes(
     groups.map(({ name = 'node', ...group }) => ({ ...check(group, nodeGroup, () => '--nodes'), name })),
   );
-  const { objects, fresh, hasPlacements, outdated, isChange } = loadChecked(
-    [...listed, ...given.filter((each) => !isNode(each))],
-    nodes,
-  );
+  const loaded = loadChecked([...listed, ...given.filter((each) => !isNode(each))], nodes),
+    { objects, hasPlacements } = loaded;
   const platform = platformOf(listed.map(({ original, object }) => (original ?? object) as Node));
   const files = { images: [], platform, ...(!hasPlacements && { nodes: nodes.map(withPlatformLabels) }) };
   const timings = ofKind<Node & { data?: Record<string, string> }>(objects, 'ConfigMap').find(
@@ -108,13 +103,12 @@ export function fromFiles(
   return subjectOf(
     { objects, members: null, timings: timings?.data ?? {} },
     { seed: 1, scheduler, baseDir: '.', timingsChoice, files },
-    fresh,
     notes,
-    isChange ? outdated : null,
+    loaded,
   );
 }
 
-function loadChecked(manifests: readonly Manifest[], nodes: readonly ScenarioNode[]): ReturnType<typeof loadManifests> {
+function loadChecked(manifests: readonly Manifest[], nodes: readonly ScenarioNode[]): Loaded {
   for (const manifest of manifests) checkSize(nodes, manifest);
   return loadManifests(manifests, new Set(nodes.map(({ name }) => name)));
 }
@@ -124,14 +118,14 @@ const withPlatformLabels = (node: ScenarioNode): ScenarioNode => ({
   labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels },
 });
 
-/** With `outdated`, the `fresh` applications are a change to a running cluster, and those are their old pods. */
+/** A live cluster has nothing `loaded`. */
 async function subjectOf(
   inventory: Inventory,
   settings: Settings,
-  fresh: ReadonlySet<string>,
   notes: readonly string[],
-  outdated: readonly KubeObject[] | null = null,
+  loaded?: Loaded,
 ): Promise<Subject> {
+  const { fresh = new Set<string>(), outdated = [], emptied = [], isChange = false } = loaded ?? {};
   const taken = takeSnapshot(inventory, settings);
   // An autoscaler adds these replicas as soon as it looks.
   const scaled = new Map(
@@ -144,7 +138,7 @@ async function subjectOf(
   const { policy, close } = await loadPolicy(taken.scheduler, taken.baseDir);
   let subject: Omit<Subject, 'unknowns'>;
   try {
-    if (outdated === null) subject = populate(taken, policy, starting);
+    if (!isChange) subject = populate(taken, policy, starting);
     else {
       const objects = [...inventory.objects, ...outdated];
       const running = outdated.length === 0 ? taken : takeSnapshot({ ...inventory, objects }, settings);
@@ -159,7 +153,16 @@ async function subjectOf(
   return {
     ...subject,
     assumptions: [...notes, ...assumptionsOf(snapshot, inventory, settings, fresh), ...assumptions],
-    unknowns: unknownsOf(snapshot, inventory, fresh),
+    unknowns: [
+      ...unknownsOf(snapshot, inventory, fresh),
+      ...emptied.map(
+        ({ metadata }) =>
+          [
+            metadata.namespace ?? '',
+            `After the change, the Service ${displayName(metadata)} selects no pod, so whatever uses it fails.`,
+          ] as const,
+      ),
+    ],
   };
 }
 

@@ -1,6 +1,6 @@
 // A rehearsal plays a change, and each fix, as the rollout that it is.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -13,7 +13,7 @@ const work = mkdtempSync(join(tmpdir(), 'shoal-change-'));
 test.after(() => rmSync(work, { recursive: true }));
 
 const kinds = {
-  v1: ['Node', 'Namespace', 'Pod', 'ServiceAccount', 'ConfigMap'],
+  v1: ['Node', 'Namespace', 'Pod', 'Service', 'ServiceAccount', 'ConfigMap'],
   'apps/v1': ['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet'],
   'policy/v1': ['PodDisruptionBudget'],
 };
@@ -158,6 +158,43 @@ test('a fix whose rollout would preempt the running replicas is withheld, and fa
     cautions.join('\n'),
     /Not suggested: Spread store .* would leave store down for about \d+ s: .*preempted/,
   );
+});
+
+test('a change to an immutable field is refused, as the cluster would refuse it', async () => {
+  const db = (storage, more) => {
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+    const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec }];
+    return workload('db', 1, {}, { kind: 'StatefulSet', serviceName: 'db', volumeClaimTemplates, ...more });
+  };
+  const dump = await dumpOf([db('1Gi')]);
+  const refusal = (manifest) => applying(dump, [manifest]).then(() => 'accepted', String);
+  assert.is(await refusal(db('1024Mi')), 'accepted');
+  assert.match(await refusal(db('2Gi')), /spec.volumeClaimTemplates: the cluster would refuse this change/);
+  const selector = { matchExpressions: [{ key: 'app', operator: 'Exists' }] };
+  assert.match(await refusal(db('1Gi', { selector })), /spec.selector: .* immutable/);
+});
+
+test('a change that leaves a Service without pods does not survive', async () => {
+  const service = (app) => ({
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { name: 'web' },
+    spec: { selector: { app }, ports: [{ port: 80 }] },
+  });
+  const dump = await dumpOf([workload('web', 3), service('web')]);
+  const after = (change) => rehearse({ files: [dump, fileOf(change)] }, { fixes: false });
+  const mistyped = await after([service('wbe')]);
+  assert.is(mistyped.survives, false);
+  assert.match(rehearsalText(mistyped), 'the Service web selects no pod');
+  assert.equal((await after([service('next'), workload('next', 3)])).unknowns, []);
+});
+
+test('a dumped node that is down still votes if no other can take its place', async () => {
+  const { items } = JSON.parse(readFileSync(await dumpOf([workload('web', 3)]), 'utf8'));
+  const third = items.find(({ kind, metadata }) => kind === 'Node' && metadata.name === 'node-3');
+  third.status.conditions = [{ type: 'Ready', status: 'Unknown' }];
+  const { voters, result } = await rehearse({ files: [fileOf(items)] }, { fixes: false, failures: ['node=node-2'] });
+  assert.equal([voters.length, result], [3, 'weak']);
 });
 
 test.run();

@@ -36,8 +36,11 @@ export function describeNode({ metadata: { name, labels = {} }, spec, status }: 
   };
 }
 
-/** The voters that a Shoal cluster settles on: spread over failure domains, and otherwise the first of these nodes. */
-export function spreadVoters(all: readonly ScenarioNode[]): string[] {
+/**
+ * The voters that a Shoal cluster settles on: spread over failure domains, and otherwise the first of these nodes. One
+ * that is `down` stays a voter unless another can take its place.
+ */
+export function spreadVoters(all: readonly ScenarioNode[], down: readonly string[] = []): string[] {
   const nodes = membersOf(all);
   const domains = new Map(
     nodes.map(({ name, labels }) => [peerId(name), domainLabels.map((key) => labels[key] ?? '')]),
@@ -45,7 +48,8 @@ export function spreadVoters(all: readonly ScenarioNode[]): string[] {
   let candidates = nodes.map(({ name }) => ({ id: peerId(name) }) as LogMember);
   const voters: LogMember[] = [];
   while (voters.length < votersFor(nodes.length) && candidates.length > 0) {
-    const [next] = byCrowding(candidates, voters, domains) as [LogMember];
+    const live = candidates.filter(({ id }) => !down.includes(id));
+    const [next] = byCrowding(live.length > 0 ? live : candidates, voters, domains) as [LogMember];
     voters.push(next);
     candidates = candidates.filter((candidate) => candidate !== next);
   }
