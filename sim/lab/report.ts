@@ -66,6 +66,10 @@ export function writeReport(experiment: Study, results: readonly RunResult[], di
       sections.push(`No trade-off between ${axes.join(' and ')} applies here; name two metrics in sweep.tradeoff.`);
     }
     sections.push(...warningsOf([...shown, ...axes]));
+    for (const [policy, own] of Map.groupBy(runs, (run) => run.policy)) {
+      const { seed, warnings = [] } = own.find((run) => run.warnings !== undefined) ?? {};
+      sections.push(...warnings.map((warning) => printable(`Warning: policy ${policy}, seed ${seed}: ${warning}`)));
+    }
   }
   return sections.join('\n\n');
 }

@@ -14,7 +14,7 @@ const percent = (part: number, whole: number): number => (whole === 0 ? 0 : (100
 
 export async function playRun({ scenarios }: ScenarioStudy, run: Run): Promise<RunResult> {
   const result = await runScenario(present(scenarios.get(run.id), 'the scenario of a run'), { seed: run.seed });
-  const { applications, durationSeconds, symptoms } = result;
+  const { applications, durationSeconds, symptoms, warnings } = result;
   const clients = result.traffic?.clients ?? [];
   const latencies = clients.flatMap(({ p99Ms }) => p99Ms ?? []);
   const wantedSeconds = sum(applications, ({ timeline }) =>
@@ -37,7 +37,7 @@ export async function playRun({ scenarios }: ScenarioStudy, run: Run): Promise<R
     }),
     ...(latencies.length > 0 && { latency: Math.max(...latencies) }),
   };
-  return { ...run, metrics, curve: curveOf(result) };
+  return { ...run, metrics, curve: curveOf(result), ...(warnings.length > 0 && { warnings }) };
 }
 
 /** By the share of the run, because a study may vary its duration. */

@@ -43,7 +43,17 @@ test('a result is reused until a manifest changes', async () => {
 
 test('a wrong path is refused before anything runs', async () => {
   assert.match(await study('faults[0].four').catch(String), /faults\[0\].four: unknown field.*policy default@2s/);
-  assert.match(await study('faults[1].for').catch(String), 'there is no item 1 among 1');
+  assert.match(await study('faults[1].for').catch(String), 'faults[1].for: there is no item 1 among 1');
+  assert.match(await study('images[0].pull').catch(String), 'images[0].pull: there is no item 0 among 0');
+  assert.match(await study('seed').catch(String), 'cannot set seed');
+});
+
+test("a run's warnings reach the report", async () => {
+  const loaded = await study('faults[0].for');
+  const [run] = loaded.runs;
+  loaded.scenarios.set(run.id, { ...loaded.scenarios.get(run.id), faults: [{ at: '1s', kill: 'pod app=typo' }] });
+  const report = writeReport(loaded, [await playRun(loaded, run)], dir);
+  assert.match(report, 'Warning: policy default@2s, seed 1: there was no running pod app=typo');
 });
 
 test.run();

@@ -59,9 +59,7 @@ export async function loadStudy(file: string, dataDir?: string): Promise<Study> 
     const [cluster = '', workload = '', failures = '', policy = ''] = cell.map(([name]) => name);
     const names = { cluster, workload, failures, policy };
     try {
-      const scenario = cell
-        .flatMap(([, fields]) => Object.entries(fields))
-        .reduce((given, [path, value]) => withValue(given, dotted(path), value) as ScenarioInput, base);
+      const scenario = cell.flatMap(([, fields]) => Object.entries(fields)).reduce(withField, base);
       const hash = await contentHash(scenario);
       for (const seed of seeds) {
         const id = sha256(JSON.stringify([version, hash, names, seed])).slice(0, 20);
@@ -84,6 +82,15 @@ export async function loadStudy(file: string, dataDir?: string): Promise<Study> 
     scenarios,
     ...(sweep && { points }),
   };
+}
+
+function withField(scenario: ScenarioInput, [path, value]: readonly [string, unknown]): ScenarioInput {
+  if (path === 'seed') throw new BadInput("cannot set seed; list the seeds in the study's `seeds`");
+  try {
+    return withValue(scenario, dotted(path), value) as ScenarioInput;
+  } catch (error) {
+    throw error instanceof BadInput ? new BadInput(`${path}: ${error.message}`) : error;
+  }
 }
 
 /** Covers the files that the scenario names, so that editing one repeats its runs. */

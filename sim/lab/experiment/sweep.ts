@@ -61,7 +61,9 @@ export function withValue(parent: unknown, path: string, value: unknown): unknow
   if (targets.length === 0 || (Array.isArray(parent) && !keys.includes(targets[0] ?? ''))) {
     throw new BadInput(`there is no item ${step} among ${keys.length}`);
   }
-  const changed = targets.map((key) => [key, withValue(fields[key] ?? {}, path.slice(step.length + 1), value)]);
+  const rest = path.slice(step.length + 1);
+  const missing = /^\d+(\.|$)/.test(rest) ? [] : {};
+  const changed = targets.map((key) => [key, withValue(fields[key] ?? missing, rest, value)]);
   return Object.assign(Array.isArray(parent) ? [...parent] : { ...parent }, Object.fromEntries(changed));
 }
 

@@ -26,6 +26,8 @@ export interface Measurement {
   readonly curve: Curve;
   /** Only for failures that happen at random times. */
   readonly evidence?: Evidence | undefined;
+  /** Only for the run of a scenario that has some. */
+  readonly warnings?: readonly string[];
 }
 
 export interface Evidence {
