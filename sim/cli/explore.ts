@@ -1,8 +1,8 @@
 // `sim explore`: searches for the faults, rollouts and loads that break a scenario or a set of manifests.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join, relative } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
 import type { Exploration, Finding } from '../scenario/explore/search.ts';
@@ -23,6 +23,9 @@ interface ExploreFlags {
   readonly out: string;
   readonly output: 'text' | 'json';
 }
+
+/** As a shell reports Ctrl-C, so that a script doesn't take an unfinished search for a clean one. */
+const interruptedCode = 130;
 
 export function exploreCommand(): Command {
   return new Command('explore')
@@ -64,11 +67,29 @@ async function search(file: string | undefined, flags: ExploreFlags): Promise<vo
     const text = `${plural(runs, 'run')}, ${plural(findings, 'finding')}`;
     progress.show(text, runs % 20 === 0 ? text : null);
   };
-  const result = await explore(source, { ...flags, budgetMs: budget.data, onRun }).finally(progress.end);
+  checkFolder(flags.out);
+  const interrupt = new AbortController();
+  process.once('SIGINT', () => {
+    interrupt.abort();
+    console.error('\nFinishing the runs that have begun. Press Ctrl-C again to quit without a report.');
+  });
+  const { signal } = interrupt;
+  const result = await explore(source, { ...flags, budgetMs: budget.data, signal, onRun }).finally(progress.end);
   const files: string[] = [];
   for (const finding of result.findings) files.push(await save(finding, flags.out));
-  process.exitCode = files.length === 0 ? 0 : 1;
+  process.exitCode = files.length > 0 ? 1 : signal.aborted ? interruptedCode : 0;
   console.log(flags.output === 'json' ? JSON.stringify({ ...result, files }, null, 2) : await textOf(result, files));
+}
+
+/** Fails before the search, and leaves no empty folder behind. */
+function checkFolder(folder: string): void {
+  let existing = resolve(folder);
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    accessSync(`${existing}/`, constants.W_OK);
+  } catch (error) {
+    throw new BadInput(`cannot save findings in ${folder}: ${messageOf(error)}`);
+  }
 }
 
 /** It takes the first free number, so the findings of an earlier search stay. */
@@ -92,7 +113,7 @@ async function save({ scenario }: Finding, folder: string): Promise<string> {
 }
 
 async function textOf(
-  { findings, notes, coverage, runs, seed: used }: Exploration,
+  { findings, notes, warnings, coverage, runs, seed: used }: Exploration,
   files: readonly string[],
 ): Promise<string> {
   const { symptomSections } = await import('../scenario/output/scenario.ts');
@@ -104,6 +125,7 @@ async function textOf(
       '',
     ]),
     ...notes.flatMap((note) => [`Note: after a node has returned, ${note}. Only rebalancing moves pods back.`, '']),
+    ...warnings.flatMap((warning) => [`Warning: ${warning}`, '']),
     ...textTable([
       ['PLANS', 'TRIED', 'KNOWN'],
       ...coverage.map(({ plans, tried, known }) => [plans, tried, known]),

@@ -26,6 +26,8 @@ export const scenarioLimits = {
   storyDepthMax: 200,
   /** Pods of one controller whose replacements can be traced back to them. */
   vacanciesMax: 1_000,
+  /** The latest faults, writes and rises in load that a story can begin with. */
+  triggersMax: 5_000,
   /** Plans of one search. Each is kept until it has run. */
   plansMax: 100_000,
   /** Bytes of a trace, which is read whole. */

@@ -14,6 +14,19 @@ const story = ({ symptoms }, kind) =>
     .story.map(({ text }) => text)
     .join('\n');
 const cpu = (cores) => ({ container: { resources: { requests: { cpu: cores } } } });
+const service = (name, app = name) => ({
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata: { name },
+  spec: { selector: { app }, ports: [{ port: 80 }] },
+});
+const client = (name) => ({ service: name, rate: 100, timeout: '1s' });
+const autoscaler = (name, minReplicas, maxReplicas) => ({
+  apiVersion: 'autoscaling/v2',
+  kind: 'HorizontalPodAutoscaler',
+  metadata: { name },
+  spec: { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name }, minReplicas, maxReplicas },
+});
 const rollout = (name, container) => ({
   at: '5s',
   patch: [
@@ -170,7 +183,9 @@ test('the search finds a harmful rollout, shrinks it, and gives the same on any 
     saved.changes.map(({ patch }) => patch?.[0].kind),
     ['Deployment'],
   );
-  assert.equal(kinds(await runScenario(saved)), ['outage web']);
+  const replayed = await runScenario(saved);
+  assert.equal(kinds(replayed), ['outage web']);
+  assert.match(story(replayed, 'outage'), 'counts as ready while it starts up, because it has no readiness probe');
 });
 
 test('affinity breaks when only the other application moves', async () => {
@@ -218,11 +233,133 @@ test('CPU that pods use to warm up makes an autoscaler overshoot', async () => {
 });
 
 test('an autoscaler that has no reading yet when the clock starts is not broken', async () => {
-  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
-  const spec = { scaleTargetRef, maxReplicas: 3 };
-  const scaler = { apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', metadata: { name: 'web' }, spec };
+  const scaler = autoscaler('web', 1, 3);
   const container = { ...cpu(1).container, readinessProbe: { tcpSocket: { port: 80 }, initialDelaySeconds: 20 } };
   assert.equal(kinds(await run({ duration: '3m', manifests: [workload('web', 1, {}, { container }), scaler] })), []);
+});
+
+test('the clock starts once an autoscaler has brought its application up to its minimum', async () => {
+  const result = await run({
+    duration: '20s',
+    manifests: [workload('web', undefined, {}, cpu(1)), autoscaler('web', 2, 4)],
+    faults: [{ at: '1s', kill: 'pod app=web' }],
+  });
+  assert.equal([result.applications[0].timeline[0].ready, result.applications[0].minReady], [2, 1]);
+});
+
+test('a Recreate rollout excuses only the clients that reach its application', async () => {
+  const recreated = (image) => workload('admin', 1, {}, { strategy: { type: 'Recreate' }, container: { image } });
+  const result = await run({
+    duration: '40s',
+    nodes: [{}],
+    images: [{ startup: '5s' }],
+    manifests: [recreated('admin:1'), service('admin'), workload('web', 1), service('web')],
+    traffic: { clients: [client('admin'), client('web')] },
+    changes: [{ at: '2s', apply: [recreated('admin:2')] }, rollout('web', { image: 'web:2' })],
+  });
+  assert.equal(kinds(result), ['dropped client web']);
+  assert.match(story(result, 'dropped'), /^the scenario patches Deployment web\n/);
+  assert.not.match(story(result, 'dropped'), 'admin');
+});
+
+test("a client's story names what was done to its own path, and nothing else", async () => {
+  const play = (more) =>
+    run({
+      duration: '40s',
+      nodes: [{}],
+      manifests: ['web', 'db', 'other'].flatMap((name) => [workload(name, 1), service(name)]),
+      traffic: { clients: [client('web')], applications: [{ app: 'web', time: '2ms', cpuTime: '1ms', calls: ['db'] }] },
+      expect: [{ client: 'web', minSuccess: '99%' }],
+      ...more,
+    });
+  const unrelated = { at: '10s', kill: 'pod app=other' };
+  const failing = await play({ faults: [{ at: '5s', degrade: 'pod app=db', by: { errors: '50%' } }, unrelated] });
+  assert.match(failing.symptoms[0].message, 'a fault makes pods of db answer with errors');
+  assert.is(story(failing, 'traffic'), 'fault: degrade pod app=db (errors 50%)');
+  assert.equal(failing.expectations[0].story, failing.symptoms[0].story);
+  const mistyped = await play({ faults: [unrelated], changes: [{ at: '5s', apply: [service('db', 'bd')] }] });
+  assert.is(story(mistyped, 'traffic'), 'the scenario applies Service db');
+});
+
+test('a leak and a lost quorum are not blamed on a fault elsewhere', async () => {
+  const container = { resources: { limits: { memory: '200Mi' } } };
+  const result = await run({
+    duration: '30s',
+    manifests: [workload('leak', 1, on('node-1'), { container }), workload('other', 1, on('node-1'))],
+    images: [{ match: 'leak', memory: { start: '100Mi', perMinute: '300Mi' } }],
+    faults: [
+      { at: '1s', crash: 'pod app=other' },
+      { at: '3s', pause: ['node node-2', 'node node-3'], for: '5s' },
+      { at: '12s', crash: 'pod app=other' },
+    ],
+    expect: [{ maxTimeWithoutQuorum: '0s' }],
+  });
+  assert.not.match(story(result, 'memory'), 'fault');
+  assert.equal(result.expectations[0].story, [{ at: 3, text: 'fault: pause node-2, node-3' }]);
+});
+
+test("an autoscaler's story has the rise in load", async () => {
+  const rate = [
+    { at: '0s', rate: 1 },
+    { at: '5s', rate: 100 },
+  ];
+  const result = await run({
+    duration: '150s',
+    nodes: [{}],
+    manifests: [workload('web', 1, {}, cpu('100m')), service('web'), autoscaler('web', 1, 2)],
+    traffic: { clients: [{ service: 'web', rate }], applications: [{ app: 'web', time: '5ms', cpuTime: '5ms' }] },
+  });
+  assert.match(story(result, 'autoscaler'), /client web rises to 100 requests a second\n.* scales web from 1 to 2/);
+});
+
+test('the story of many pending pods begins with the removal of their node, and ends with why they wait', async () => {
+  const result = await run({
+    duration: '2m',
+    nodes: [{ name: 'small', count: 3, cpu: '10m' }, { name: 'big' }],
+    manifests: [workload('web', 8, {}, cpu('100m'))],
+    changes: [{ removeNodes: 'node big' }],
+  });
+  assert.match(story(result, 'pending'), /^the scenario drains and removes big\n[^]*finds no node/);
+});
+
+test('the search passes on the warnings of its scenario, stops when asked, and refuses wrong numbers', async () => {
+  const scenario = {
+    duration: '5s',
+    nodes: [{}],
+    manifests: [
+      workload('web', 1),
+      {
+        apiVersion: 'storage.k8s.io/v1',
+        kind: 'StorageClass',
+        metadata: { name: 'ebs' },
+        provisioner: 'example.com/ebs',
+      },
+      {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { name: 'data' },
+        spec: { storageClassName: 'ebs', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+      },
+    ],
+    faults: [{ at: '1s', degrade: 'pod app=web', by: { slowdown: 2 } }],
+  };
+  const { runs, warnings } = await explore(scenario, { signal: AbortSignal.abort() });
+  assert.is(runs, 1);
+  assert.match(warnings[0], "the claim data has no volume: its provisioner doesn't run in a simulation");
+  assert.is(warnings[1], 'slowdown at 1 s had no effect: the scenario has no traffic');
+  assert.match(await explore(scenario, { runs: 0 }).catch(String), 'runs must be a whole number of at least 1, not 0');
+});
+
+test('a near miss is not rounded to its limit', async () => {
+  const result = await run({
+    duration: '10s',
+    nodes: [{}],
+    manifests: [workload('web', 1), service('web')],
+    traffic: { clients: [client('web')] },
+    faults: [{ at: '0s', degrade: 'pod app=web', by: { errors: '1.03%' } }],
+    expect: [{ client: 'web', minSuccess: '99%' }],
+  });
+  assert.match(result.expectations[0].actual, /^98\.9\d+%$/);
 });
 
 test.run();

@@ -21,6 +21,8 @@ export interface ExploreOptions {
   readonly runs?: number | undefined;
   readonly seed?: number | undefined;
   readonly workers?: number;
+  /** No plan begins once this is aborted, and the search resolves with what it has found. */
+  readonly signal?: AbortSignal;
   readonly onRun?: (runs: number, findings: number) => void;
 }
 
@@ -43,6 +45,8 @@ export interface Exploration {
   readonly findings: readonly Finding[];
   /** Minor symptoms that followed one of the search's own faults. They are not findings. */
   readonly notes: readonly string[];
+  /** Those of the scenario as it is written. */
+  readonly warnings: readonly string[];
   /** By the kinds of a plan's moves, such as `rollout, then kill`. */
   readonly coverage: readonly { readonly plans: string; readonly tried: number; readonly known: number }[];
 }
@@ -51,6 +55,15 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
   const scenario = await loadScenario(source);
   if (scenario.program !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
   const { faults: faultsMax = 1, runs: runsMax = Infinity, seed = scenario.seed, workers = 1, onRun } = options;
+  for (const [name, least] of [
+    ['faults', 0],
+    ['runs', 1],
+    ['workers', 1],
+  ] as const) {
+    const value = options[name] ?? least;
+    if (!Number.isInteger(value) || value < least)
+      throw new BadInput(`${name} must be a whole number of at least ${least}, not ${value}`);
+  }
   const deadlineMs = performance.now() + (options.budgetMs ?? (runsMax === Infinity ? 300_000 : Infinity));
   const base: ScenarioInput = {
     ...(typeof source === 'string' ? asWritten(source) : source),
@@ -63,6 +76,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     planned: Plan[] = [[]];
   const notes = new Map<string, string>();
   let runs = 1;
+  let warnings: readonly string[] = [];
 
   /** Drops each fault and step that the failures don't need. */
   async function shrink(full: ScenarioInput, found: readonly Failure[]): Promise<Finding> {
@@ -93,6 +107,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
 
   try {
     const calm = await threads.run(base);
+    ({ warnings } = calm);
     await judge(base, calm);
     const random = createRandom(seed);
     const followUps = (plan: Plan, result: ScenarioResult): Plan[] =>
@@ -107,7 +122,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     while (round.length + next.length > 0 && planned.length < scenarioLimits.plansMax) {
       for (const plan of round) planned.push(plan);
       const batch = round.slice(0, Math.max(0, runsMax - runs)).map((plan) => scenarioOf(base, plan, calm));
-      const results = threads.map(batch, () => performance.now() < deadlineMs);
+      const results = threads.map(batch, () => performance.now() < deadlineMs && !options.signal?.aborted);
       let done = 0;
       for await (const result of results) {
         const isQuiet = await judge(batch[done] as ScenarioInput, result, round[done]);
@@ -128,7 +143,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     tried: tried.get(plans)?.length ?? 0,
     known: length,
   }));
-  return { seed, runs, findings, notes: [...notes.values()], coverage };
+  return { seed, runs, findings, notes: [...notes.values()], warnings, coverage };
 }
 
 const isFault = ({ kind }: Move): boolean => !['rollout', 'scale', 'reapply', 'load'].includes(kind);

@@ -44,14 +44,18 @@ interface ClusterEvents {
     phase: 'begin' | 'end',
     action: FaultAction,
     willEnd: boolean,
-    detail?: { by: Degradation; target: string } | undefined,
+    detail?: { by: Degradation; target: string; pods?: readonly Pod[] } | undefined,
   ];
+  /** Just before the drain with which a node's removal begins. */
+  removal: [node: string];
   /** Just before a fault hits this pod alone. */
   podFault: [pod: Pod, action: FaultAction];
   /** Just before `containers`. */
   containerEnded: [pod: Pod, container: ContainerFact];
   /** The `hog` has exhausted its limit or its node. If there is a `victim`, the kernel is about to kill it. */
-  memory: [why: string, hog: Pod, victim: Pod | null];
+  memory: [why: string, hog: Pod, victim: Pod | null, isLoaded: boolean];
+  /** A client begins to send more requests a second than before. */
+  load: [client: string, perSecond: number];
   /** Just before the scenario writes an object. */
   write: [manifest: Manifest, verb: 'apply' | 'create' | 'patch' | 'delete'];
   /** `offline` or `degraded` changed, or machines are being added. */
@@ -76,6 +80,8 @@ export interface Cluster {
   readonly draining: Map<string, number>;
   /** Later machines that don't have their taints yet. They stay NotReady, so that no pod is bound to them. */
   readonly untainted: Set<string>;
+  /** By client: its id, and those of the nodes that it sends to and of the Services and applications that it has reached. */
+  readonly paths: Map<string, Set<string>>;
   /** The newest state that any peer has applied. */
   state(): State;
   nowMs(): number;
@@ -197,6 +203,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
     offline,
     untainted,
     draining: new Map(),
+    paths: new Map(),
     degraded: new Set(),
     nodes: new Map(spec.nodes.map((node) => [node.name, node])),
     state,

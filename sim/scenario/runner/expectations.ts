@@ -26,6 +26,8 @@ export type Check = (cluster: ClusterView) => boolean | void;
 /** Called at the end of the run. */
 export type Judge = (measures: Measures) => ExpectationResult[];
 
+export const quorumSubject = 'time without a quorum';
+
 export function watchExpectation(cluster: Cluster, expectation: Expectation, locate: Locate): Judge {
   const { app, client, objects, maxTimeWithoutQuorum } = expectation;
   const judgeObjects = objects === undefined ? () => [] : watchObjects(cluster, objects, expectation, locate);
@@ -37,7 +39,7 @@ export function watchExpectation(cluster: Cluster, expectation: Expectation, loc
       .filter(({ name }) => client === name || client === '*')
       .flatMap((each) => judgeClient(each, expectation)),
     ...judgeObjects(),
-    ...atMost('time without a quorum', secondsWithoutQuorum, inSeconds(maxTimeWithoutQuorum), ' s'),
+    ...atMost(quorumSubject, secondsWithoutQuorum, inSeconds(maxTimeWithoutQuorum), ' s'),
   ];
 }
 
@@ -100,8 +102,13 @@ function judgeApplication(application: ApplicationResult, limits: Expectation): 
 
 function judgeClient(client: ClientResult, limits: Expectation): ExpectationResult[] {
   const name = `client ${client.name}`;
-  const ofShare = (subject: string, value: number, limit: number | undefined, passed: boolean): ExpectationResult[] =>
-    limit === undefined ? [] : [{ expected: `${name}: ${subject} ${percent(limit)}`, actual: percent(value), passed }];
+  function ofShare(subject: string, value: number, limit: number | undefined, passed: boolean): ExpectationResult[] {
+    if (limit === undefined) return [];
+    // A near miss must not be rounded to its limit.
+    const actual =
+      passed || percent(value) !== percent(limit) ? percent(value) : `${Number((value * 100).toFixed(4))}%`;
+    return [{ expected: `${name}: ${subject} ${percent(limit)}`, actual, passed }];
+  }
   const { minSuccess, maxWasted } = limits;
   return [
     ...ofShare('success at least', client.success, minSuccess, client.success >= (minSuccess ?? 0)),

@@ -50,6 +50,7 @@ export async function removeNodes(
   if (names.length === 0) return 'the cluster had no such node';
   for (const name of names) {
     const machine = cluster.machine(name);
+    cluster.events.emit('removal', name);
     createInjector(cluster)('drain', [name]);
     await waitWhile(() => {
       const [pod] = podsToDrain(cluster, name);

@@ -31,7 +31,7 @@ export function enforceMemory(cluster: Cluster): void {
   function review(node: string, capacityBytes: number): void {
     const { host, pressure } = cluster.machine(node);
     const kill = ({ container, pod }: User, hog: User, why: string): void => {
-      events.emit('memory', why, hog.pod, pod);
+      events.emit('memory', why, hog.pod, pod, hog.requests >= 1);
       host.exit(container.id, killedCode, true);
     };
     const users = host.inspect().containers.flatMap((container): User[] => {
@@ -40,7 +40,7 @@ export function enforceMemory(cluster: Cluster): void {
       const user = { container, pod, ...cluster.programs.memoryOf(container) },
         limit = container.resources?.memoryLimitBytes || Infinity;
       if (user.bytes <= limit) return [user];
-      kill(user, user, `${describe(user)}, above its limit of ${mebibytes(limit)}`);
+      kill(user, user, `${describe(user)}, above its limit of ${mebibytes(limit, Math.floor)}`);
       return [];
     });
     const freeBytes = users.reduce((left, { bytes }) => left - bytes, capacityBytes);
@@ -51,7 +51,7 @@ export function enforceMemory(cluster: Cluster): void {
     }
     const why = `${node} runs out of memory: ${describe(hog)}${hog.container.resources?.memoryLimitBytes ? '' : ', and has no limit'}`;
     if (!pressures.has(node)) {
-      events.emit('memory', why, hog.pod, null);
+      events.emit('memory', why, hog.pod, null, hog.requests >= 1);
       pressures.set(node, pressure.begin('memory'));
     }
     // As in the kernel: the share of the node's memory, plus the adjustment that the kubelet gave the container.
@@ -74,6 +74,6 @@ export function enforceMemory(cluster: Cluster): void {
 export const shortageAt = ({ world }: Cluster, { spec }: Pod): Shortage | undefined =>
   world.machines.find(({ name }) => name === spec.nodeName)?.pressure.current();
 
-const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)}Mi`;
+const mebibytes = (bytes: number, round = Math.ceil): string => `${round(bytes / 2 ** 20)}Mi`;
 const describe = ({ pod, bytes, requests }: User): string =>
   `${displayName(pod.metadata)} uses ${mebibytes(bytes)}${requests < 1 ? '' : ` while it holds ${Math.round(requests)} requests`}`;

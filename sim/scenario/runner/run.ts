@@ -1,7 +1,9 @@
 // Runs a scenario: starts the cluster and its applications, plays the timeline, and judges the result.
 
 import { resources } from '../../../cluster/objects/objects.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import { storage } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import type { KubeEvent, Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
@@ -150,7 +152,18 @@ export function setupWarnings(cluster: Cluster, { manifests, changes }: Scenario
     const name = displayName(workload.metadata);
     return `${name} had ${ready} of ${desired} replicas ready before any fault: ${missingReason(cluster, workload)}`;
   });
-  return [...skipped, ...unready];
+  const events = list<KubeEvent>(cluster.state(), resources.events);
+  const claims = list<PersistentVolumeClaim>(cluster.state(), storage.claims)
+    .filter(({ status }) => status?.phase === 'Pending')
+    .flatMap(({ metadata }) => {
+      const event = events.findLast(({ involvedObject }) => involvedObject.uid === metadata.uid);
+      const why =
+        event?.reason === 'ExternalProvisioning'
+          ? "its provisioner doesn't run in a simulation, so add a PersistentVolume or use the class local"
+          : event?.type === 'Warning' && event.message;
+      return why ? `the claim ${displayName(metadata)} has no volume: ${why}` : [];
+    });
+  return [...skipped, ...unready, ...claims];
 }
 
 export const imageWarnings = (cluster: Cluster, { images, locate }: Scenario): string[] =>

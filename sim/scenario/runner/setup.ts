@@ -9,8 +9,10 @@ import { timingsConfigMap } from '../../../cluster/state/timings.ts';
 import { readyStatus } from '../../../actors/leader/node/lifecycle.ts';
 import { scenarioLimits } from '../limits.ts';
 import { countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
+import type { Workload } from './applications.ts';
 import { retrying } from './apply.ts';
 import type { Cluster } from './cluster.ts';
+import { autoscalersOf } from './symptoms/requirements.ts';
 import { reservedLabels } from '../nodes.ts';
 import type { ScenarioNode } from '../nodes.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
@@ -90,11 +92,17 @@ function allReady(cluster: Cluster): boolean {
     const { desired, ready } = countReplicas(cluster, workload);
     return (
       ready === desired &&
+      !awaitsAutoscaler(cluster, workload, desired) &&
       podsOf(cluster.state(), workload).filter(isActive).length === desired &&
       (workload.status?.updatedReplicas ?? desired) === desired
     );
   });
 }
+
+/** An autoscaler brings a workload within its bounds when it first looks, unless that has no replicas. */
+const awaitsAutoscaler = (cluster: Cluster, workload: Workload, desired: number): boolean =>
+  desired > 0 &&
+  autoscalersOf(cluster, workload).some(({ spec }) => desired < (spec.minReplicas ?? 1) || desired > spec.maxReplicas);
 
 /** How long probes and `minReadySeconds` can hold things up without any visible change. */
 export function longestDelayMs(cluster: Cluster, pods: readonly Pod[]): number {

@@ -41,7 +41,7 @@ export function beginLasting(
   }
   const pods = (): Pod[] => targets.flatMap((target) => podsNamedBy(cluster, target));
   const announce = (phase: 'begin' | 'end'): unknown =>
-    cluster.events.emit('fault', [], phase, action, willEnd, { by, target: targets.join(', ') });
+    cluster.events.emit('fault', [], phase, action, willEnd, { by, target: targets.join(', '), pods: pods() });
   announce('begin');
   const end = degradePrograms(cluster, (pod) => pods().includes(pod), by);
   return {

@@ -21,6 +21,8 @@ import { waitForCommit, waitingReason } from './wait.ts';
 
 type Played = Pick<ScenarioResult, 'faults' | 'expectations' | 'warnings'>;
 
+const trafficEffects = ['slowdown', 'errors'] as const;
+
 /** The expectations in its result are the steps that failed. */
 export async function playTimeline(cluster: Cluster, scenario: Scenario): Promise<Played> {
   const { loop, spec } = cluster;
@@ -40,6 +42,8 @@ export async function playTimeline(cluster: Cluster, scenario: Scenario): Promis
     const endMs = Math.min(scenario.durationMs, atMs + (forMs ?? Infinity));
     const fault = { action, target: targets.join(', '), nodes, from: toSeconds(atMs), to: toSeconds(endMs) };
     if (nodes.length === 0) warnings.push(`there was no ${fault.target} to ${action} at ${fault.from} s`);
+    const idle = scenario.traffic === undefined ? trafficEffects.filter((name) => blow.by?.[name] !== undefined) : [];
+    for (const name of idle) warnings.push(`${name} at ${fault.from} s had no effect: the scenario has no traffic`);
     faults.push(fault);
     active.add(fault);
     if (endMs === scenario.durationMs) return;

@@ -3,21 +3,24 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { conditionOf, isReady, isReadyNode } from '../../../../cluster/objects/conditions.ts';
-import { controllerOf } from '../../../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { isReplaced } from '../../../../cluster/objects/records/outages.ts';
 import type { KubeObject, Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
+import { list } from '../../../../cluster/state/query.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { describeDegradation } from '../../degradation.ts';
 import { scenarioLimits } from '../../limits.ts';
-import { applicationId, applicationOf } from '../applications.ts';
+import { applicationId, applicationOf, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
 import { shortageAt } from '../memory.ts';
 import { displayName } from '../result.ts';
 import { createNotes } from './story.ts';
 import type { Happening, Note } from './story.ts';
+import { createTriggers, peers } from './triggers.ts';
+import type { Triggers } from './triggers.ts';
 
 export interface Causes {
   readonly note: Note;
@@ -26,8 +29,7 @@ export interface Causes {
   lastWrite(object: Identity): Happening | undefined;
   /** The fault that is in force on this node. */
   faultOn(node: string | undefined): Happening | undefined;
-  /** The last fault, or the last change that a step made. */
-  lastTrigger(): Happening | undefined;
+  readonly triggers: Pick<Triggers, 'last' | 'on'>;
 }
 
 /** It outlives its pod for whoever holds on to it. */
@@ -36,6 +38,8 @@ export interface PodHistory {
   last: Happening;
   /** A fault or a shortage of memory that is about to end it, or one of its containers. */
   blow?: Happening | undefined;
+  /** That it counted as ready before it served. */
+  premature?: Happening;
 }
 
 export type Identity = Pick<KubeObject, 'kind'> & {
@@ -61,7 +65,8 @@ export function traceCauses(cluster: Cluster): Causes {
   const vacancies = new Map<string, { pod: Pod; history: PodHistory }[]>();
   /** By application: the last of its pods' troubles. */
   const troubles = new Map<string, Happening>();
-  let lastTrigger: Happening | undefined;
+  const triggers = createTriggers();
+  let removing: string | undefined;
 
   const faultOn = (node = ''): Happening | undefined => faults.get(node)?.at(-1);
   const nodeCause = (node = ''): Happening | undefined =>
@@ -71,6 +76,29 @@ export function traceCauses(cluster: Cluster): Causes {
     const { kind = 'Pod', name = pod.metadata.name } = controllerOf(pod) ?? {};
     const owner = applicationOf(cluster.state(), pod) ?? { kind, metadata: { ...pod.metadata, name } };
     return writes.get(idOf(owner));
+  }
+
+  const applicationIds = (those: readonly Pod[]): string[] => [
+    ...new Set(those.flatMap((pod) => applicationOf(cluster.state(), pod) ?? []).map(applicationId)),
+  ];
+
+  /** What may have changed its load: whatever the scenario did along the paths of the clients that reach it. */
+  function loadCauses(object: KubeObject): Happening[] {
+    const id = applicationId(applicationOf(cluster.state(), object) ?? object);
+    return triggers.on([...cluster.paths.values()].flatMap((path) => (path.has(id) ? [...path] : [])));
+  }
+
+  /** Why a controller took the pod for replaced, if its successor doesn't serve yet. */
+  function prematureSuccessor(pod: Pod): Happening | undefined {
+    const application = applicationOf(cluster.state(), pod);
+    for (const other of application === null ? [] : podsOf(cluster.state(), application)) {
+      const history = pods.get(other.metadata.uid);
+      const isNew = history !== undefined && history.last === history.created;
+      if (!isNew || !isActive(other) || !isReady(other) || cluster.programs.isServing(other)) continue;
+      const text = `${nameOf(other)} counts as ready while it starts up, because it has no readiness probe`;
+      return (history.premature ??= note(text, [history.created]));
+    }
+    return undefined;
   }
 
   function befall(pod: Pod, ...happening: Parameters<Note>): void {
@@ -120,7 +148,7 @@ export function traceCauses(cluster: Cluster): Causes {
       return befall(
         pod,
         `${name} ${pod.status?.phase === 'Failed' ? 'fails' : 'is removed by its controller'}`,
-        [ownerCause(pod)],
+        [ownerCause(pod), prematureSuccessor(pod)],
         'loss',
       );
     }
@@ -156,7 +184,7 @@ export function traceCauses(cluster: Cluster): Causes {
       const fault = faultOn(pod.spec.nodeName);
       if (fault !== undefined)
         befall(pod, `${nameOf(pod)} is marked as not ready`, [nodeCause(pod.spec.nodeName)], 'victim');
-      else befall(pod, `${nameOf(pod)} fails its readiness probe`, [lastTrigger ?? history.created], 'loss');
+      else befall(pod, `${nameOf(pod)} fails its readiness probe`, [history.created, ...loadCauses(pod)], 'loss');
     }
     if (type === 'DELETED') pods.delete(pod.metadata.uid);
   }
@@ -177,7 +205,7 @@ export function traceCauses(cluster: Cluster): Causes {
       return befall(pod, `${subject} is stopped while ${node} is short of ${shortage}`, [nodeCause(node)], 'loss');
     const isProbed = exitCode > 128 && (spec?.livenessProbe ?? spec?.startupProbe) !== undefined;
     const what = isProbed ? 'is stopped after failing its probe' : `exits with code ${exitCode}`;
-    befall(pod, `${subject} ${what}`, [history.last, isProbed ? lastTrigger : faultOn(pod.spec.nodeName)], 'loss');
+    befall(pod, `${subject} ${what}`, [history.last, faultOn(node), ...(isProbed ? loadCauses(pod) : [])], 'loss');
   }
 
   function nodeChanged(node: Node, before: Node): void {
@@ -195,7 +223,11 @@ export function traceCauses(cluster: Cluster): Causes {
     const who = scaler === undefined ? writerOf(workload) : `the autoscaler ${scaler.metadata.name}`;
     const [from, to] = [before.spec.replicas, workload.spec.replicas];
     const what = from === to ? `changes ${nameOf(workload)}` : `scales ${nameOf(workload)} from ${from} to ${to}`;
-    const because = scaler && [writes.get(idOf(scaler)), troubles.get(applicationId(workload))];
+    const because = scaler && [
+      writes.get(idOf(scaler)),
+      troubles.get(applicationId(workload)),
+      ...loadCauses(workload),
+    ];
     writes.set(idOf(workload), note(`${who} ${what}`, [writes.get(idOf(workload)), ...(because ?? [])]));
     vacancies.clear();
   }
@@ -203,17 +235,31 @@ export function traceCauses(cluster: Cluster): Causes {
   events.on('write', ({ object, locate }, verb) => {
     const verbs = { apply: 'applies', create: 'creates', patch: 'patches', delete: 'deletes' };
     const [place] = locate([]).split(': ');
-    lastTrigger = note(
+    const write = note(
       `${place === 'scenario' ? 'the scenario' : place} ${verbs[verb]} ${object.kind} ${nameOf(object)}`,
       [],
     );
-    writes.set(idOf(object), lastTrigger);
+    triggers.add(write, [idOf(object)]);
+    writes.set(idOf(object), write);
     asked.add(idOf(object));
   });
+  events.on('removal', (node) => (removing = node));
   events.on('fault', (nodes, phase, action, _willEnd, detail) => {
     const target = detail ? `${detail.target} (${describeDegradation(detail.by)})` : nodes.join(', ');
-    const fault = note(`fault: ${action} ${target}`, [], 'fault');
-    if (phase === 'begin') lastTrigger = fault;
+    const what = removing === undefined ? `fault: ${action} ${target}` : `the scenario drains and removes ${removing}`;
+    const fault = note(what, [], 'fault');
+    removing = undefined;
+    const hit =
+      detail?.pods ??
+      list<Pod>(cluster.state(), resources.pods).filter(({ spec }) => nodes.includes(spec.nodeName ?? ''));
+    const subjects = [
+      ...applicationIds(hit),
+      ...nodes.map((node) => `node ${node}`),
+      ...(nodes.length > 0 && action !== 'drain' ? [peers] : []),
+      ...(detail?.by.podTraffic ? [...cluster.paths.keys()].map((client) => `client ${client}`) : []),
+    ];
+    if (phase === 'begin') triggers.add(fault, subjects, true);
+    else triggers.end(fault);
     for (const node of nodes) {
       const others = faults.get(node) ?? [];
       const ended = others.findIndex(({ text }) => text === fault.text);
@@ -222,14 +268,16 @@ export function traceCauses(cluster: Cluster): Causes {
   });
   events.on('podFault', (pod, action) => {
     const history = pods.get(pod.metadata.uid);
-    lastTrigger = note(`fault: ${action} pod ${nameOf(pod)}`, [], 'fault');
-    if (history !== undefined) history.blow = lastTrigger;
+    const fault = note(`fault: ${action} pod ${nameOf(pod)}`, [], 'fault');
+    triggers.add(fault, applicationIds([pod]));
+    if (history !== undefined) history.blow = fault;
   });
-  events.on('memory', (text, hog, victim) => {
-    const shortage = note(text, [
-      pods.get(hog.metadata.uid)?.last,
-      lastTrigger?.kind === 'fault' ? lastTrigger : undefined,
-    ]);
+  events.on('load', (client, perSecond) => {
+    const rise = note(`client ${client} rises to ${perSecond.toLocaleString('en-US')} requests a second`, []);
+    triggers.add(rise, [`client ${client}`]);
+  });
+  events.on('memory', (text, hog, victim, isLoaded) => {
+    const shortage = note(text, [pods.get(hog.metadata.uid)?.last, ...(isLoaded ? loadCauses(hog) : [])]);
     const history = pods.get(victim?.metadata.uid ?? '');
     if (history === undefined) nodeNews.set(hog.spec.nodeName ?? '', shortage);
     else history.blow = shortage;
@@ -251,7 +299,7 @@ export function traceCauses(cluster: Cluster): Causes {
     faultOn,
     of: (pod) => pods.get(pod.metadata.uid),
     lastWrite: (object) => writes.get(idOf(object)),
-    lastTrigger: () => lastTrigger,
+    triggers,
   };
 }
 

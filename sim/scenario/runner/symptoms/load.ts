@@ -1,7 +1,7 @@
 // Harm that passes, but that neither a fault nor the load accounts for: requests that fail in a planned change, and
 // an autoscaler that overshoots.
 
-import { listApplications } from '../applications.ts';
+import { applicationId, listApplications } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Measures } from '../measure.ts';
 import { displayName } from '../result.ts';
@@ -18,17 +18,20 @@ const droppedSecondsMin = 1;
 const overshootMax = 2;
 const rateTolerance = 0.01;
 
-/** Call the function that it returns at the end of the run, with the reasons why replicas were missing. */
+/** Why a client's requests failed between these times. */
+export type ExplainClient = (client: ClientResult, fromMs?: number, untilMs?: number) => Happening[];
+
+/** Call the function that it returns at the end of the run. */
 export function watchLoad(
   cluster: Cluster,
   causes: Causes,
   report: Report,
-): (measures: Measures, losses: readonly Happening[]) => void {
+): (measures: Measures, explain: ExplainClient) => void {
   const { events, nowMs } = cluster;
   const originMs = nowMs();
-  let planned: { readonly atMs: number; readonly cause: Happening | undefined } | undefined;
+  let plannedMs: number | undefined;
   let faultMs = Infinity;
-  const notePlan = (): void => void (planned ??= { atMs: nowMs(), cause: causes.lastTrigger() });
+  const notePlan = (): void => void (plannedMs ??= nowMs());
   const noteFault = (): void => void (faultMs = Math.min(faultMs, nowMs()));
   events.on('write', notePlan);
   events.on('podFault', noteFault);
@@ -43,17 +46,26 @@ export function watchLoad(
     );
   }
 
-  function judgeClient({ name, timeline }: ClientResult, untilMs: number, losses: readonly Happening[]): void {
-    const [first] = timeline;
-    if (planned === undefined || first === undefined) return;
-    const { atMs, cause } = planned;
+  const reachesRecreated = ({ name }: ClientResult): boolean =>
+    listApplications(cluster.state()).some(
+      (each) =>
+        cluster.paths.get(name)?.has(applicationId(each)) &&
+        isRecreated(each) &&
+        each.metadata.annotations?.['deployment.kubernetes.io/revision'] !== '1',
+    );
+
+  function judgeClient(client: ClientResult, untilMs: number, explain: ExplainClient): void {
+    const { name, timeline } = client;
+    const [first] = timeline,
+      atMs = plannedMs;
+    if (atMs === undefined || first === undefined || reachesRecreated(client)) return;
     const usual = timeline.findLast((each) => timeOf(each) <= atMs)?.succeeded ?? first.succeeded;
     const failed = timeline
       .filter((each) => timeOf(each) > atMs && timeOf(each) < untilMs)
       .reduce((sum, { succeeded }) => sum + (usual - succeeded) * first.at, 0);
     if (failed < Math.max(1, first.requests * droppedSecondsMin)) return;
     const text = `loses ${Math.round(failed).toLocaleString('en-US')} requests to a planned change`;
-    report({ kind: 'dropped', subject: `client ${name}`, text, atMs }, [cause, ...losses]);
+    report({ kind: 'dropped', subject: `client ${name}`, text, atMs }, explain(client, atMs, untilMs));
   }
 
   function judgeScaling({ kind, namespace, name, timeline }: ApplicationResult): void {
@@ -69,13 +81,12 @@ export function watchLoad(
     ]);
   }
 
-  return ({ traffic, applications }, losses) => {
+  return ({ traffic, applications }, explain) => {
     if (traffic === undefined) return;
     const steadyMs = Math.min(...traffic.clients.map(steadyUntilMs));
     if (steadyMs === Infinity) applications.forEach(judgeScaling);
-    if (listApplications(cluster.state()).some((each) => isRecreated(each) && each.metadata.generation !== 1)) return;
     for (const client of traffic.clients)
-      if (client.staysDown === null) judgeClient(client, Math.min(steadyMs, faultMs), losses);
+      if (client.staysDown === null) judgeClient(client, Math.min(steadyMs, faultMs), explain);
   };
 }
 

@@ -43,19 +43,23 @@ interface Rolling {
   readonly status?: { readonly updatedReplicas?: number; readonly updatedNumberScheduled?: number };
 }
 
+/** Further pods would fill the story with the same lines. */
+const examplesMax = 3;
+
 const progress: Rule = (cluster, workload, pods) => {
   const { ready, desired } = countReplicas(cluster, workload);
-  const unready = pods.filter((pod) => !isAvailable(cluster, pod));
+  const unready = pods.filter((pod) => !isAvailable(cluster, pod)),
+    examples = unready.slice(0, examplesMax);
   const { spec, status } = workload as Rolling;
   const updated = status?.updatedReplicas ?? status?.updatedNumberScheduled ?? pods.length;
   const isHeld = spec.paused === true || spec.updateStrategy?.type === 'OnDelete';
   const isRolling = !isHeld && updated < pods.length - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
   if (ready >= desired && !isRolling) return undefined;
   const why = `${ready} of ${desired} replicas ready: ${missingReason(cluster, workload)}`;
-  if (isRolling) return { kind: 'rollout', text: `is stuck in a rollout, with ${why}`, pods: unready };
+  if (isRolling) return { kind: 'rollout', text: `is stuck in a rollout, with ${why}`, pods: examples };
   const isPending = unready.some(({ spec: { nodeName } }) => nodeName === undefined);
   const despiteFaults = unready.some(isHeldBySpreading);
-  return { kind: isPending ? 'pending' : 'replicas', text: `stays at ${why}`, pods: unready, despiteFaults };
+  return { kind: isPending ? 'pending' : 'replicas', text: `stays at ${why}`, pods: examples, despiteFaults };
 };
 
 /** Spreading is meant to survive a fault, and the scheduler blames it only on nodes that work and have room. */
@@ -149,6 +153,7 @@ export interface Autoscaler extends KubeObject {
   readonly spec: {
     readonly scaleTargetRef: { readonly kind: string; readonly name: string };
     readonly minReplicas?: number;
+    readonly maxReplicas: number;
     readonly metrics?: readonly { readonly resource?: { readonly target: Utilization } }[];
   };
   readonly status?: {

@@ -2,17 +2,26 @@
 
 import { scenarioLimits } from '../../limits.ts';
 import type { Cluster } from '../cluster.ts';
+import { quorumSubject } from '../expectations.ts';
 import type { Measures } from '../measure.ts';
 import { displayName, toSeconds } from '../result.ts';
-import type { ExpectationResult, ScenarioResult, Symptom } from '../result.ts';
+import type { ApplicationResult, ClientResult, ExpectationResult, ScenarioResult, Symptom } from '../result.ts';
 import { watchApplications } from './applications.ts';
 import type { Report } from './applications.ts';
 import type { Causes } from './causes.ts';
 import { watchLoad } from './load.ts';
+import type { ExplainClient } from './load.ts';
 import { tell } from './story.ts';
+import type { Happening } from './story.ts';
+import { peers } from './triggers.ts';
 import { watchUnrest } from './unrest.ts';
 
 type Explained = Pick<ScenarioResult, 'symptoms' | 'expectations' | 'repairSeconds'>;
+
+/** Fewer of a client's requests than this fail in ordinary times. */
+const failingShareMin = 0.01;
+/** Measures are rounded to this. */
+const roundingMs = 1;
 
 /** The function that it returns ends the watch, and gives each failed expectation its story. */
 export function watchSymptoms(
@@ -44,28 +53,75 @@ export function watchSymptoms(
 
   return (measures, expectations) => {
     finishUnrest();
-    const troubled = measures.applications.map(({ namespace, kind, name }) => ({
-      name: displayName({ namespace, name }),
-      ends: applications.atWorst(`${namespace}/${kind}/${name}`),
-    }));
-    const losses = troubled.flatMap(({ ends }) => ends);
-    const everything = [causes.lastTrigger(), ...losses];
-    finishLoad(measures, losses);
-    for (const { name, staysDown, triggerEndedAt } of measures.traffic?.clients ?? []) {
-      if (staysDown === null) continue;
-      const atMs = originMs + triggerEndedAt * 1000;
-      report(
-        { kind: 'traffic', subject: `client ${name}`, text: `does not recover: ${staysDown.message}`, atMs },
-        everything,
+    const timeOf = (seconds: number): number => originMs + seconds * 1000;
+    const { triggers } = causes;
+    const clients = measures.traffic?.clients ?? [];
+
+    /** What was done to the client's path when its worst spell began and at its height, and the replicas missing in it. */
+    const explainClient: ExplainClient = ({ name, timeline }, fromMs = originMs, untilMs = Infinity) => {
+      const path = cluster.paths.get(name) ?? new Set();
+      const spell = worstSpell(timeline, ({ at }) => timeOf(at) > fromMs && timeOf(at) < untilMs);
+      const missing = measures.applications.filter(
+        (app) => path.has(idOf(app)) && (spell === undefined || lacksReplicas(app, spell)),
       );
+      const moments = spell === undefined ? [Infinity] : [spell.first, spell.worst];
+      return [
+        ...moments.flatMap((at) => triggers.on(path, timeOf(at))),
+        ...missing.flatMap((app) => applications.atWorst(idOf(app))),
+      ];
+    };
+
+    function explainExpectation({ expected }: ExpectationResult): readonly (Happening | undefined)[] {
+      const client = clients.find(({ name }) => expected.startsWith(`client ${name}: `));
+      if (client !== undefined) return explainClient(client);
+      if (expected.startsWith(quorumSubject))
+        return measures.quorumOutages.flatMap(({ from }) => triggers.on([peers], timeOf(from) + roundingMs));
+      const app = measures.applications.find((each) => expected.startsWith(`${displayName(each)}: `));
+      if (app === undefined)
+        return [triggers.last(), ...measures.applications.flatMap((each) => applications.atWorst(idOf(each)))];
+      const losses = applications.atWorst(idOf(app));
+      return losses.length > 0 ? losses : triggers.on([idOf(app)]);
+    }
+
+    finishLoad(measures, explainClient);
+    for (const client of clients) {
+      if (client.staysDown === null) continue;
+      const atMs = timeOf(client.triggerEndedAt),
+        text = `does not recover: ${client.staysDown.message}`;
+      report({ kind: 'traffic', subject: `client ${client.name}`, text, atMs }, explainClient(client, atMs));
     }
     return {
       symptoms: [...found.values()].map(({ symptom }) => symptom).sort((a, b) => a.at - b.at),
       repairSeconds: toSeconds(applications.repairMs()),
-      expectations: expectations.map((each) => {
-        const ends = troubled.find(({ name }) => each.expected.startsWith(`${name}: `))?.ends ?? everything;
-        return each.passed ? each : { ...each, story: storyOf(ends) };
-      }),
+      expectations: expectations.map((each) =>
+        each.passed ? each : { ...each, story: storyOf(explainExpectation(each)) },
+      ),
     };
   };
 }
+
+const idOf = ({ namespace, kind, name }: ApplicationResult): string => `${namespace}/${kind}/${name}`;
+
+type TrafficSample = ClientResult['timeline'][number];
+
+/** The times of samples in a row that have failures. */
+type Spell = Readonly<Record<'first' | 'worst' | 'last', number>>;
+
+/** The spell around the wanted sample with the most failures, if any has some. */
+function worstSpell(
+  timeline: readonly TrafficSample[],
+  isWanted: (sample: TrafficSample) => boolean,
+): Spell | undefined {
+  const failed = ({ requests, succeeded }: TrafficSample): number => requests - succeeded;
+  const isWell = (sample: TrafficSample): boolean => failed(sample) <= sample.requests * failingShareMin;
+  const [worst] = timeline.filter((each) => isWanted(each) && !isWell(each)).sort((a, b) => failed(b) - failed(a));
+  if (worst === undefined) return undefined;
+  const first = timeline[timeline.findLastIndex((each) => each.at < worst.at && isWell(each)) + 1] ?? worst;
+  const last = timeline.find((each) => each.at > worst.at && isWell(each));
+  return { first: first.at, worst: worst.at, last: last?.at ?? Infinity };
+}
+
+const lacksReplicas = ({ timeline }: ApplicationResult, { first, last }: Spell): boolean =>
+  timeline.some(
+    ({ at, ready, desired }, i) => ready < desired && at <= last && (timeline[i + 1]?.at ?? Infinity) >= first,
+  );

@@ -95,6 +95,11 @@ export function explainOutage(
         message: `overloaded pods of ${name} fail their probes and leave the Service, which overloads the others`,
       });
     }
+    const servers = [...application.servers];
+    if (servers.some(({ success }) => success < 1))
+      found.push({ loop: null, message: `a fault makes pods of ${name} answer with errors` });
+    if (servers.some(({ slowdown }) => slowdown > 1))
+      found.push({ loop: null, message: `a fault slows down pods of ${name}` });
     const gets = `${name} gets ${rate(arrivals)} attempts a second and can serve ${rate(capacity)}`;
     if (capacity === 0) return [...found, { loop: null, message: `no pod of ${name} gets any request` }];
     if (arrivals >= capacity * saturated && factor >= stormy && demandOn(application) < capacity) {

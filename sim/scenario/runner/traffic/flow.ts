@@ -87,8 +87,11 @@ export function startFlow(
       caller,
       spread: () => spread,
       rateAt(nowMs) {
+        const before = client.rates[step]?.perSecond ?? 0;
         while ((client.rates[step + 1]?.atMs ?? Infinity) <= nowMs) step += 1;
-        return (client.rates[step]?.perSecond ?? 0) / 1000;
+        const perSecond = client.rates[step]?.perSecond ?? 0;
+        if (nowMs > 0 && perSecond > before) events.emit('load', client.name, perSecond);
+        return perSecond / 1000;
       },
     };
   });

@@ -3,7 +3,8 @@
 import type { CallCounts, Caller } from '../../../world/traffic/caller.ts';
 import { scenarioLimits } from '../../limits.ts';
 import { peakRate } from '../../traffic.ts';
-import type { Traffic } from '../../traffic.ts';
+import type { CallSpec, Traffic } from '../../traffic.ts';
+import { applicationId } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Rest } from '../rest.ts';
 import { toSeconds } from '../result.ts';
@@ -32,6 +33,7 @@ export function startTraffic(cluster: Cluster, traffic: Traffic, durationMs: num
   let samples = 0;
 
   const flow = startFlow(cluster, traffic, onStep, rest);
+  tracePaths();
 
   function onStep(ms: number, elapsedMs: number, times: number): void {
     if (elapsedMs > durationMs) return;
@@ -39,6 +41,25 @@ export function startTraffic(cluster: Cluster, traffic: Traffic, durationMs: num
     if (elapsedMs % sampleMs !== 0) return;
     for (const { caller } of [...flow.clients, ...flow.applications.flatMap(({ calls }) => calls)]) sample(caller);
     samples += 1;
+  }
+
+  function tracePaths(): void {
+    const serviceId = ({ service }: CallSpec, namespace = 'default'): string =>
+      `${service.namespace ?? namespace}/Service/${service.name}`;
+    for (const { spec, caller } of flow.clients) {
+      const path = new Set([
+        `client ${spec.name}`,
+        serviceId(spec),
+        ...(spec.nodes ?? []).map((name) => `node ${name}`),
+      ]);
+      const reached = new Set(history.reached.get(caller));
+      for (const { workload, calls, spec: application } of reached) {
+        path.add(applicationId(workload));
+        for (const call of application.calls) path.add(serviceId(call, workload.metadata.namespace));
+        for (const call of calls) for (const next of history.reached.get(call.caller) ?? []) reached.add(next);
+      }
+      cluster.paths.set(spec.name, path);
+    }
   }
 
   function addLoad(application: LoadedApplication, ms: number, times: number): void {
@@ -63,8 +84,10 @@ export function startTraffic(cluster: Cluster, traffic: Traffic, durationMs: num
     before.set(caller, { ...caller.counts });
     const reached = history.reached.get(caller) ?? new Set();
     const targets = [...caller.spread.keys()].filter((to) => typeof to !== 'string');
+    const known = reached.size;
     for (const each of flow.applications) if (targets.some((to) => each.servers.has(to))) reached.add(each);
     history.reached.set(caller, reached);
+    if (reached.size > known) tracePaths();
   }
 
   function clientResult(client: LoadedClient, faults: readonly FaultResult[]): ClientResult {
