@@ -1,4 +1,6 @@
 # Each node in turn is drained and rebooted. The web tier must stay within its disruption budget.
+# The plan doesn't survive a fault on top, as `shoal sim explore` shows: a node that dies takes two web replicas at
+# once, and the next drain keeps to its schedule even if a database replica is still down.
 duration: 5m
 nodes:
   - {count: 3, zones: [a, b, c]}

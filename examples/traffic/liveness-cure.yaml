@@ -1,4 +1,6 @@
 # liveness.yaml with a health check that skips the queue. Overload still fails requests, but it ends with the peak.
+# That is all it cures, as `shoal sim explore` shows. Cold servers can't carry this load, so a rollout drops requests.
+# The expected minute counts from the end of the peak, and is missed if a fault starts the clock before the peak.
 duration: 5m
 nodes: [{count: 3, cpu: 4}]
 manifests: [web-probed.yaml]

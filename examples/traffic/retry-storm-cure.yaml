@@ -1,4 +1,6 @@
 # retry-storm.yaml with at most one retry for ten requests. The queues drain once the servers are back.
+# It survives one node's outage. It doesn't survive a second at the same time: all six servers then move to the last
+# node, whose four cores are too few, and they stay there. `shoal sim explore` finds that.
 duration: 3m
 nodes: [{count: 3, cpu: 4}]
 manifests: [web.yaml]

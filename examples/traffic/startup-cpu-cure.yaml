@@ -1,4 +1,6 @@
 # startup-cpu.yaml with a start-up probe that outlasts the warm-up. The autoscaler ignores the CPU of unready pods.
+# The probe comes with the rollout at 30 s, so an earlier rollout still overshoots. The expectations hold only without
+# faults, since a lost node fails more than 0.1% of the requests. `shoal sim explore` finds both.
 duration: 5m
 nodes: [{count: 6, cpu: 4}]
 manifests:
