@@ -1,5 +1,6 @@
 // `sim run FILE`: runs a scenario for one seed or a range of them.
 
+import { setFlagsFromString } from 'node:v8';
 import { scenarioCsv, scenarioPage, scenarioText } from '../scenario/output/scenario.ts';
 import { plural } from '../scenario/output/table.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
@@ -32,6 +33,7 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
     );
   }
   const [first, last] = flags.seeds ?? [flags.seed ?? scenario.seed, flags.seed ?? scenario.seed];
+  optimizeLater();
   const progress = createProgressLine(process.stderr);
   const failed: number[] = [];
   /** The first run that failed, or else the last. */
@@ -66,4 +68,12 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
   }
   if (flags.page !== undefined) writePage(flags.page, scenarioPage(shown));
   process.exitCode = failed.length === 0 ? 0 : 1;
+}
+
+/**
+ * A run spreads its time over thousands of functions, and by default V8 spends a sixth of an hour's run on optimizing
+ * those that never repay it. This comes after the imports, because cached code is valid only under the same flags.
+ */
+function optimizeLater(): void {
+  if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-count-for-turbofan=50000');
 }

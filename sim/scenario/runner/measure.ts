@@ -9,6 +9,8 @@ import type { Change } from '../../../cluster/state/types.ts';
 import { applicationId, applicationOf, countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
 import type { Cluster } from './cluster.ts';
+import { neverRests } from './rest.ts';
+import type { Rest } from './rest.ts';
 import { toSeconds } from './result.ts';
 import type { ScenarioResult } from './result.ts';
 import { createTally } from './tally.ts';
@@ -25,11 +27,11 @@ export interface Budget extends KubeObject {
 const quorumPollMs = 50;
 
 /** Returns a function that gives the measures so far. */
-export function startMeasuring(cluster: Cluster): () => Measures {
+export function startMeasuring(cluster: Cluster, rest: Rest = neverRests): () => Measures {
   const originMs = cluster.nowMs();
   const elapsedMs = (): number => cluster.nowMs() - originMs;
   const tracked = new Map<string, { workload: Workload; tally: Tally }>();
-  const outages = watchQuorum(cluster, elapsedMs);
+  const outages = watchQuorum(cluster, elapsedMs, rest);
 
   function recount(workload: Workload): Tally {
     const id = applicationId(workload),
@@ -105,11 +107,11 @@ interface Outage {
   toMs?: number;
 }
 
-function watchQuorum(cluster: Cluster, elapsedMs: () => number): readonly Outage[] {
+function watchQuorum(cluster: Cluster, elapsedMs: () => number, rest: Rest): readonly Outage[] {
   const outages: Outage[] = [];
   let open: Outage | null = null;
   function poll(): void {
-    const hasQuorum = cluster.leader() !== undefined;
+    const hasQuorum = rest.isResting() || cluster.leader() !== undefined;
     if (open === null && !hasQuorum) outages.push((open = { fromMs: elapsedMs() }));
     if (open !== null && hasQuorum) {
       open.toMs = elapsedMs();

@@ -105,10 +105,10 @@ async function play(
 
   onReady();
   const originMs = cluster.nowMs();
-  const measured = startMeasuring(cluster);
+  const rest = scenario.fastForward === false ? neverRests : watchRest(cluster);
+  const measured = startMeasuring(cluster, rest);
   const explain = watchSymptoms(cluster, causes, scenario.durationMs);
   enforceMemory(cluster);
-  const rest = scenario.fastForward === false ? neverRests : watchRest(cluster);
   const traffic = scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs, rest);
   // Steps and controllers may still create what the traffic names.
   if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
