@@ -24,7 +24,7 @@ import type { Creation } from '../pod-creation.ts';
 import { pruneHistory, revisionOwners, syncHistory } from '../revisions.ts';
 import { keysOfAll, separateSteps } from '../steps.ts';
 import { isAvailable, requeueFor, revisionOfPod, statusSteps, withoutZeros } from '../workload-status.ts';
-import { newDaemonPod, slotsOf } from './placement.ts';
+import { newDaemonPod, slotsOf, traits } from './placement.ts';
 import type { Slot } from './placement.ts';
 import { planDaemons } from './plan.ts';
 
@@ -44,8 +44,7 @@ function affectedSets(state: State, change: Change): readonly string[] {
   if (resource === workloads.revisions) return revisionOwners(state, change, daemonSets, 'DaemonSet');
   if (resource === awaitedNodes) return keysOfAll(state, daemonSets);
   if (resource !== resources.nodes) return ownersOf(state, change, daemonSets, 'DaemonSet');
-  const traits = (node: Node | null): unknown => [node?.metadata.labels ?? {}, node?.spec?.taints ?? []];
-  const isSame = change.type === 'MODIFIED' && sameContent(traits(change.object), traits(change.previous));
+  const isSame = change.type === 'MODIFIED' && sameContent(traits(change.object), traits(change.previous as Node));
   return isSame ? [] : keysOfAll(state, daemonSets);
 }
 

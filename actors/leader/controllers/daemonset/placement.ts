@@ -53,6 +53,15 @@ export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly P
   return [...slots, ...ofDeletedNodes];
 }
 
+/** All that `slotsOf` reads of a node. */
+export const traits = (node: Node): unknown => [
+  node.metadata.labels ?? {},
+  node.spec?.taints ?? [],
+  runtimeOf(node.status?.nodeInfo) ?? '',
+  featuresOfNode(node) ?? null,
+  conditionOf(node.status?.conditions, 'Ready')?.status ?? 'True',
+];
+
 function targetNode({ spec }: Pod): string {
   const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   return spec.nodeName || (terms?.[0]?.matchFields?.[0]?.values?.[0] ?? '');

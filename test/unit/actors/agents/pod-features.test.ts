@@ -7,10 +7,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { resourcesInPod } from '../../../../actors/agents/pod/resize.ts';
 import { sandboxSpec } from '../../../../actors/agents/pod/sandbox-spec.ts';
+import { daemonSetController } from '../../../../actors/leader/controllers/daemonset/controller.ts';
 import { nodeRuntimeFilter } from '../../../../actors/leader/scheduler/node-runtime.ts';
 import { fieldsUsed, sinceLevel3 } from '../../../../cluster/api/admission/newer-fields.ts';
 import { defaultPodOnly } from '../../../../cluster/api/resources/pod/podspec.ts';
 import { qosClass } from '../../../../cluster/objects/kinds/qos.ts';
+import { Objects } from '../../../../cluster/state/objects.ts';
 import { featureList } from '../../../../runtime/engines/shared/engine-features.ts';
 import { createPodCgroup } from '../../../../runtime/engines/shared/pod-cgroup.ts';
 
@@ -21,6 +23,25 @@ const podWith = (spec) => ({
 });
 const limited = { resources: { limits: { cpu: '1', memory: '64Mi' } } };
 const recursive = (recursiveReadOnly) => ({ containers: [container('a', { volumeMounts: [{ recursiveReadOnly }] })] });
+
+test('DaemonSets look at a node again when its engine, its features or its readiness change', () => {
+  const set = { metadata: { namespace: 'default', name: 'logs' } };
+  const state = { objects: Objects.none.with('apps/daemonsets/default/logs', set) };
+  const node = ({ features = '', engine = 'docker://20', ready = 'True' }) => ({
+    metadata: { annotations: { 'shoal.dev/runtime-features': features } },
+    status: { nodeInfo: { containerRuntimeVersion: engine }, conditions: [{ type: 'Ready', status: ready }] },
+  });
+  const woken = (now) =>
+    daemonSetController.keysOf(state, {
+      type: 'MODIFIED',
+      key: 'core/nodes//a',
+      object: node(now),
+      previous: node({}),
+    });
+  assert.equal(woken({ engine: 'docker://28' }), []);
+  for (const now of [{ features: 'PodLevelResources' }, { engine: 'containerd://2' }, { ready: 'Unknown' }])
+    assert.equal(woken(now), ['apps/daemonsets/default/logs']);
+});
 
 test('the scheduler avoids a node that lacks a feature, and says why', () => {
   const reasons = (spec, features) =>
