@@ -8,6 +8,7 @@ import { zoneMs } from '../resources/shared/cron.ts';
 import { fenceAnnotation } from '../../objects/records/fencing.ts';
 import {
   devicesAnnotation,
+  dockerResolverAnnotation,
   finishOnSuccessAnnotation,
   inspectImageAnnotation,
 } from '../../objects/records/compose-annotations.ts';
@@ -111,7 +112,7 @@ export const sinceLevel3: NewerFields = {
 export const sinceLevel5: NewerFields = {
   container: always('lifecycle.stopSignal'),
   podSpec: {},
-  podAnnotations: [devicesAnnotation, finishOnSuccessAnnotation, inspectImageAnnotation],
+  podAnnotations: [devicesAnnotation, dockerResolverAnnotation, finishOnSuccessAnnotation, inspectImageAnnotation],
   specs: {},
 };
 

@@ -33,9 +33,11 @@ function cluster(level, node = oldNode({ labels: runtimeLabel })) {
   if (level > 1) applyEntry(state, { index: 1, term: 0, kind: 'config', data: encodeMembers([], level) });
   put('core/namespaces', { metadata: { name: 'default' } });
   put('core/nodes', node);
-  function createPod(container, volumes) {
+  function createPod(container, volumes, annotations) {
     const spec = { os: { name: 'linux' }, containers: [{ name: 'c', image: 'i', ...container }], volumes };
-    const body = Buffer.from(JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'p' }, spec }));
+    const body = Buffer.from(
+      JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'p', annotations }, spec }),
+    );
     const headers = { 'content-type': 'application/json' };
     const { response } = world.ask({ method: 'POST', path: '/api/v1/namespaces/default/pods', headers, body });
     return JSON.parse(response.body).message ?? 'created';
@@ -82,6 +84,12 @@ test('a stop signal waits for level 5', () => {
   const container = { lifecycle: { stopSignal: 'SIGINT' } };
   assert.match(cluster(4).createPod(container), 'feature level 5 is required for');
   assert.is(cluster(5).createPod(container), 'created');
+});
+
+test("Docker's resolver address waits for level 5", () => {
+  const annotations = { 'shoal.dev/docker-resolver': 'true' };
+  assert.match(cluster(4).createPod({}, undefined, annotations), 'feature level 5 is required for');
+  assert.is(cluster(5).createPod({}, undefined, annotations), 'created');
 });
 
 test('from level 2, a quota counts what a pod still holds', () => {
