@@ -12,7 +12,7 @@ const first = cluster.peer(1),
   { compose, shoal, write } = projectFolder(first, first.kubeconfig, 'blog');
 const posts: string[] = [];
 let commands = 0,
-  door = first;
+  entryHost = first;
 
 /** A POST adds a row and a file of its number. A GET lists the version, the rows and the files. */
 const script = (version: string): string => `#!/bin/sh
@@ -57,7 +57,7 @@ async function type(line: string): Promise<void> {
 }
 
 const request = (...flags: string[]): Promise<string> =>
-  cluster.router.ok(['curl', '-sSf', '-m', '5', ...flags, `http://${door.ip}:8088/cgi-bin/posts`]);
+  cluster.router.ok(['curl', '-sSf', '-m', '5', ...flags, `http://${entryHost.ip}:8088/cgi-bin/posts`]);
 
 /** Adds five posts, and checks that every acknowledged one has its row and its file. */
 async function use(version: string): Promise<void> {
@@ -97,10 +97,10 @@ try {
   const victim = cluster.peers.find(({ name }) => name === node) ?? first;
   console.log(`Cutting off ${victim.name}, where the database runs.`);
   victim.cut();
-  door = cluster.peers.find((each) => each !== victim) ?? first;
+  entryHost = cluster.peers.find((each) => each !== victim) ?? first;
   await use('v2');
   victim.heal();
-  door = first;
+  entryHost = first;
   await until(
     'the host to return',
     async () => /^(.* Ready .*\n?){3}$/.test(await first.kubectl('get', 'nodes', '--no-headers').catch(() => '')),
