@@ -3,6 +3,7 @@
 //
 // Time stamps are never read. Each peer measures, on its own monotonic clock, how long a Lease stays unchanged.
 
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { disrupted, isReadyNode } from '../../../cluster/objects/conditions.ts';
@@ -42,7 +43,8 @@ export function createFencingController(
   ages: LeaseAges = createLeaseAges(() => services.nowMs()),
 ): ControllerDefinition {
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
-    if (splitKey(key as ObjectKey).resource === resources.pods) return leaseForStrandedPod(state, key, context);
+    if (splitKey(key as ObjectKey).resource === resources.pods)
+      return removeEndedPod(state, key, context) ?? leaseForStrandedPod(state, key, context);
     const lease = get<Lease>(state, key as ObjectKey);
     if (lease === null) return nothing;
     const pod = podOf(state, lease),
@@ -90,6 +92,15 @@ function keysOf(state: State, { type, key, object }: Change): readonly string[] 
   if (resource === resources.pods) return keysOfPod(state, object as Pod);
   const isDown = resource === resources.nodes && (type === 'DELETED' || !isReadyNode(object));
   return isDown ? podsOnNode(state, name).flatMap((pod) => keysOfPod(state, pod)) : [];
+}
+
+/** A node may fail after it has reported a deleted pod's end. The Lease stays, and guards the volumes until it expires. */
+function removeEndedPod(state: State, key: string, { nowWallMs }: ReconcileContext): Reconciliation | null {
+  const pod = get<Pod>(state, key as ObjectKey);
+  if (pod === null || !isEnded(pod) || !isTerminating(pod) || leaseTermsOf(state, pod) === null) return null;
+  const node = nodeOf(state, pod);
+  const op = node === null || isReadyNode(node) ? null : deletion(resources.pods, pod, { nowWallMs, graceSeconds: 0 });
+  return op === null ? null : { steps: [{ ops: [op] }] };
 }
 
 /** A node may fail before its first renewal. The leader then creates the Lease, which expires like any other. */

@@ -2,9 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
-import { claims, claimSpec, cluster, database, workload } from './replicated.ts';
+import { claims, claimSpec, cluster, database, podPath, workload } from './replicated.ts';
 import { accepted, deploymentsPath, isReady } from '../world.ts';
 
 const cutOff = (node, forMs = 60_000) => ({
@@ -45,6 +46,16 @@ test('the pod of a Deployment moves too', () => {
   const node = nodeOf(scene);
   scene.strike(cutOff(node));
   movesFrom(scene, node, 16_000);
+});
+
+test('a deleted pod is replaced although its node dies between reporting its end and removing it', () => {
+  const scene = database();
+  const node = nodeOf(scene);
+  accepted(scene.call(1, 'DELETE', podPath), 200);
+  while (!isEnded(scene.pods()[0])) scene.pass(1);
+  scene.strike({ kind: 'power', peers: [node], forMs: 600_000 });
+  movesFrom(scene, node, 30_000);
+  scene.writes();
 });
 
 test('a bare pod is killed, and restarts in place when its node returns', () => {
