@@ -76,10 +76,13 @@ export function createReplication({
   const fileOf = (volume: string, { node, id }: Copy): CopyFile | undefined =>
     nodes.get(node)?.engine.files.get(`${volume}/${id}`);
   const filesOf: Disks['filesOf'] = (volume) =>
-    [...engines].flatMap(([{ name: node, files }, home]) =>
-      [...files].flatMap(([path, file]) =>
-        path.startsWith(`${volume}/`) ? { node, file, isGone: home().lost || home().replaced } : [],
-      ),
+    [...engines].flatMap(([{ name: node, files, stores }, home]) =>
+      [...files].flatMap(([path, file]) => {
+        if (!path.startsWith(`${volume}/`)) return [];
+        const store = stores.get(volume);
+        const key = store?.file === file && store.export !== null ? store.key : undefined;
+        return { node, file, key, isGone: home().lost || home().replaced };
+      }),
     );
   const reachableMs: Disks['reachableMs'] = (node) => replication.reachableMs(node);
   const check = createReplicationCheck(report, { excuse, fileOf, filesOf, reachableMs, nowMs: scheduler.nowMs }),
@@ -97,7 +100,7 @@ export function createReplication({
     nowMs: scheduler.nowMs,
     later: (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work),
     host: (name) => nodes.get(name)?.engine,
-    overwrites: (...write) => check.overwrites(state(), ...write),
+    overwrites: check.overwrites,
     passes(from, to) {
       const a = nodes.get(from)?.id,
         b = nodes.get(to)?.id;
@@ -184,7 +187,9 @@ export function createReplication({
       const file = engine.stores.get(name)?.file;
       const working = record.copies.filter(({ inSync, role }) => inSync && role === 'member');
       if (file === undefined || !isOpen(record) || !working.some(({ node }) => node === engine.name)) continue;
-      const hasMajority = working.length >= 3;
+      // The stores that take a writer's requests share the name of their export.
+      const exports = [...nodes.values()].map((node) => node.engine.stores.get(name)?.export);
+      const hasMajority = exports.filter((each) => each === engine.stores.get(name)?.export).length >= 3;
       // Damage without a majority excuses later votes, so a degraded volume is often spared.
       if (!hasMajority && record.copies.length >= 3 && random.chance(1, 2)) continue;
       const isGood = (copy: Copy, block: number): boolean =>

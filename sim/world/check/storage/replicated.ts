@@ -3,19 +3,18 @@
 
 import { splitKey } from '../../../../cluster/ids.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
-import { recordKey, volumeRecords, voters, writeSet } from '../../../../cluster/objects/records/replicated-volume.ts';
+import { recordKey, volumeRecords, writeSet } from '../../../../cluster/objects/records/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
 import { claimKey, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
 import { get } from '../../../../cluster/state/query.ts';
-import type { State } from '../../../../cluster/state/state.ts';
 import type { DiskWitness } from '../../ports/replicated/file-system.ts';
 import { allBlocks, coldBlock, isDamage } from '../../ports/replicated/store.ts';
 import type { CopyFile } from '../../ports/replicated/store.ts';
 import type { Excuse } from '../excuses.ts';
 import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
-import { currentFiles, isTie, objectionToOpening } from './rollbacks.ts';
+import { currentFiles, filesAtHand, isTie, objectionToOpening } from './rollbacks.ts';
 import type { Circumstances, PlacedFile, Rollback } from './rollbacks.ts';
 
 export interface ReplicationCheck {
@@ -34,7 +33,7 @@ export interface ReplicationCheck {
   accepted(volume: string, file: CopyFile | undefined): void;
   /** By block, the last write that was synced or read. */
   synced(volume: string): readonly number[];
-  overwrites(state: State, volume: string, file: CopyFile, block: number, value: number): void;
+  overwrites(volume: string, file: CopyFile, block: number, value: number): void;
   committed(changes: readonly Change[]): void;
   /** How many writes to the volume have been acknowledged. */
   acknowledged(volume: string): number;
@@ -323,13 +322,13 @@ export function createReplicationCheck(
         report('volumes-are-kept', `${node} deleted its copy of volume ${volume}, which the cluster still counts on`);
       }
     },
-    overwrites(state, volume, file, block, value) {
+    overwrites(volume, file, block, value) {
       allowTie(volume, file, block, value);
-      const record = get<VolumeRecord>(state, recordKey(volume));
-      const isGood = (other: CopyFile | undefined): boolean => (other?.blocks[block] ?? 0) > 0;
-      if (record === null || !isDamage(value) || !isGood(file)) return;
-      const seconder = voters(record).find((copy) => fileOf(volume, copy) !== file && isGood(fileOf(volume, copy)));
-      const damaged = voters(record).filter((copy) => isDamage(fileOf(volume, copy)?.blocks[block]));
+      const isGood = ({ blocks }: CopyFile): boolean => (blocks[block] ?? 0) > 0;
+      if (!isDamage(value) || !isGood(file)) return;
+      const voters = filesAtHand(file, circumstancesOf(volume));
+      const seconder = voters.find((other) => other.file !== file && isGood(other.file));
+      const damaged = voters.filter((other) => isDamage(other.file.blocks[block]));
       if (seconder === undefined || damaged.length > 1) return;
       if (block !== coldBlock && ledgerOf(volume).rewritten.has(block)) return excuse('damage-among-recent-writes');
       report(

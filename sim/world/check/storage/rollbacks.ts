@@ -1,5 +1,6 @@
 // Decides whether a volume may lose synced writes to a rollback of disks. It may only if no good copy could have
 // prevented that: none was within reach, and the volume has waited for the absent ones as long as the manual promises.
+// The same rule says which copies should have had a vote on a damaged block.
 
 import type { CopyFile } from '../../ports/replicated/store.ts';
 
@@ -8,6 +9,8 @@ export interface PlacedFile {
   readonly file: CopyFile;
   /** Its machine never returns. */
   readonly isGone: boolean;
+  /** The key that its store accepts, if one serves it. Each epoch has its own. */
+  readonly key: string | undefined;
 }
 
 export interface Rollback {
@@ -50,6 +53,20 @@ export function isTie({ good, isShort }: Rollback, loser: CopyFile, block: numbe
   );
   const agreeing = voting.filter(({ file }) => file.blocks[block] === loser.blocks[block]);
   return isShort && agreeing.length * 2 <= voting.length;
+}
+
+/**
+ * The current copies that have a say when `target` is overwritten: those served in its epoch, and those that the volume
+ * could have had. The manual promises a wait for absent copies before a vote, but not before a rebuild.
+ */
+export function filesAtHand(target: CopyFile, now: Circumstances): PlacedFile[] {
+  const current = currentFiles(now.files);
+  const waitMs = current.includes(target) ? awaitedMs.tied : 0;
+  const key = now.files.find(({ file }) => file === target)?.key;
+  const isServed = (copy: PlacedFile): boolean => key !== undefined && copy.key === key;
+  return now.files.filter(
+    (copy) => current.includes(copy.file) && (isServed(copy) || reasonToCount(copy, waitMs, now) !== null),
+  );
 }
 
 function reasonToCount({ node, isGone }: PlacedFile, waitMs: number, now: Circumstances): string | null {

@@ -1,12 +1,11 @@
-// When the check of replicated volumes forgives the loss of a synced write to rolled-back disks.
+// When the check of replicated volumes forgives the loss of a synced write to rolled-back disks, or the spread of damage.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { recordKey } from '../../../../cluster/objects/records/replicated-volume.ts';
-import { createState } from '../../../../cluster/state/state.ts';
 import { createReplicationCheck } from '../../../../sim/world/check/storage/replicated.ts';
 import { timeReach } from '../../../../sim/world/reach.ts';
-import { flushFile, newCopyFile } from '../../../../sim/world/ports/replicated/store.ts';
+import { coldBlock, flushFile, newCopyFile } from '../../../../sim/world/ports/replicated/store.ts';
 import { calmPlan, createScene } from '../../../scenario/world.ts';
 
 /** Copies a, b and c sync a write to block 1, which the `victims` then lose. The rest describes c, some time later. */
@@ -43,7 +42,7 @@ function afterRollback(victims: string, { isShort = false, waitedMs = 60_000, re
 
   // The volume copies a to b, and opens without c.
   nowMs = waitedMs;
-  check.overwrites(createState(), 'v', files.b, 1, 0);
+  check.overwrites('v', files.b, 1, 0);
   store('b', 1, 0);
   check.committed([
     { key: recordKey('v'), type: 'MODIFIED', object: record, previous: { ...record, phase: 'marking' } },
@@ -64,6 +63,38 @@ for (const [what, victims, options, verdict] of [
   ['the copy that would break a tie is awaited too briefly', 'a', { isShort: true, waitedMs: 12_000 }, lost],
 ]) {
   test(`${what}: ${verdict}`, () => assert.is(afterRollback(victims, options), verdict));
+}
+
+/** The damage of copy a overwrites b. The options describe c, which has the good block. No record is at hand. */
+function afterDamage({ key, waitedMs = 60_000, reachableMs = 0, behind = '' }) {
+  const verdicts: string[] = [];
+  const files = ['a', 'b', 'c'].map((node) => ({
+    node,
+    file: { ...newCopyFile(1), tick: { epoch: behind === node ? 1 : 2, count: 1 } },
+    key: node === 'c' ? key : 'this epoch',
+    isGone: false,
+  }));
+  for (const { node, file } of files) file.blocks[coldBlock] = node === 'a' ? -1 : 1;
+  const check = createReplicationCheck((oracle) => verdicts.push(oracle), {
+    filesOf: () => files,
+    reachableMs: () => reachableMs,
+    nowMs: () => waitedMs,
+  });
+  check.overwrites('v', files[1].file, coldBlock, -1);
+  return verdicts;
+}
+
+for (const [what, options, isWrong] of [
+  ['takes part', { key: 'this epoch' }, true],
+  ['is left out although it is within reach', { reachableMs: 20_000 }, true],
+  ['is awaited too briefly', { waitedMs: 12_000 }, true],
+  ['stays away', { key: 'an earlier epoch' }, false],
+  ['has missed an epoch', { key: 'this epoch', reachableMs: 20_000, behind: 'c' }, false],
+  ['is ignored in a rebuild', { key: 'this epoch', behind: 'b' }, true],
+  ['is absent from a rebuild', { waitedMs: 1_000, behind: 'b' }, false],
+]) {
+  test(`damage ${isWrong ? 'must not' : 'may'} spread if a second good copy ${what}`, () =>
+    assert.equal(afterDamage(options), isWrong ? ['good-copies-win'] : []));
 }
 
 test('a crash puts only its own node out of reach', () => {
