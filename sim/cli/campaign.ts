@@ -78,7 +78,7 @@ function manifest(flags: CampaignFlags): unknown {
             command: [
               'shoal', 'sim', 'swarm', '--seeds', seeds.join('..'), '--parts', String(completions),
               '--workers', String(workers), '--keep-going', '--marks',
-              ...drawText(flags).split(' '),
+              ...drawText(flags).split(' ').filter(Boolean),
             ],
             env: [{
               name: partVariable,

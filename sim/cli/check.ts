@@ -48,13 +48,13 @@ async function check(flags: CheckFlags): Promise<void> {
         done += 1;
         if ('lost' in verdict) {
           different += 1;
-          line.print(`seed ${seed} (${drawText(flags)}): a worker ${verdict.lost}`);
+          line.print(`seed ${seed} (${drawText(flags) || 'default flags'}): a worker ${verdict.lost}`);
           used.stop();
           used = startWorker({ launch });
         } else if (verdict.same) events += verdict.events;
         else {
           different += 1;
-          line.print(differenceText(`seed ${seed} (${drawText(flags)})`, verdict));
+          line.print(differenceText(`seed ${seed} (${drawText(flags) || 'default flags'})`, verdict));
         }
         const sums = `${done} of ${seeds.length} seeds run twice, ${different} differ`;
         line.show(`${bar(done, seeds.length)} ${sums}`, done === seeds.length ? null : sums);

@@ -13,7 +13,7 @@ import { BadInput } from '../world/artefact.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {
-  readonly peers: number;
+  readonly peers?: number;
   readonly workerNodes?: number;
   readonly minutes?: number;
   readonly classes?: readonly FaultClass[];
@@ -23,11 +23,12 @@ export interface DrawFlags {
 }
 
 export const peersMax = 200, minutesMax = 1_000, workersMax = 64;
+const peersDefault = 5;
 
 /** `--peers`, `--minutes`, `--classes`, `--users`, `--canary`, `--mutant`. */
 export function drawFlags(command: Command): Command {
   return command
-    .option('--peers <n>', 'number of peers', integer(1, peersMax), 5)
+    .option('--peers <n>', `number of peers (default: drawn, or ${peersDefault} with --classes, --users or --worker-nodes)`, integer(1, peersMax))
     .option('--worker-nodes <n>', 'how many of the peers are workers (default: some, in one run of four)', integer(0, peersMax))
     .option('--minutes <n>', 'simulated minutes (default: drawn, or 10 with --classes or --users)', minutes)
     .option('--classes <list>', `inject only these classes of fault: ${faultClasses.join(', ')}`, classes)
@@ -39,25 +40,29 @@ export function drawFlags(command: Command): Command {
 export const workersOption = ['--workers <n>', 'number of worker processes', integer(1, workersMax), 1] as const;
 
 export function draw(number: number, flags: DrawFlags): FaultPlan {
-  const { peers, minutes: length, classes: allowed, users: who } = flags;
-  const focus = allowed === undefined && who === undefined ? drawFocus(number) : { minutes: 10 };
+  const { minutes: length, classes: allowed, users: who } = flags;
+  const focus = allowed === undefined && who === undefined ? drawFocus(number) : { peers: peersDefault, minutes: 10 };
+  const peers = flags.peers ?? (flags.workerNodes === undefined ? focus.peers : peersDefault);
   return drawPlan(number, {
-    ...focus, peers, minutes: length ?? focus.minutes, workers: workerNodesOf(flags), ...allowed === undefined ? {} : { classes: allowed },
+    ...focus, peers, minutes: length ?? focus.minutes, workers: workerNodesOf(peers, flags), ...allowed === undefined ? {} : { classes: allowed },
     ...who === undefined ? {} : { users: who },
   });
 }
 
-function workerNodesOf({ peers, workerNodes, mutant }: DrawFlags): number | 'some' {
+function workerNodesOf(peers: number, { workerNodes, mutant }: DrawFlags): number | 'some' {
   if (workerNodes !== undefined && workerNodes >= peers) throw new BadInput(`--worker-nodes must be less than --peers, which is ${peers}`);
   // A mutant's known seeds were found without workers.
   return workerNodes ?? (mutant === undefined ? 'some' : 0);
 }
 
+/** The flags that draw this seed's plan again. */
+export const seedText = (number: number, flags: DrawFlags): string => `--seed ${number} ${drawText(flags)}`.trim();
+
 /** The flags that `draw` was called with, for a command to be printed. */
 export function drawText(flags: DrawFlags): string {
   const { peers, minutes: length, classes: allowed, users: who, canary: name, mutant } = flags;
   return [
-    `--peers ${peers}`, ...length === undefined ? [] : [`--minutes ${length}`],
+    ...peers === undefined ? [] : [`--peers ${peers}`], ...length === undefined ? [] : [`--minutes ${length}`],
     ...flags.workerNodes === undefined ? [] : [`--worker-nodes ${flags.workerNodes}`],
     ...allowed === undefined ? [] : [`--classes ${allowed.join()}`],
     ...who === undefined ? [] : [`--users ${who === 'all' ? who : who.join()}`],

@@ -8,7 +8,7 @@ import { ranElsewhere } from '../swarm/mutants/launch.ts';
 import { eventText, noteLine, notesText, planText, verdictText } from '../world/reporting/report.ts';
 import { runPlan } from '../swarm/run.ts';
 import type { RunResult } from '../swarm/run.ts';
-import { draw, drawFlags, drawText, range, seed, workersOption } from './options.ts';
+import { draw, drawFlags, range, seed, seedText, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { outputFlags } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
@@ -68,7 +68,7 @@ async function run(flags: RunFlags): Promise<void> {
   const recipe = withFlags(flags.plan === undefined ? bare(draw(flags.seed, flags)) : readRecipe(flags.plan),
     flags);
   if (await ranElsewhere(recipe.mutant)) return;
-  const again = flags.plan === undefined ? `--seed ${flags.seed} ${drawText(flags)}` : `--plan ${flags.plan}`;
+  const again = flags.plan === undefined ? seedText(flags.seed, flags) : `--plan ${flags.plan}`;
   const rest = recipe.twin ? '--twin --trace' : '--trace';
   const result = perform(recipe, flags.trace === true, `sim run ${again} ${rest}`);
   if (save !== undefined) writeArtefact(save, { ...recipe, ...result });

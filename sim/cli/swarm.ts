@@ -12,7 +12,7 @@ import { lossesInRowMax, runSwarm } from '../swarm/search/swarm.ts';
 import type { Failure, Progress, SeedResult, SwarmResult } from '../swarm/search/swarm.ts';
 import { launchWith } from '../swarm/mutants/launch.ts';
 import { startWorker } from '../swarm/search/worker.ts';
-import { draw, drawFlags, drawText, integer, range, workersOption } from './options.ts';
+import { draw, drawFlags, drawText, integer, range, seedText, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';
 import type { ProgressLine } from './progress.ts';
@@ -158,7 +158,7 @@ function failureText(seed: number, { by, message, atMs }: Failure, flags: DrawFl
   const at = atMs === null ? '' : ` at ${(atMs / 1000).toFixed(3)} s`;
   const lines = message.split('\n').slice(0, messageLinesMax);
   return `seed ${seed}: ${by}${at}: ${lines.join('\n')}\n`
-    + `  again: sim run --seed ${seed} ${drawText(flags)} --trace`;
+    + `  again: sim run ${seedText(seed, flags)} --trace`;
 }
 
 function progressText(

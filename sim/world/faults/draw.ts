@@ -46,13 +46,18 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'frozen-disk': [500, 40_000], 'replicas': [3_000, 40_000], 'throws': [200, 30_000], 'ambush': [20_000, 90_000],
 };
 
-export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span): Fault[] {
+/** A peer that returns only when all faults end has a smooth return. In a short run most would. */
+const roughReturnMsMin = 8_000;
+
+export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span, isStressed = false): Fault[] {
   const random = createRandom(hash32(seed, hashText(fault)));
   const most = Math.ceil(perMinute[fault] * (healMs - fromMs) / 60_000);
   return Array.from({ length: random.between(Math.min(1, most), most) }, (_, n) => {
     const own = createRandom(hash32(seed, hashText(fault), n, 1));
-    const atMs = own.between(fromMs, Math.max(fromMs, healMs - 1_000));
-    const forMs = Math.min(healMs - atMs, drawDuration(own, fault));
+    const drawnMs = own.between(fromMs, Math.max(fromMs, healMs - 1_000)), durationMs = drawDuration(own, fault);
+    const latestMs = isStressed && fault === 'rough-return' ? healMs - durationMs - roughReturnMsMin : healMs;
+    const atMs = Math.max(fromMs, Math.min(drawnMs, latestMs));
+    const forMs = Math.min(healMs - atMs, durationMs);
     const drawn = drawFault(own, fault, peers, { atMs, forMs });
     if (fault === 'rough-return' && drawn.kind === 'crash') return [drawn, ...drawReturn(own, drawn, peers, healMs)];
     if (drawn.kind === 'upgrade' && drawn.order.length > 2 && own.chance(1, 3)) {

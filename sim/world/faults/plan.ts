@@ -249,8 +249,8 @@ export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
   const healMs = Math.max(quietMs, Math.round(minutes * 60_000 * 0.55), stressed ? Math.round(minutes * 60_000) - healingMs : 0);
   const span = { peers, fromMs: quietMs, healMs };
   const faults = classes.flatMap((each) => [
-    ...drawClass(seed, each, span),
-    ...stressed?.includes(each) && each !== 'late' ? drawClass(hash32(seed, 2), each, span) : [],
+    ...drawClass(seed, each, span, stressed?.includes(each)),
+    ...stressed?.includes(each) && each !== 'late' ? drawClass(hash32(seed, 2), each, span, true) : [],
   ]);
   const stormy = (['runtime', 'containers', 'pressure'] as const).some((each) => classes.includes(each));
   return {
