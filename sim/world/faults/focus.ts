@@ -121,7 +121,18 @@ const subjects = {
       'monitor',
       'gadgeteer',
     ],
-    classes: ['crash', 'rough-return', 'power', 'partition', 'runtime', 'containers', 'engine', 'volumes', 'pressure', 'throws'],
+    classes: [
+      'crash',
+      'rough-return',
+      'power',
+      'partition',
+      'runtime',
+      'containers',
+      'engine',
+      'volumes',
+      'pressure',
+      'throws',
+    ],
     classesPerRun: 2,
   },
   placement: {
@@ -160,7 +171,14 @@ const subjects = {
   // While hosts fail, a volume rarely has all its copies, so its votes rarely have a majority to get wrong.
   copies: { minutes: 3, users: ['keeper'], always: ['replicas'], classes: [], classesPerRun: 0, isAlone: true },
   // CronJobs and autoscalers act only once in a while.
-  schedules: { minutes: 5, users: ['ticker', 'dispatcher', 'scaler'], classes: peerFaults, classesPerRun: 1, peers: [3], isAlone: true },
+  schedules: {
+    minutes: 5,
+    users: ['ticker', 'dispatcher', 'scaler'],
+    classes: peerFaults,
+    classesPerRun: 1,
+    peers: [3],
+    isAlone: true,
+  },
 } satisfies Record<string, Subject>;
 
 /** Its length is prime, so that no subject is always or never run with a twin. */
