@@ -80,6 +80,10 @@ export function readBack(
 
   const hasVolume = (claim: string): boolean => volumeOf(claim) !== null && lossOf(claim) === null;
   const podsWithData = (): readonly Pod[] => pods().filter((pod) => claimNamesOf(pod).some(hasVolume));
+  /** A pod that its node has stopped for a shutdown or evicted stays as Failed, while another takes over its claim. */
+  const isReplaced = (pod: Pod): boolean =>
+    ['Terminated', 'Evicted'].includes(pod.status?.reason ?? '') &&
+    pods().some((other) => isWell(other) && claimNamesOf(other).join() === claimNamesOf(pod).join());
 
   /** Deletes the claim and its retained volume, and creates both again. */
   function* recreate(claim: string, { metadata, spec }: PersistentVolume): Generator<string> {
@@ -164,7 +168,9 @@ export function readBack(
           : [],
       );
     const unwell = (): string[] =>
-      podsWithData().flatMap((pod) => (isWell(pod) ? [] : `pod ${pod.metadata.name} has not come back`));
+      podsWithData().flatMap((pod) =>
+        isWell(pod) || isReplaced(pod) ? [] : `pod ${pod.metadata.name} has not come back`,
+      );
     yield* until(() => [...unfinished(), ...unwell()][0]);
     yield* until(() => (isLevelDue() ? 'all peers are upgraded, but the feature level is old' : undefined));
 
