@@ -44,9 +44,17 @@ const routingGroups =
 const isBuiltIn = ({ apiVersion }: KubeObject): boolean => /^(v1$|[a-z]+\/|[^/]+\.k8s\.io\/)/.test(apiVersion);
 const isWorkload = (object: KubeObject): boolean => isBuiltIn(object) && workloads.includes(object.kind);
 
-/** An operator may start pods for a custom resource. A quota comes last, because it refuses all until it has counted. */
-const rank = (object: KubeObject): number =>
-  object.kind === 'ResourceQuota' ? 3 : !isBuiltIn(object) ? 2 : isWorkload(object) ? 1 : 0;
+/** The order of creation. */
+function rank(object: KubeObject): number {
+  // A quota refuses everything until it has counted.
+  if (object.kind === 'ResourceQuota') return 3;
+  // An operator may start pods for a custom resource.
+  if (!isBuiltIn(object)) return 2;
+  if (isWorkload(object)) return 1;
+  // A token Secret is deleted while its account is missing.
+  return object.kind === 'ServiceAccount' ? -1 : 0;
+}
+
 export const needsClaims = ({ object }: RestoredObject): boolean => rank(object) > 0;
 
 export function namespaceObjects(state: State, source: string, target: string): NamespaceObjects {

@@ -54,4 +54,18 @@ test('a copy runs nothing, and takes no domain or outside address', () => {
   assert.is(spec.externalIPs, undefined);
 });
 
+test('a ServiceAccount comes before its token Secret, which would be deleted without it', () => {
+  const source = createCluster(1);
+  const metadata = { name: 'ci-token', annotations: { 'kubernetes.io/service-account.name': 'shop' } };
+  source.create(
+    object('v1', 'ServiceAccount'),
+    object('v1', 'Secret', { metadata, type: 'kubernetes.io/service-account-token' }),
+  );
+  const cluster = createCluster(1);
+  for (const { path, object: body } of namespaceObjects(source.world.state, 'default', 'default').objects)
+    cluster.request('POST', path, body);
+  cluster.kubelet(2);
+  assert.equal(cluster.names('secrets'), ['ci-token']);
+});
+
 test.run();
