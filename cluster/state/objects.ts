@@ -78,12 +78,5 @@ export class Objects {
 
 const nothing: readonly never[] = [];
 
-/** Runs of reads are mostly about one resource, whose name then needs no new string and no hashing. */
-let lastResource = '';
-
 /** The first two parts of `group/resource/namespace/name`. */
-function resourceOf(key: ObjectKey): string {
-  const end = key.indexOf('/', key.indexOf('/') + 1);
-  if (end !== lastResource.length || !key.startsWith(lastResource)) lastResource = key.slice(0, end);
-  return lastResource;
-}
+function resourceOf(key: ObjectKey): string { return key.slice(0, key.indexOf('/', key.indexOf('/') + 1)); }
