@@ -19,6 +19,19 @@ const byExcuse: Partial<Record<ExcuseName, Omit<Mutant, 'area'>>> = {
       },
     ],
   },
+  'restored-without-node': {
+    name: 'restore-forces-live-pods',
+    oracle: 'goes-after-its-containers',
+    draw: { classes: [], users: ['archivist'] },
+    what: 'a restore in place deletes pods by force although their node is ready',
+    edits: [
+      {
+        file: 'actors/leader/controllers/volume-task/replace.ts',
+        find: 'deletion(resources.pods, pod, { nowWallMs })',
+        replace: 'deletion(resources.pods, pod, { nowWallMs, graceSeconds: 0 })',
+      },
+    ],
+  },
   'copy-on-lost-node': {
     name: 'dead-node-blocks-volume',
     oracle: 'data-reads-back',

@@ -22,6 +22,7 @@ export const excuses = {
     says: 'may find old blocks, but must get no write acknowledged',
   },
   'local-volume-lost': { page: 'guides/storage.md', says: 'Every pod that uses the claim then runs there' },
+  'restored-without-node': { page: 'operating/backup.md', says: 'are deleted without waiting for that node' },
   'pod-on-lost-node': { page: 'operating/failures.md', says: 'Terminating until the node returns or is given up' },
   'disk-on-lost-node': { page: 'guides/csi.md', says: 'volume stays attached to a lost node' },
   'node-given-up': { page: 'operating/failures.md', says: 'Make sure that the machine is off' },

@@ -76,6 +76,8 @@ function wrongService(
     const mayWait = able.length === 0 || loadBalancerIP === printerAddress || usersOf(loadBalancerIP).length > 0;
     return mayWait ? null : `${subject} has no address`;
   }
+  // It stays on the nodes' addresses until a node on the LAN has checked its new one.
+  if (able.length === 0 && ingressOf(service).every((each) => isNodeAddress(view, each))) return null;
   if (second !== undefined || !isWithin(ip, range) || (loadBalancerIP ?? ip) !== ip) {
     return `${subject} has ${ingressOf(service).join(', ')}; expected ${loadBalancerIP ?? `one address of ${range}`}`;
   }
@@ -86,6 +88,9 @@ function wrongService(
     );
   return wrongHolder(live, ip, externalTrafficPolicy === 'Local' ? able.filter(hasEndpoint) : able);
 }
+
+const isNodeAddress = (view: View, ip: string): boolean =>
+  view.list<Node>(resources.nodes).some(({ status }) => status?.addresses?.some(({ address }) => address === ip));
 
 function isWithin(ip: string, range: string): boolean {
   const [first = '', last] = range.split('-');

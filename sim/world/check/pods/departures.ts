@@ -12,6 +12,7 @@ import type { ContainersOracle } from './containers.ts';
 import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
 import { versionsSince } from '../facts/seen.ts';
+import { isLeftByRestore } from './restores.ts';
 import type { WorkersOracle } from '../workers.ts';
 
 export interface DeparturesOracle {
@@ -44,7 +45,7 @@ export function createDeparturesOracle(
         const nodes = versionsSince(history, objectKey(resources.nodes, '', nodeName), seen ?? revision);
         if (nodes.some((node) => node === null || isOutOfService(node))) continue;
         report('goes-after-its-containers', `${key} (${pod.metadata.uid}) was removed at revision ${revision} while `
-          + `its containers were still running on ${home}`);
+          + `its containers were still running on ${home}`, isLeftByRestore(history, pod, revision) && 'restored-without-node');
       }
     },
   };

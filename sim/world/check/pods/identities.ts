@@ -6,6 +6,7 @@ import { controllerOf, resources } from '../../../../cluster/objects/objects.ts'
 import type { ContainersOracle } from './containers.ts';
 import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
+import { isLeftByRestore } from './restores.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 
 export function withIdentityCheck(containers: ContainersOracle, report: Report, history: History): ContainersOracle {
@@ -23,6 +24,11 @@ export function withIdentityCheck(containers: ContainersOracle, report: Report, 
       .changes()
       .some(({ object }) => object.metadata.uid === podUid && (object as Pod).status?.reason === 'FencedFailover');
 
+  function wasLeftByRestore(podUid: string): boolean {
+    const end = history.changes().find(({ type, object }) => type === 'DELETED' && object.metadata.uid === podUid);
+    return end !== undefined && isLeftByRestore(history, end.object as Pod, end.revision);
+  }
+
   function check(machine: string, { pod }: ContainerFact): void {
     const object = history.lastVersion(objectKey(resources.pods, pod.namespace, pod.name), history.applied());
     if (object === null || controllerOf(object)?.kind !== 'StatefulSet') return;
@@ -36,7 +42,9 @@ export function withIdentityCheck(containers: ContainersOracle, report: Report, 
         'one-pod-per-ordinal',
         `${pod.name} (${pod.uid}) started on ${machine} while another pod of that name (${other.uid}) was running on ` +
           `${elsewhere}`,
-        (isExcused(elsewhere, other.uid) || isExcused(machine, pod.uid)) && 'node-given-up',
+        isExcused(elsewhere, other.uid) || isExcused(machine, pod.uid)
+          ? 'node-given-up'
+          : [other.uid, pod.uid].some(wasLeftByRestore) && 'restored-without-node',
       );
     }
   }
